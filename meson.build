@@ -94,8 +94,6 @@ subdir('harness')
 subdir('doctor')
 subdir('doctor/sources')
 subdir('reports')
-subdir('harness/commands')
-subdir('harness/doctor')
 subdir('tools')
 subdir('tools/packaging')
 

@@ -1,4 +1,89 @@
 subdir('version')
+
+# squall/ has no meson.build, because the program takes that name in the build directory.
+command_sources += files(
+  'squall/calibrate/calibrate.cc',
+  'squall/calibrate/calibrate_brokers.cc',
+  'squall/calibrate/calibrate_machine.cc',
+  'squall/calibrate/calibrate_target.cc',
+  'squall/calibrate/calibrate_znodes.cc',
+  'squall/calibrate/calibration.cc',
+  'squall/calibrate/cost_fit.cc',
+  'squall/calibrate/measurements.cc',
+  'squall/calibrate/profile_fit.cc',
+  'squall/commands/application_extension.cc',
+  'squall/commands/chain_run.cc',
+  'squall/commands/list.cc',
+  'squall/commands/progress.cc',
+  'squall/commands/replay_source.cc',
+  'squall/commands/report.cc',
+  'squall/commands/run.cc',
+  'squall/commands/run_output.cc',
+  'squall/commands/serve.cc',
+  'squall/commands/serve_extensions.cc',
+  'squall/commands/shrink.cc',
+  'squall/commands/step_back.cc',
+  'squall/commands/trial.cc',
+  'squall/commands/trials.cc',
+  'squall/commands/verify.cc',
+  'squall/compare/client_failover.cc',
+  'squall/compare/client_grid.cc',
+  'squall/compare/compare.cc',
+  'squall/compare/compare_run.cc',
+  'squall/compare/compare_setup.cc',
+  'squall/compare/compare_targets.cc',
+  'squall/compare/compare_timeouts.cc',
+  'squall/compare/grid.cc',
+  'squall/compare/phases.cc',
+  'squall/control/control_commands.cc',
+  'squall/control/control_extension.cc',
+  'squall/control/control_queries.cc',
+  'squall/control/ctl.cc',
+  'squall/control/ctl_request.cc',
+  'squall/control/ctl_text.cc',
+  'squall/control/loopback_http.cc',
+  'squall/fuzz/fuzz.cc',
+  'squall/fuzz/generated_runs.cc',
+  'squall/host/assert_report.cc',
+  'squall/host/base64.cc',
+  'squall/host/bundle.cc',
+  'squall/host/child_runs.cc',
+  'squall/host/exit_codes.cc',
+  'squall/host/freed_memory.cc',
+  'squall/host/library.cc',
+  'squall/host/memory_limit.cc',
+  'squall/host/out_of_memory.cc',
+  'squall/host/output_paths.cc',
+  'squall/sweep/explorer.cc',
+  'squall/sweep/fault_ledger.cc',
+  'squall/sweep/scenario_runs.cc',
+  'squall/sweep/sweep.cc',
+  'squall/sweep/sweep_findings.cc',
+  'squall/sweep/sweep_jobs.cc',
+  'squall/sweep/sweep_loop.cc',
+  'squall/sweep/sweep_results.cc',
+  'squall/sweep/sweep_variants.cc',
+)
+doctor_command_sources = files(
+  'squall/doctor/command_config.cc',
+  'squall/doctor/doctor.cc',
+  'squall/doctor/doctor_rounds.cc',
+  'squall/doctor/observed_scenario.cc',
+  'squall/doctor/prometheus_history.cc',
+  'squall/doctor/scenario_settings.cc',
+)
+
+# Everything of `squall` except main() and the build stamp, so that tests can supply their own.
+command_dependencies = [harness, reports, runtime_linux, fmt, cpp_httplib, threads]
+commands_lib = static_library('squall_commands', command_sources, override_options: cold_options,
+  implicit_include_directories: false, include_directories: root, dependencies: command_dependencies)
+commands = declare_dependency(link_with: commands_lib, include_directories: root, dependencies: command_dependencies)
+
+doctor_command_dependencies = [commands, doctor, doctor_sources, doctor_history, doctor_page, doctor_reports]
+doctor_command_lib = static_library('squall_doctor_command', doctor_command_sources, override_options: cold_options,
+  implicit_include_directories: false, include_directories: root, dependencies: doctor_command_dependencies)
+doctor_command = declare_dependency(link_with: doctor_command_lib, include_directories: root, dependencies: doctor_command_dependencies)
+
 squall_broker = executable('squall-broker', files('squall_broker.cc', 'squall_broker_link.cc', 'squall_broker_login.cc', 'squall_broker_zookeeper.cc', 'squall_broker_check_cluster.cc', 'squall_broker_restore.cc'), override_options: cold_options,
   implicit_include_directories: false, include_directories: root, dependencies: [broker, zookeeper_node, runtime_linux, cli11], link_with: build_stamp, install: true)
 # Not linked for any symbol of its own: it takes the place of malloc (docs/adr/0013-mimalloc-under-the-simulator.md). Sanitizers bring theirs,

@@ -5,7 +5,7 @@
 #include <initializer_list>
 #include <utility>
 
-#include "harness/context/context.h"
+#include "harness/engine/context.h"
 #include "log/topic_partition.h"
 #include "runtime/events.h"
 

@@ -1,10 +1,10 @@
 #include "harness/runner/active_run.h"
 
-#include "harness/checks/nodes/node_checks.h"
-#include "harness/impact/meter.h"
-#include "harness/inspection/invariant_scope.h"
-#include "harness/link/link_run.h"
+#include "harness/features/link/link_run.h"
+#include "harness/runner/node_checks.h"
 #include "harness/targets/node_inspector.h"
+#include "harness/targets/sim/observers/invariant_scope.h"
+#include "harness/verdict/impact/meter.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {

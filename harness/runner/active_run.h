@@ -6,19 +6,19 @@
 #include <string>
 #include <vector>
 
-#include "harness/context/supervisor.h"
-#include "harness/faults/fault_scheduler.h"
-#include "harness/inspection/cluster_watch.h"
-#include "harness/inspection/coordinator_watch.h"
-#include "harness/inspection/ensemble_watch.h"
-#include "harness/operator/migration_operator.h"
+#include "harness/engine/faults/fault_scheduler.h"
+#include "harness/engine/quiet_watch.h"
+#include "harness/engine/run_driver.h"
+#include "harness/engine/supervisor.h"
+#include "harness/features/api/service/service_watch.h"
+#include "harness/features/compaction/table_watch.h"
+#include "harness/features/groups/coordinator_watch.h"
+#include "harness/features/groups/group_watch.h"
+#include "harness/features/replication/cluster_watch.h"
+#include "harness/features/replication/gauges.h"
+#include "harness/features/zookeeper/ensemble_watch.h"
+#include "harness/features/zookeeper/migration_operator.h"
 #include "harness/runner/abstract_state.h"
-#include "harness/runner/gauges.h"
-#include "harness/runner/group_watch.h"
-#include "harness/runner/run_driver.h"
-#include "harness/runner/table_watch.h"
-#include "harness/service/quiet_watch.h"
-#include "harness/service/service_watch.h"
 #include "log/topic_partition.h"
 
 namespace squall::scenarios {

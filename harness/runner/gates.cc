@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "harness/checks/check_set.h"
+#include "harness/runner/check_set.h"
 
 namespace squall::scenarios {
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/plan/plan.h"
 #include "harness/runner/runner.h"
+#include "harness/scenario/plan/plan.h"
 
 namespace squall::scenarios {
 

@@ -1,12 +1,12 @@
 #include "harness/runner/run_result.h"
 
 #include "base/reached.h"
-#include "harness/checks/nodes/node_checks.h"
-#include "harness/context/context.h"
-#include "harness/faults/struck.h"
-#include "harness/impact/explain.h"
-#include "harness/impact/meter.h"
+#include "harness/engine/context.h"
+#include "harness/engine/faults/struck.h"
+#include "harness/runner/node_checks.h"
 #include "harness/targets/node_inspector.h"
+#include "harness/verdict/impact/explain.h"
+#include "harness/verdict/impact/meter.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {

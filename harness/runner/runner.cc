@@ -3,14 +3,14 @@
 #include <memory>
 #include <string>
 
-#include "harness/impact/explain.h"
-#include "harness/impact/meter.h"
-#include "harness/link/link_run.h"
-#include "harness/runner/capabilities.h"
+#include "harness/engine/capabilities.h"
+#include "harness/engine/phases.h"
+#include "harness/features/link/link_run.h"
 #include "harness/runner/gates.h"
-#include "harness/runner/phases.h"
 #include "harness/runner/run_result.h"
 #include "harness/targets/node_inspector.h"
+#include "harness/verdict/impact/explain.h"
+#include "harness/verdict/impact/meter.h"
 
 namespace squall::scenarios {
 namespace {

@@ -12,20 +12,20 @@
 #include <string>
 #include <vector>
 
-#include "harness/checks/history/stays_available.h"
-#include "harness/checks/history/tally.h"
-#include "harness/checks/nodes/tier_inspector.h"
-#include "harness/context/series.h"
-#include "harness/context/timeline.h"
-#include "harness/faults/firing.h"
-#include "harness/impact/impact.h"
-#include "harness/impact/journal.h"
-#include "harness/impact/write_event.h"
-#include "harness/inspection/node_states.h"
-#include "harness/language/scenario.h"
-#include "harness/plan/run_id.h"
-#include "harness/runner/group_measures.h"
+#include "harness/engine/faults/firing.h"
+#include "harness/engine/node_states.h"
+#include "harness/features/groups/group_measures.h"
+#include "harness/features/records/history/stays_available.h"
+#include "harness/model/tally.h"
+#include "harness/scenario/language/scenario.h"
+#include "harness/scenario/plan/run_id.h"
 #include "harness/targets/messages.h"
+#include "harness/targets/tier_inspector.h"
+#include "harness/verdict/impact/impact.h"
+#include "harness/verdict/impact/journal.h"
+#include "harness/verdict/impact/write_event.h"
+#include "harness/verdict/series.h"
+#include "harness/verdict/timeline.h"
 #include "runtime/product_event.h"
 
 namespace squall::scenarios {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "harness/plan/node_config.h"
+#include "harness/scenario/plan/node_config.h"
 #include "protocol/api.h"
 #include "protocol/messages/describe_cluster.h"
 #include "protocol/messages/fetch.h"

@@ -19,7 +19,7 @@
 #include "base/json.h"
 #include "base/time.h"
 #include "base/types.h"
-#include "harness/checks/history/check.h"
+#include "harness/verdict/check.h"
 
 namespace squall::scenarios {
 

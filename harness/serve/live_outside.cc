@@ -14,8 +14,8 @@
 #include <utility>
 
 #include "base/text.h"
-#include "harness/host/whole_file.h"
 #include "harness/runner/active_run.h"
+#include "harness/serve/whole_file.h"
 
 namespace squall::scenarios {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/plan/plan.h"
+#include "harness/scenario/plan/plan.h"
 #include "harness/serve/child_command.h"
 #include "harness/serve/control_queue.h"
 #include "harness/serve/pacer.h"

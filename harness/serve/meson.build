@@ -1,3 +1,4 @@
+subdir('application')
 command_sources += files(
   'addresses.cc',
   'child_command.cc',
@@ -9,4 +10,5 @@ command_sources += files(
   'pacer.cc',
   'ports.cc',
   'session.cc',
+  'whole_file.cc',
 )

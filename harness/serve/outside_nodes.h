@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/context/context.h"
+#include "harness/engine/context.h"
 #include "harness/targets/sim/simulated_faults.h"
 
 namespace squall::scenarios {

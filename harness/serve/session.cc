@@ -7,9 +7,9 @@
 
 #include "base/plural.h"
 #include "base/text.h"
-#include "harness/language/client_apis.h"
-#include "harness/plan/node_config.h"
 #include "harness/runner/active_run.h"
+#include "harness/scenario/language/client_apis.h"
+#include "harness/scenario/plan/node_config.h"
 #include "harness/serve/served_run_id.h"
 #include "harness/targets/sim/simulator_target.h"
 

@@ -7,7 +7,7 @@
 
 #include "base/types.h"
 #include "base/uuid.h"
-#include "harness/checks/history/preloaded_records.h"
+#include "harness/model/preloaded_records.h"
 #include "harness/targets/node_index.h"
 #include "log/log_config.h"
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "harness/language/scenario.h"
+#include "harness/scenario/language/scenario.h"
 #include "harness/targets/fault_statistics.h"
 #include "harness/targets/node_index.h"
 #include "harness/targets/stored_damage.h"

@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
-#include "harness/checks/nodes/logged_batch.h"
-#include "harness/checks/nodes/nothing_leaks.h"
-#include "harness/checks/nodes/replica_content.h"
+#include "harness/engine/nothing_leaks.h"
 #include "harness/targets/cluster_view.h"
+#include "harness/targets/logged_batch.h"
 #include "harness/targets/messages.h"
 #include "harness/targets/node_index.h"
+#include "harness/targets/replica_content.h"
 #include "zookeeper/wire/types.h"
 
 namespace squall::raft {

@@ -18,7 +18,7 @@
 
 #include "base/random.h"
 #include "base/time.h"
-#include "harness/plan/run_id.h"
+#include "harness/scenario/plan/run_id.h"
 #include "harness/targets/fault_statistics.h"
 #include "harness/targets/hardware_costs.h"
 #include "harness/targets/node_index.h"

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/json.h"
-#include "harness/language/value.h"
+#include "harness/scenario/language/value.h"
 
 namespace squall::reports {
 

@@ -4,7 +4,7 @@
 
 #include "base/plural.h"
 #include "base/text.h"
-#include "harness/context/timeline.h"
+#include "harness/verdict/timeline.h"
 #include "reports/run/json.h"
 
 namespace squall::reports {

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/time.h"
-#include "harness/shrink/chain.h"
-#include "harness/shrink/shrink.h"
+#include "harness/search/shrink/chain.h"
+#include "harness/search/shrink/shrink.h"
 
 namespace squall::reports {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/json.h"
-#include "harness/impact/cluster_impact.h"
+#include "harness/verdict/impact/cluster_impact.h"
 
 namespace squall::scenarios {
 

@@ -2,7 +2,7 @@
 
 #include "base/plural.h"
 #include "base/sort.h"
-#include "harness/impact/impact.h"
+#include "harness/verdict/impact/impact.h"
 #include "reports/run/cluster_report.h"
 
 namespace squall::scenarios {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/json.h"
-#include "harness/impact/impact.h"
+#include "harness/verdict/impact/impact.h"
 
 namespace squall::scenarios {
 

@@ -8,7 +8,7 @@
 #include "base/plural.h"
 #include "base/sort.h"
 #include "base/text.h"
-#include "harness/context/timeline.h"
+#include "harness/verdict/timeline.h"
 #include "reports/run/cluster_report.h"
 #include "reports/run/impact_report.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/json.h"
-#include "harness/faults/struck.h"
+#include "harness/engine/faults/struck.h"
 #include "harness/runner/runner.h"
 
 namespace squall::scenarios {

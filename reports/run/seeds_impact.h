@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "harness/impact/impact.h"
+#include "harness/verdict/impact/impact.h"
 
 namespace squall::tools {
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/plural.h"
-#include "harness/checks/check_set.h"
-#include "harness/impact/explain.h"
+#include "harness/runner/check_set.h"
+#include "harness/verdict/impact/explain.h"
 #include "reports/run/impact_report.h"
 #include "reports/run/real_run_report.h"
 #include "reports/run/report.h"

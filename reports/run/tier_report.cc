@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/plural.h"
-#include "harness/language/value.h"
+#include "harness/scenario/language/value.h"
 #include "reports/run/json.h"
 
 namespace squall::scenarios {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/json.h"
-#include "harness/checks/nodes/tier_inspector.h"
+#include "harness/targets/tier_inspector.h"
 
 namespace squall::scenarios {
 

@@ -7,7 +7,7 @@
 
 #include "base/plural.h"
 #include "base/text.h"
-#include "harness/language/value.h"
+#include "harness/scenario/language/value.h"
 #include "reports/run/real_run_report.h"
 #include "reports/run/report.h"
 #include "reports/sweep/impact_summary.h"

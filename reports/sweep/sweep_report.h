@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/faults/struck.h"
+#include "harness/engine/faults/struck.h"
 #include "reports/database/failure_groups.h"
 #include "reports/database/reader.h"
 

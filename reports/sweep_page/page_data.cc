@@ -9,7 +9,7 @@
 
 #include "base/plural.h"
 #include "base/text.h"
-#include "harness/plan/real_run_id.h"
+#include "harness/scenario/plan/real_run_id.h"
 #include "reports/database/failure_groups.h"
 #include "reports/database/impact_schema.h"
 #include "reports/run/real_run_report.h"

@@ -3,7 +3,7 @@
 
 #include <chrono>
 
-#include "harness/context/atlas.h"
+#include "harness/model/atlas.h"
 #include "tests/harness/fake_view.h"
 #include "tests/harness/operator/incident.h"
 

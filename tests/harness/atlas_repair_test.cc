@@ -3,8 +3,8 @@
 
 #include <chrono>
 
-#include "harness/context/atlas.h"
-#include "harness/faults/power_cut_survey.h"
+#include "harness/engine/faults/power_cut_survey.h"
+#include "harness/model/atlas.h"
 #include "tests/harness/fake_view.h"
 
 namespace squall::scenarios {

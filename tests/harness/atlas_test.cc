@@ -1,5 +1,5 @@
 // What the atlas still demands after a fault, with replicas elsewhere and without.
-#include "harness/context/atlas.h"
+#include "harness/model/atlas.h"
 
 #include <gtest/gtest.h>
 

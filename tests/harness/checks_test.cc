@@ -5,9 +5,9 @@
 #include <chrono>
 #include <set>
 
-#include "harness/checks/check_set.h"
-#include "harness/checks/history/payload.h"
-#include "harness/checks/nodes/node_checks.h"
+#include "harness/model/payload.h"
+#include "harness/runner/check_set.h"
+#include "harness/runner/node_checks.h"
 
 namespace squall::scenarios {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <chrono>
 
-#include "harness/checks/check_set.h"
-#include "harness/checks/nodes/node_checks.h"
+#include "harness/runner/check_set.h"
+#include "harness/runner/node_checks.h"
 #include "raft/metadata/image_builder.h"
 
 namespace squall::scenarios {

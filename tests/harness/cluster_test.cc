@@ -4,9 +4,9 @@
 
 #include <set>
 
-#include "harness/checks/check_set.h"
-#include "harness/plan/node_config.h"
-#include "harness/plan/plan.h"
+#include "harness/runner/check_set.h"
+#include "harness/scenario/plan/node_config.h"
+#include "harness/scenario/plan/plan.h"
 #include "harness/targets/cluster_view.h"
 
 namespace squall::scenarios {

@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "harness/language/print.h"
-#include "harness/plan/ensemble_config.h"
 #include "harness/runner/runner.h"
+#include "harness/scenario/language/print.h"
+#include "harness/scenario/plan/ensemble_config.h"
 
 namespace squall::scenarios {
 namespace {

@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "harness/compare/client_failover.h"
-#include "harness/compare/grid.h"
-#include "harness/compare/phases.h"
-#include "harness/language/scenario.h"
+#include "harness/scenario/language/scenario.h"
 #include "runtime/events.h"
+#include "tools/squall/compare/client_failover.h"
+#include "tools/squall/compare/grid.h"
+#include "tools/squall/compare/phases.h"
 
 namespace squall::scenarios {
 namespace {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "harness/context/atlas.h"
+#include "harness/model/atlas.h"
 
 namespace squall::scenarios {
 

@@ -1,4 +1,4 @@
-#include "harness/generator/generator.h"
+#include "harness/search/generator/generator.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "broker/config/config_keys.h"
-#include "harness/fuzz/corpus.h"
-#include "harness/language/key_reference.h"
-#include "harness/language/scenario.h"
-#include "harness/sweep/scenario_runs.h"
+#include "harness/scenario/language/key_reference.h"
+#include "harness/scenario/language/scenario.h"
+#include "harness/search/feedback/corpus.h"
+#include "tools/squall/sweep/scenario_runs.h"
 
 namespace squall::generator {
 namespace {

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <optional>
 
-#include "harness/checks/check_set.h"
+#include "harness/runner/check_set.h"
 
 namespace squall::scenarios {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <map>
 
-#include "harness/language/print.h"
-#include "harness/language/scenario.h"
+#include "harness/scenario/language/print.h"
+#include "harness/scenario/language/scenario.h"
 #include "harness/targets/sim/hardware.h"
 #include "runtime/events.h"
 #include "sim/prices.h"

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "harness/checks/history/histogram.h"
-#include "harness/context/series.h"
-#include "harness/runner/partition_health.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "harness/features/replication/partition_health.h"
+#include "harness/runner/run_scenario.h"
+#include "harness/verdict/histogram.h"
+#include "harness/verdict/series.h"
 
 namespace squall::scenarios {
 namespace {

@@ -11,8 +11,8 @@
 #include <sstream>
 #include <string_view>
 
-#include "harness/plan/server_config.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "harness/runner/run_scenario.h"
+#include "harness/scenario/plan/server_config.h"
 #include "reports/run/report.h"
 #include "runtime/events.h"
 #include "tests/harness/scenario_file.h"

@@ -5,7 +5,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "harness/language/properties.h"
+#include "harness/scenario/language/properties.h"
 
 namespace squall::scenarios {
 

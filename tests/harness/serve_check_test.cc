@@ -1,4 +1,4 @@
-#include "harness/context/serve_check.h"
+#include "harness/engine/serve_check.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "harness/faults/struck.h"
+#include "harness/engine/faults/struck.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "harness/checks/history/table_checks.h"
+#include "harness/features/compaction/history/table_checks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "harness/language/parse.h"
+#include "harness/scenario/language/parse.h"
 
 namespace squall::scenarios {
 namespace {

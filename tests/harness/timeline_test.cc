@@ -1,5 +1,5 @@
 // What the timeline keeps of a run, and which of it the text report shows.
-#include "harness/context/timeline.h"
+#include "harness/verdict/timeline.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>

@@ -1,4 +1,4 @@
-#include "harness/language/value.h"
+#include "harness/scenario/language/value.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -5,8 +5,8 @@
 #include <array>
 #include <chrono>
 
-#include "harness/checks/check_set.h"
-#include "harness/checks/nodes/node_checks.h"
+#include "harness/runner/check_set.h"
+#include "harness/runner/node_checks.h"
 
 namespace squall::scenarios::znode_checks_test {
 namespace {

@@ -1,11 +1,11 @@
 // Brokers that keep their metadata in an ensemble: what a scenario says of them, and a run.
-#include "harness/plan/zookeeper_mode.h"
+#include "harness/scenario/plan/zookeeper_mode.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/plan/node_config.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "harness/runner/run_scenario.h"
+#include "harness/scenario/plan/node_config.h"
 
 namespace squall::scenarios {
 namespace {

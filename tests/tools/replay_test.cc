@@ -7,8 +7,8 @@
 #include <fstream>
 
 #include "base/assert.h"
-#include "harness/commands/commands.h"
-#include "harness/commands/replay_source.h"
+#include "tools/squall/commands/commands.h"
+#include "tools/squall/commands/replay_source.h"
 
 namespace squall::tools {
 

@@ -6,8 +6,7 @@ import sys
 FOLDERS = ("base", "runtime", "protocol", "log", "raft", "zookeeper", "client", "broker", "sim", "harness", "reports",
            "doctor", "tools", "tests")
 # The commands of `squall`. Like tools/, they run outside a simulation and may use the host.
-COMMAND_FOLDERS = ("harness/host/", "harness/commands/", "harness/sweep/", "harness/fuzz/", "harness/compare/", "harness/calibrate/", "harness/serve/",
-                   "harness/targets/process/", "harness/control/", "harness/scrape/", "harness/doctor/", "doctor/sources/")
+COMMAND_FOLDERS = ("harness/serve/", "harness/targets/process/", "harness/targets/scrape/", "doctor/sources/")
 CODE = {".h", ".cc"}
 SKIPPED_DIRECTORIES = {".git", "subprojects", "node_modules", "__pycache__"}
 

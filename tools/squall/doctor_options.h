@@ -5,8 +5,8 @@
 
 #include <string>
 
-#include "harness/doctor/doctor.h"
-#include "harness/language/value.h"
+#include "harness/scenario/language/value.h"
+#include "tools/squall/doctor/doctor.h"
 
 namespace squall::tools {
 

@@ -11,17 +11,17 @@
 #include <string_view>
 
 #include "base/version.h"
-#include "harness/calibrate/calibrate.h"
-#include "harness/commands/commands.h"
-#include "harness/commands/serve.h"
-#include "harness/compare/compare.h"
-#include "harness/compare/grid.h"
-#include "harness/control/ctl.h"
-#include "harness/fuzz/fuzz.h"
-#include "harness/host/out_of_memory.h"
-#include "harness/language/error.h"
-#include "harness/sweep/sweep.h"
+#include "harness/scenario/language/error.h"
+#include "tools/squall/calibrate/calibrate.h"
+#include "tools/squall/commands/commands.h"
+#include "tools/squall/commands/serve.h"
+#include "tools/squall/compare/compare.h"
+#include "tools/squall/compare/grid.h"
+#include "tools/squall/control/ctl.h"
 #include "tools/squall/doctor_options.h"
+#include "tools/squall/fuzz/fuzz.h"
+#include "tools/squall/host/out_of_memory.h"
+#include "tools/squall/sweep/sweep.h"
 
 namespace {
 

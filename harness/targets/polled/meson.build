@@ -1,4 +1,4 @@
-harness_sources += files(
+harness_cold_sources += files(
   'merged_metadata.cc',
   'polled_view.cc',
 )

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "broker/config/config_keys.h"
-#include "harness/language/scenario.h"
-#include "harness/plan/zookeeper_mode.h"
+#include "harness/scenario/language/scenario.h"
+#include "harness/scenario/plan/zookeeper_mode.h"
 #include "harness/targets/process/kafka_installation.h"
 
 namespace squall::scenarios {

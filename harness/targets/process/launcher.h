@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/language/error.h"
+#include "harness/scenario/language/error.h"
 #include "harness/targets/process/layout.h"
 
 namespace squall::scenarios {

@@ -4,8 +4,8 @@
 #include <filesystem>
 #include <sstream>
 
-#include "harness/plan/ensemble_config.h"
-#include "harness/plan/node_config.h"
+#include "harness/scenario/plan/ensemble_config.h"
+#include "harness/scenario/plan/node_config.h"
 
 namespace squall::scenarios {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/plan/plan.h"
+#include "harness/scenario/plan/plan.h"
 #include "harness/targets/target.h"
 
 namespace squall::scenarios {

@@ -3,8 +3,8 @@
 
 #include <memory>
 
-#include "harness/scrape/scraper.h"
 #include "harness/targets/process/process_target.h"
+#include "harness/targets/scrape/scraper.h"
 
 namespace squall::scenarios {
 

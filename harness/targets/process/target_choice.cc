@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "base/text.h"
-#include "harness/plan/real_run_id.h"
-#include "harness/plan/server_config.h"
-#include "harness/runner/capabilities.h"
+#include "harness/engine/capabilities.h"
+#include "harness/scenario/plan/real_run_id.h"
+#include "harness/scenario/plan/server_config.h"
 #include "harness/targets/process/kafka_launcher.h"
 #include "harness/targets/process/process_endpoints.h"
 #include "harness/targets/process/process_target.h"

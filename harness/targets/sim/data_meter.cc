@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/fifo.h"
-#include "harness/language/limits.h"
+#include "harness/scenario/language/limits.h"
 #include "harness/targets/sim/handshake_filter.h"
 #include "protocol/api.h"
 #include "protocol/messages/fetch.h"

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/uuid.h"
-#include "harness/plan/plan.h"
+#include "harness/scenario/plan/plan.h"
 #include "runtime/product_event.h"
 #include "sim/data_scale.h"
 #include "sim/traffic.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/plural.h"
-#include "harness/content/stored_batch_walk.h"
+#include "harness/model/content/stored_batch_walk.h"
 #include "harness/targets/sim/simulated_faults.h"
 #include "log/files.h"
 #include "log/partition/leader_epochs.h"

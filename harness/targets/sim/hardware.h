@@ -1,7 +1,7 @@
 // What the machines of a scenario cost: its hardware profile, with the single prices that it sets.
 #pragma once
 
-#include "harness/language/scenario.h"
+#include "harness/scenario/language/scenario.h"
 #include "harness/targets/hardware_costs.h"
 #include "sim/profile.h"
 

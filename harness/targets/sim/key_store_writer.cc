@@ -3,7 +3,7 @@
 #include <optional>
 #include <string>
 
-#include "harness/plan/security.h"
+#include "harness/scenario/plan/security.h"
 #include "runtime/deadline.h"
 #include "sim/simulation.h"
 

@@ -1,3 +1,4 @@
+subdir('observers')
 harness_sources += files(
   'branching.cc',
   'data_meter.cc',
@@ -12,7 +13,6 @@ harness_sources += files(
   'message_log.cc',
   'replica_files.cc',
   'request_faults.cc',
-  'run_scenario.cc',
   'server_process.cc',
   'simulated_disk_loader.cc',
   'simulated_faults.cc',

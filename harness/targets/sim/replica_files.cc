@@ -5,7 +5,7 @@
 #include <array>
 #include <map>
 
-#include "harness/content/stored_batch_walk.h"
+#include "harness/model/content/stored_batch_walk.h"
 #include "log/files.h"
 #include "protocol/record_batch.h"
 #include "sim/trace.h"

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "harness/checks/nodes/logged_batch.h"
-#include "harness/checks/nodes/replica_content.h"
+#include "harness/targets/logged_batch.h"
 #include "harness/targets/node_inspector.h"
+#include "harness/targets/replica_content.h"
 #include "sim/node.h"
 
 namespace squall::scenarios {

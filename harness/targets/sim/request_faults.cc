@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "broker/network/request_pipeline.h"
-#include "harness/language/client_apis.h"
+#include "harness/scenario/language/client_apis.h"
 #include "harness/targets/sim/error_responses.h"
 #include "protocol/api.h"
 #include "sim/node.h"

@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "harness/content/batch_catalog.h"
-#include "harness/content/preloaded_log.h"
+#include "harness/model/content/batch_catalog.h"
+#include "harness/model/content/preloaded_log.h"
 #include "harness/targets/disk_loader.h"
 #include "log/directory/checkpoint_text.h"
 #include "sim/simulation.h"

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "harness/language/trigger_words.h"
+#include "harness/scenario/language/trigger_words.h"
 
 namespace squall::scenarios {
 namespace {

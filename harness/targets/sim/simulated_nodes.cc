@@ -2,10 +2,10 @@
 
 #include <functional>
 
-#include "harness/checks/nodes/invariant_checks.h"
-#include "harness/plan/ensemble_config.h"
-#include "harness/plan/node_config.h"
+#include "harness/scenario/plan/ensemble_config.h"
+#include "harness/scenario/plan/node_config.h"
 #include "harness/targets/sim/hardware.h"
+#include "harness/targets/sim/observers/invariant_checks.h"
 #include "harness/targets/sim/replica_files.h"
 #include "log/manager/manager_state.h"
 

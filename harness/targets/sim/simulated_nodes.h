@@ -3,10 +3,10 @@
 
 #include <deque>
 
-#include "harness/invariants/cluster_invariants.h"
 #include "harness/targets/node_inspector.h"
 #include "harness/targets/sim/exchange_tap.h"
 #include "harness/targets/sim/message_log.h"
+#include "harness/targets/sim/observers/cluster_invariants.h"
 #include "harness/targets/sim/request_faults.h"
 #include "harness/targets/sim/server_process.h"
 #include "harness/targets/sim/zookeeper_process.h"

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "harness/faults/struck.h"
-#include "harness/plan/ensemble_config.h"
-#include "harness/plan/node_config.h"
+#include "harness/engine/faults/struck.h"
+#include "harness/scenario/plan/ensemble_config.h"
+#include "harness/scenario/plan/node_config.h"
 #include "harness/targets/sim/hardware.h"
 #include "sim/object_store.h"
 

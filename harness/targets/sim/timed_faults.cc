@@ -1,7 +1,7 @@
 // The effects of faults that delay or fail a share of a node's operations.
 #include <fmt/format.h>
 
-#include "harness/language/client_apis.h"
+#include "harness/scenario/language/client_apis.h"
 #include "harness/targets/sim/simulated_faults.h"
 
 namespace squall::scenarios {

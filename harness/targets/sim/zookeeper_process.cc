@@ -1,8 +1,8 @@
 #include "harness/targets/sim/zookeeper_process.h"
 
 #include "base/assert.h"
-#include "harness/invariants/zab_observer.h"
-#include "harness/plan/ensemble_config.h"
+#include "harness/features/zookeeper/nodes/zab_observer.h"
+#include "harness/scenario/plan/ensemble_config.h"
 #include "zookeeper/node.h"
 
 namespace squall::scenarios {

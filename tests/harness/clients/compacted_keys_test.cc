@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/checks/history/history_checks.h"
+#include "harness/features/records/history/history_checks.h"
 
 namespace squall::scenarios {
 namespace {

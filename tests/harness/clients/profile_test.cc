@@ -2,12 +2,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/language/client_property_table.h"
-#include "harness/language/print.h"
-#include "harness/language/properties.h"
-#include "harness/overrides/override.h"
-#include "harness/plan/freeze.h"
-#include "harness/plan/plan.h"
+#include "harness/scenario/language/client_property_table.h"
+#include "harness/scenario/language/print.h"
+#include "harness/scenario/language/properties.h"
+#include "harness/scenario/overrides/override.h"
+#include "harness/scenario/plan/freeze.h"
+#include "harness/scenario/plan/plan.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,9 +1,9 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "harness/content/batch_catalog.h"
-#include "harness/plan/node_config.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "harness/model/content/batch_catalog.h"
+#include "harness/runner/run_scenario.h"
+#include "harness/scenario/plan/node_config.h"
 #include "protocol/record_batch_builder.h"
 #include "sim/object_store.h"
 #include "sim/simulation.h"

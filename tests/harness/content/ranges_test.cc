@@ -2,8 +2,8 @@
 
 #include "base/random.h"
 #include "base/run_map.h"
-#include "harness/checks/history/history.h"
-#include "harness/impact/record_ledger.h"
+#include "harness/model/history.h"
+#include "harness/verdict/impact/record_ledger.h"
 
 namespace squall::scenarios {
 namespace {

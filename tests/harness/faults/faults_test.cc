@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "harness/faults/struck.h"
-#include "harness/language/print.h"
-#include "harness/language/trigger_words.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "harness/engine/faults/struck.h"
+#include "harness/runner/run_scenario.h"
+#include "harness/scenario/language/print.h"
+#include "harness/scenario/language/trigger_words.h"
 #include "runtime/events.h"
 #include "sim/network.h"
 #include "sim/simulation.h"

@@ -1,9 +1,9 @@
-#include "harness/inspection/member_progress.h"
+#include "harness/features/groups/member_progress.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/context/supervisor.h"
+#include "harness/engine/supervisor.h"
 #include "harness/targets/sim/simulator_target.h"
 
 namespace squall::scenarios {

@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <set>
 
-#include "harness/checks/history/payload.h"
-#include "harness/plan/node_config.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "harness/model/payload.h"
+#include "harness/runner/run_scenario.h"
+#include "harness/scenario/plan/node_config.h"
 #include "protocol/record_batch.h"
 #include "sim/simulation.h"
 

@@ -1,11 +1,11 @@
 #include <gtest/gtest.h>
 
-#include "harness/impact/commit_times.h"
-#include "harness/impact/journal.h"
-#include "harness/impact/operation_meter.h"
-#include "harness/runner/degraded_clock.h"
-#include "harness/runner/rebuild_pace.h"
-#include "harness/runner/resource_meter.h"
+#include "harness/features/replication/degraded_clock.h"
+#include "harness/features/replication/rebuild_pace.h"
+#include "harness/features/replication/resource_meter.h"
+#include "harness/verdict/impact/commit_times.h"
+#include "harness/verdict/impact/journal.h"
+#include "harness/verdict/impact/operation_meter.h"
 
 namespace squall::scenarios {
 namespace {

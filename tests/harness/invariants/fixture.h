@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "harness/checks/nodes/invariant_checks.h"
-#include "harness/invariants/log_shape.h"
+#include "harness/model/logs/log_shape.h"
+#include "harness/targets/sim/observers/invariant_checks.h"
 
 namespace squall::scenarios {
 

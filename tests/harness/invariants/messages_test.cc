@@ -1,6 +1,6 @@
-#include "harness/invariants/lifecycle_monitor.h"
-#include "harness/invariants/quorum_message_monitor.h"
-#include "harness/invariants/znode_controller_observer.h"
+#include "harness/features/quorum/nodes/lifecycle_monitor.h"
+#include "harness/features/quorum/nodes/quorum_message_monitor.h"
+#include "harness/features/zookeeper/nodes/znode_controller_observer.h"
 #include "tests/harness/invariants/fixture.h"
 #include "zookeeper/controller/znodes.h"
 

@@ -1,5 +1,5 @@
-#include "harness/invariants/cluster_state.h"
-#include "harness/invariants/controller_monitor.h"
+#include "harness/features/quorum/nodes/controller_monitor.h"
+#include "harness/targets/sim/observers/cluster_state.h"
 #include "protocol/messages/alter_partition.h"
 #include "protocol/messages/broker_heartbeat.h"
 #include "tests/harness/invariants/fixture.h"

@@ -1,4 +1,4 @@
-#include "harness/invariants/partition_monitor.h"
+#include "harness/features/replication/nodes/partition_monitor.h"
 #include "tests/harness/invariants/fixture.h"
 
 namespace squall::scenarios {

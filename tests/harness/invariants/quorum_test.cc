@@ -1,4 +1,4 @@
-#include "harness/invariants/quorum_monitor.h"
+#include "harness/features/quorum/nodes/quorum_monitor.h"
 #include "tests/harness/invariants/fixture.h"
 
 namespace squall::scenarios {

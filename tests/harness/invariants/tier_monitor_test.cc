@@ -1,4 +1,4 @@
-#include "harness/invariants/tier_monitor.h"
+#include "harness/features/tiered/nodes/tier_monitor.h"
 
 #include <array>
 #include <string>
@@ -6,7 +6,7 @@
 
 #include "base/crc32c.h"
 #include "broker/tiered/segment_layout.h"
-#include "harness/invariants/cluster_state.h"
+#include "harness/targets/sim/observers/cluster_state.h"
 #include "protocol/record_batch.h"
 #include "runtime/events.h"
 #include "sim/object_store.h"

@@ -1,5 +1,5 @@
 // Each rule of two-phase commit has a history that passes and one that fails.
-#include "harness/invariants/transaction_monitor.h"
+#include "harness/features/transactions/nodes/transaction_monitor.h"
 
 #include "tests/harness/invariants/fixture.h"
 

@@ -1,4 +1,4 @@
-#include "harness/language/key_reference.h"
+#include "harness/scenario/language/key_reference.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "harness/language/parse.h"
-#include "harness/language/print.h"
+#include "harness/scenario/language/parse.h"
+#include "harness/scenario/language/print.h"
 
 namespace squall::scenarios {
 namespace {

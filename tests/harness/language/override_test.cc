@@ -1,10 +1,10 @@
-#include "harness/overrides/override.h"
+#include "harness/scenario/overrides/override.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/language/print.h"
-#include "harness/plan/plan.h"
+#include "harness/scenario/language/print.h"
+#include "harness/scenario/plan/plan.h"
 
 namespace squall::scenarios {
 namespace {

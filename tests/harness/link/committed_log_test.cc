@@ -1,4 +1,4 @@
-#include "harness/link/committed_log.h"
+#include "harness/features/link/committed_log.h"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "harness/link/cutover_rules.h"
+#include "harness/features/link/cutover_rules.h"
 #include "protocol/record_batch_builder.h"
 
 namespace squall::scenarios {

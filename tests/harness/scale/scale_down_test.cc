@@ -1,4 +1,4 @@
-#include "harness/scale/scale_down.h"
+#include "harness/runner/scale/scale_down.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -7,10 +7,10 @@
 
 #include <fstream>
 
-#include "harness/host/memory_limit.h"
-#include "harness/plan/plan.h"
-#include "harness/scale/estimate.h"
-#include "harness/scale/write_load.h"
+#include "harness/runner/scale/estimate.h"
+#include "harness/runner/scale/write_load.h"
+#include "harness/scenario/plan/plan.h"
+#include "tools/squall/host/memory_limit.h"
 
 namespace squall::scenarios {
 namespace {

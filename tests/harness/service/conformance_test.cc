@@ -5,11 +5,11 @@
 #include <functional>
 #include <string>
 
-#include "harness/conformance/api_client.h"
-#include "harness/runner/phases.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "harness/engine/client_versions.h"
+#include "harness/engine/phases.h"
+#include "harness/features/api/conformance/api_client.h"
+#include "harness/runner/run_scenario.h"
 #include "harness/targets/sim/simulator_target.h"
-#include "harness/workloads/client_versions.h"
 #include "protocol/messages/metadata.h"
 
 namespace squall::scenarios {

@@ -1,4 +1,4 @@
-#include "harness/context/quiet_periods.h"
+#include "harness/model/quiet_periods.h"
 
 #include <gtest/gtest.h>
 

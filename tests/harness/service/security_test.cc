@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <string>
 
-#include "harness/conformance/access_model.h"
-#include "harness/language/print.h"
+#include "harness/features/security/access_model.h"
+#include "harness/runner/run_scenario.h"
+#include "harness/scenario/language/print.h"
 #include "harness/targets/sim/handshake_filter.h"
-#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace security_test {

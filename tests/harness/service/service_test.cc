@@ -7,13 +7,13 @@
 #include <string>
 
 #include "broker/config/config.h"
-#include "harness/faults/power_cut_survey.h"
-#include "harness/plan/server_config.h"
-#include "harness/runner/phases.h"
-#include "harness/service/reported_damage.h"
+#include "harness/engine/faults/power_cut_survey.h"
+#include "harness/engine/phases.h"
+#include "harness/features/api/service/reported_damage.h"
+#include "harness/features/zookeeper/znode_reporter.h"
+#include "harness/scenario/plan/server_config.h"
 #include "harness/targets/node_inspector.h"
 #include "harness/targets/sim/simulator_target.h"
-#include "harness/workloads/znode_reporter.h"
 #include "protocol/api.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/fetch.h"

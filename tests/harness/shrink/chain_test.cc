@@ -1,13 +1,13 @@
 // The event chain, from made-up events and violations.
-#include "harness/shrink/chain.h"
+#include "harness/search/shrink/chain.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/plan/plan.h"
 #include "harness/runner/runner.h"
-#include "harness/shrink/chain_events.h"
-#include "harness/shrink/chain_text.h"
+#include "harness/scenario/plan/plan.h"
+#include "harness/search/shrink/chain_events.h"
+#include "harness/search/shrink/chain_text.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {

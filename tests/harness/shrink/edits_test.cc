@@ -1,13 +1,13 @@
 // Single edits: what refers to a removed thing follows it, and the exact edits keep the run.
-#include "harness/shrink/edits.h"
+#include "harness/search/shrink/edits.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
-#include "harness/language/print.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "harness/runner/run_scenario.h"
+#include "harness/scenario/language/print.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {

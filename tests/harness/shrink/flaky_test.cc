@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "harness/language/print.h"
-#include "harness/shrink/shrink.h"
+#include "harness/scenario/language/print.h"
+#include "harness/search/shrink/shrink.h"
 
 namespace squall::scenarios {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "harness/context/atlas.h"
+#include "harness/model/atlas.h"
 
 namespace squall::scenarios {
 namespace {

@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/language/parse.h"
 #include "harness/runner/runner.h"
+#include "harness/scenario/language/parse.h"
 #include "runtime/linux/linux_world.h"
 #include "tests/harness/targets/in_process_target.h"
 #include "tests/runtime/scratch_dir.h"

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/checks/check_set.h"
-#include "harness/checks/history/transaction_checks.h"
+#include "harness/features/transactions/history/transaction_checks.h"
+#include "harness/runner/check_set.h"
 
 namespace squall::scenarios {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "harness/language/print.h"
-#include "harness/language/scenario.h"
+#include "harness/scenario/language/print.h"
+#include "harness/scenario/language/scenario.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,3 +1,0 @@
-harness_sources += files(
-  'check_set.cc',
-)

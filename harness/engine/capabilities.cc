@@ -1,0 +1,60 @@
+#include "harness/engine/capabilities.h"
+
+#include <fmt/format.h>
+
+#include "harness/targets/fault_injector.h"
+
+namespace squall::scenarios {
+namespace {
+
+// The harness carries out the other kinds by stopping and starting processes and by sending admin requests.
+bool needs_injector(FaultKind kind) {
+  return kind != FaultKind::restart && kind != FaultKind::add_voter && kind != FaultKind::remove_voter &&
+         !is_operator_step(kind);
+}
+
+}  // namespace
+
+std::optional<LanguageError> find_missing_capability(const Scenario& scenario, const Plan& plan, Target& target) {
+  const FaultInjector* injector = target.fault_injector();
+  const auto can_inject = [injector](FaultKind kind) { return injector != nullptr && injector->supports(kind); };
+  const bool can_inspect = target.inspector() != nullptr;
+  const auto missing = [&](Place place, std::string key, std::string_view what) {
+    return LanguageError{scenario.file, place, std::move(key),
+                         fmt::format("this target cannot {}; run the scenario on the simulator", what)};
+  };
+  if (!can_inspect && scenario.run.scale != 1) return missing(scenario.run.scale_place, "run.scale", "scale a run");
+  if (!can_inspect && plan.store) return missing(plan.store->place, "store", "provide an object store");
+  if (!can_inspect && plan.link) return missing(plan.link->place, "link", "run a second cluster");
+  if (const auto topic = std::ranges::find_if(scenario.topics, &TopicSpec::is_preloaded);
+      topic != scenario.topics.end() && target.disk_loader() == nullptr) {
+    return missing(topic->preload_place, "preload", "start with existing data");
+  }
+  for (const FaultSpec& fault : plan.faults) {
+    const std::string key = fmt::format("fault \"{}\"", fault.name);
+    const std::string_view kind = fault_info(fault.kind).name;
+    if (needs_injector(fault.kind) && !can_inject(fault.kind)) return missing(fault.place, key, fmt::format("inject {}", kind));
+    if (!can_inspect && fault.trigger == TriggerKind::on_event) {
+      return missing(fault.place, key, "observe server events, which `on` needs");
+    }
+    if (injector == nullptr && (fault.source != TriggerSource::event || fault.during != ProcessPhase::any)) {
+      return missing(fault.place, key, "observe disk calls, probes and shutdowns, which this `on` needs");
+    }
+    if (!can_inspect && (fault.kind == FaultKind::unregister_broker || is_voter_change(fault.kind))) {
+      return missing(fault.place, key, fmt::format("inspect nodes, which {} needs", kind));
+    }
+  }
+  if (!can_inspect && !scenario.expect.events.empty()) return missing({}, "expect.events", "observe server events");
+  for (const ImpactBoundKey& key : impact_bound_keys) {
+    if (can_inspect || key.subject != BoundSubject::broker_internals || !(scenario.expect.impact.*key.member)) continue;
+    return missing({}, fmt::format("expect.{}", key.name), "inspect nodes, which this bound needs");
+  }
+  if (!can_inspect && plan.security) return missing(plan.security->place, "security", "secure a cluster");
+  if (!can_inspect && plan.migration) return missing({}, "migration", "inspect nodes, which a migration needs");
+  if (!can_inspect && plan.dynamic_voters) return missing({}, "cluster", "inspect nodes, which a dynamic quorum needs");
+  if (plan.core_first && !can_inject(FaultKind::partition))
+    return missing({}, "run", "isolate a server for the check core_recovers");
+  return std::nullopt;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,30 @@
+// How simulated clients authenticate in a scenario with a [security] table.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "client/security.h"
+#include "harness/scenario/language/scenario.h"
+#include "protocol/messages/alter_user_scram_credentials.h"
+
+namespace squall::scenarios {
+
+// What is wrong with a client's credentials. Each applies only where the protocol has such a credential.
+enum class CredentialFlaw : std::uint8_t { none, no_certificate, untrusted_certificate, expired_certificate, expired_token };
+
+// For connections of `world` only. Protocols without passwords ignore `password`.
+[[nodiscard]] std::shared_ptr<client::Security> client_security(runtime::World& world, const SecuritySpec& security,
+                                                                std::string_view user, std::string password,
+                                                                CredentialFlaw flaw = CredentialFlaw::none);
+
+// The scenario's SCRAM mechanism on the wire.
+[[nodiscard]] inline std::int8_t scram_mechanism_code(const SecuritySpec& security) {
+  return security.mechanism.ends_with("256") ? 1 : 2;
+}
+// Sets the user's password for the scenario's SCRAM mechanism.
+[[nodiscard]] protocol::AlterUserScramCredentialsRequest scram_change(const SecuritySpec& security, const std::string& user,
+                                                                      const std::string& password);
+
+}  // namespace squall::scenarios

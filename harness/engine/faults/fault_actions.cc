@@ -1,0 +1,344 @@
+// Injects a fault that has fired: selects its nodes, updates the supervisor and the fault atlas, and calls the target.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "harness/engine/faults/fault_scheduler.h"
+#include "harness/engine/faults/power_cut_survey.h"
+#include "harness/engine/supervisor.h"
+#include "harness/scenario/language/client_apis.h"
+#include "harness/targets/node_inspector.h"
+
+namespace squall::scenarios {
+namespace {
+
+// An ensemble flushes what it acknowledges; but any of its servers may be the only one of the next majority that has it.
+bool holds_last_copy(RunContext& run, NodeIndex node, Harm harm) {
+  if (const ServerNode* server = run.server_at(node)) return run.atlas.has_last_copy(harm, *server->plan, run.now());
+  return harm == Harm::stored && run.ensemble_at(node) != nullptr;
+}
+
+// The links between two sets of nodes, each once: from each of the one to each that is only in the other; if there are none
+// of those, among them all.
+std::vector<std::pair<NodeIndex, NodeIndex>> links_between(const std::vector<NodeIndex>& from,
+                                                           const std::vector<NodeIndex>& to) {
+  const auto at_this_end = [&](NodeIndex one) { return std::ranges::find(from, one) != from.end(); };
+  const bool inside = std::ranges::all_of(to, at_this_end);
+  std::vector<std::pair<NodeIndex, NodeIndex>> links;
+  for (const NodeIndex one : from) {
+    for (const NodeIndex other : to) {
+      if (one == other || (!inside && at_this_end(other))) continue;
+      if (std::ranges::find(links, std::pair{other, one}) == links.end()) links.emplace_back(one, other);
+    }
+  }
+  return links;
+}
+
+bool is_disk_fault(FaultKind kind) {
+  using enum FaultKind;
+  return kind == disk_stall || kind == disk_slow || kind == disk_limit || kind == disk_eio || kind == disk_full ||
+         kind == disk_fail_sync || kind == disk_capacity || kind == bit_rot || kind == misdirected_write ||
+         kind == phantom_write || kind == disk_hang || kind == lose_file;
+}
+
+// The highest high watermark of the log on any running server.
+Offset committed_end(RunContext& run, std::string_view log) {
+  Offset end{0};
+  for (const ServerNode& server : run.servers) {
+    const ServerInspector* process = run.inspect(server);
+    if (process == nullptr) continue;
+    for (const ReplicaStatus& replica : process->replicas()) {
+      if (fmt::format("{}-{}", replica.topic, replica.partition) == log) end = std::max(end, replica.high_watermark);
+    }
+  }
+  return end;
+}
+
+void note_stored_damage(RunContext& run, const ServerNode* server, const AppliedFault& fault) {
+  if (server == nullptr) return run.checks.znodes_damaged();
+  if (fault.watch_damage && run.plan.is_cluster()) {
+    return fault.watch_damage([&run, id = server->plan->id](std::optional<StoredDamage> damage) {
+      damage ? run.atlas.damaged_at(id, *std::move(damage), Offset{0}, run.now()) : run.atlas.damaged(id);
+    });
+  }
+  if (fault.damage.empty() || !run.plan.is_cluster()) return run.atlas.damaged(server->plan->id);
+  for (const StoredDamage& damage : fault.damage) {
+    run.atlas.damaged_at(server->plan->id, damage, committed_end(run, damage.log), run.now());
+  }
+}
+
+// Whether the fault may make a flush later than a flush policy by time promises.
+bool delays_flushes(FaultKind kind, bool on_kafka_server) {
+  using enum FaultKind;
+  if (kind == slow_cpu || kind == fiber_delay) return on_kafka_server;
+  return kind == disk_stall || kind == disk_slow || kind == disk_limit || kind == disk_hang || kind == disk_delay;
+}
+
+// A placeholder stands for outside clients that have yet to connect. Only faults on links and requests apply to it.
+std::vector<NodeIndex> without_placeholders(const RunContext& run, std::vector<NodeIndex> nodes) {
+  for (const auto& client : run.outside_clients) {
+    if (client->finished) std::erase(nodes, client->node);
+  }
+  return nodes;
+}
+
+// Each node with probability 1/2, and at least one.
+std::vector<NodeIndex> random_subset(const std::vector<NodeIndex>& nodes, Random& random) {
+  std::vector<NodeIndex> subset;
+  for (const NodeIndex node : nodes) {
+    if (random.chance(1, 2)) subset.push_back(node);
+  }
+  if (subset.empty() && !nodes.empty()) subset.push_back(nodes[random.below(nodes.size())]);
+  return subset;
+}
+
+// Such a client checks the cluster's metadata against each response, so it must get only the broker's own.
+bool runs_admin_workload(const RunContext& run, NodeIndex node) {
+  return std::ranges::any_of(run.clients, [&](const auto& client) {
+    return client->node == node && run.plan.workloads[client->workload].kind == WorkloadKind::admin;
+  });
+}
+
+// Whether the node has no process now, but will get one again.
+bool is_between_processes(RunContext& run, NodeIndex node) {
+  if (run.target.has_process(node) || run.target.incarnation(node) == 0) return false;
+  if (const ClientNode* client = run.client_at(node)) return client->keep_down;
+  const ServerNode* server = run.server_at(node);
+  return server == nullptr || !server->absent;
+}
+
+// Such a fault has an effect only if it defers the node's start.
+AppliedFault extend_downtime(RunContext& run, const FaultSpec& spec, NodeIndex node, Duration lasts) {
+  return {.lasts = lasts,
+          .id = run.target.record_fault(fault_info(spec.kind).name, run.node_names[node]),
+          .description = fmt::format("{} is down already, and stays down for {}", run.node_names[node], show(lasts))};
+}
+
+std::string downtime_text(FaultKind kind, const std::string& node, Duration lasts) {
+  switch (kind) {
+    case FaultKind::power_cut: return fmt::format("{} powered off for {}", node, show(lasts));
+    case FaultKind::wipe: return fmt::format("{} powered off for {}, with its disks wiped", node, show(lasts));
+    case FaultKind::restart: return fmt::format("{} stopped, restarted after {}", node, show(lasts));
+    default: return fmt::format("{} killed, down for {}", node, show(lasts));
+  }
+}
+
+}  // namespace
+
+FaultScheduler::Injected FaultScheduler::inject(const FaultSpec& spec, Random& random) {
+  Injected injected;
+  if (spec.loses_region) {
+    run_.destination.source_lost_at = run_.now();
+    run_.destination.source_stays_off = true;
+  }
+  if (spec.kind == FaultKind::reconnect_storm) {
+    storm(spec, random, injected);
+    return injected;
+  }
+  if (is_request_fault(spec.kind)) {
+    inject_on_requests(spec, random, injected);
+    return injected;
+  }
+  if (is_store_fault(spec.kind)) {
+    std::vector<NodeIndex> brokers = spec.node ? roles_.select(*spec.node, random, firing_.node) : std::vector<NodeIndex>{};
+    std::erase_if(brokers,
+                  [this](NodeIndex node) { return run_.server_at(node) == nullptr || !run_.servers[node].plan->is_broker; });
+    if (auto fault = injector_->inject_on_store(spec, brokers, random)) add_injected(*std::move(fault), injected);
+    return injected;
+  }
+  if (!spec.from) {
+    std::vector<NodeIndex> nodes = without_placeholders(run_, roles_.select(*spec.node, random, firing_.node));
+    if (spec.kind == FaultKind::swizzle) nodes = random_subset(nodes, random);
+    for (const NodeIndex node : nodes) inject_on_node(spec, node, random, injected);
+    return injected;
+  }
+  const std::vector<NodeIndex> from = roles_.select(*spec.from, random, firing_.from);
+  for (const auto& [one, other] : links_between(from, roles_.select(*spec.to, random, firing_.to))) {
+    add_injected(injector_->inject_on_link(spec, one, other, random), injected);
+  }
+  return injected;
+}
+
+void FaultScheduler::inject_on_requests(const FaultSpec& spec, Random& random, Injected& into) {
+  RequestScope scope;
+  scope.servers = roles_.select(*spec.to, random, firing_.to);
+  const std::vector<NodeIndex> clients = roles_.select(*spec.from, random, firing_.from);
+  // These also match the outside clients that connect later.
+  const bool all_clients = spec.from->kind == Selector::Kind::all_clients;
+  const bool by_prefix =
+      run_.plan.outside_clients && spec.from->kind == Selector::Kind::workload_clients && spec.from->topic.ends_with('*');
+  if (scope.servers.empty() || (clients.empty() && !all_clients)) return;
+  scope.has_client = [this, clients, all_clients, by_prefix, &spec](NodeIndex node) {
+    if (spec.kind == FaultKind::request_error && runs_admin_workload(run_, node)) return false;
+    if (by_prefix) return matches_wildcards(fmt::format("client({})", spec.from->topic), run_.node_names[node]);
+    if (!all_clients) return std::ranges::count(clients, node) > 0;
+    return node != run_.control && run_.server_at(node) == nullptr && run_.ensemble_at(node) == nullptr &&
+           !run_.destination.has_node(node);
+  };
+  scope.from = by_prefix ? spec.from->to_string() : !all_clients && clients.size() == 1 ? firing_.from.front() : "clients";
+  scope.to = scope.servers.size() == 1 ? firing_.to.front() : "brokers";
+  scope.on_effect = [this, name = spec.name, shown = std::size_t{0}](NodeIndex client, NodeIndex server,
+                                                                     std::optional<protocol::ErrorCode> error,
+                                                                     const std::string& effect) mutable {
+    if (error) run_.quiet.error_injected(client, *error);
+    if (shown++ >= Timeline::recent_kept) return;
+    run_.timeline.add(run_.now(), EntryKind::event, fmt::format("{} ({})", effect, name), run_.node_names[server]);
+  };
+  if (auto fault = injector_->inject_on_requests(spec, scope, random)) add_injected(*std::move(fault), into);
+}
+
+void FaultScheduler::add_injected(AppliedFault fault, Injected& into) {
+  if (fault.busy_until) {
+    fault.undo = [this, undo = std::move(fault.undo), busy_until = fault.busy_until] {
+      undo();
+      if (const Instant until = busy_until(); until > run_.now()) run_.atlas.slowed(run_.now(), until);
+    };
+  }
+  if (fault.undo) {
+    // It runs once: when the fault's time is over, or when it is healed earlier.
+    fault.cancel = [undo = std::make_shared<std::function<void()>>(std::exchange(fault.undo, nullptr))] {
+      if (*undo) std::exchange(*undo, nullptr)();
+    };
+    later(fault.lasts, fault.cancel);
+  }
+  into.push_back(std::move(fault));
+}
+
+void FaultScheduler::inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
+  const bool servers_only = fault_info(spec.kind).parameters.front().kind == ParameterKind::broker;
+  if (servers_only && run_.client_at(node) != nullptr) return;  // a rack may contain clients
+  if (spec.spare_last_copy && holds_last_copy(run_, node, fault_info(spec.kind).harm)) {
+    run_.timeline.add(run_.now(), EntryKind::fault,
+                      fmt::format("{} is skipped because it has the last intact copy", run_.node_names[node]));
+    return;
+  }
+  switch (spec.kind) {
+    case FaultKind::crash:
+    case FaultKind::kill_client:
+    case FaultKind::power_cut:
+    case FaultKind::restart:
+    case FaultKind::wipe: return go_down(spec, node, random, into);
+    case FaultKind::pause:
+    case FaultKind::zombie_producer: return pause_node(spec, node, random, into);
+    case FaultKind::add_voter:
+    case FaultKind::remove_voter:
+    case FaultKind::replace_voter: return change_voters(spec, node, random, into);
+    default: return degrade_node(spec, node, random, into);
+  }
+}
+
+// Process, clock and disk faults. The atlas learns which guarantees they waive.
+void FaultScheduler::degrade_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
+  ServerNode* server = run_.server_at(node);
+  if (is_disk_fault(spec.kind)) {
+    if (run_.client_at(node) != nullptr) return;
+    run_.settle_clients();
+  }
+  std::optional<AppliedFault> fault = injector_->inject_on_node(spec, node, random);
+  if (!fault) return;
+  if (fault_info(spec.kind).harm == Harm::stored) note_stored_damage(run_, server, *fault);
+  run_.quiet.fault_target(spec.kind, node);
+  if (delays_flushes(spec.kind, server != nullptr)) run_.atlas.slowed(run_.now(), run_.now() + fault->lasts);
+  const bool fails_syncs =
+      spec.kind == FaultKind::disk_eio || spec.kind == FaultKind::disk_fail_sync || spec.kind == FaultKind::fd_limit;
+  if (fails_syncs && server != nullptr) run_.atlas.sync_failed(server->plan->id);
+  if (fault->fails_syncs && server != nullptr) server->sync_faults.push_back(fault->id);
+  add_injected(std::move(*fault), into);
+}
+
+void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
+  const Duration lasts =
+      spec.loses_region ? run_.begun + run_.scenario.run.duration - run_.now() : spec.value("for").draw_duration(random);
+  const bool was_down = !run_.target.has_process(node);
+  // A node without power has no unsynced data left to lose.
+  const bool is_off_already = spec.kind == FaultKind::power_cut && run_.target.state(node) == ProcessState::powered_off;
+  const Harm harm = is_off_already ? Harm::none : fault_info(spec.kind).harm;
+  ServerNode* server = run_.server_at(node);
+  if (was_down && !is_between_processes(run_, node)) return;
+  run_.settle_clients();
+  if (harm == Harm::stored && (server == nullptr || server->plan->is_controller)) run_.quiet.metadata_wiped();
+  std::optional<FaultId> power_cut;
+  if (server != nullptr) {
+    server->wanted = false;
+    server->serving = false;
+    if (spec.kind != FaultKind::restart && (!was_down || harm != Harm::none))
+      run_.atlas.flushes_stopped(server->plan->id, run_.now());
+    run_.atlas.struck(harm, server->plan->id, run_.now(), [&] {
+      if (spec.kind != FaultKind::power_cut) return Survivors{};
+      const PowerCutSurvey survey{run_, *server};
+      power_cut = injector_->kill(spec, node, random);
+      return survey.survivors();
+    });
+  }
+  if (EnsembleNode* one = run_.ensemble_at(node)) {
+    one->wanted = false;
+    if (harm == Harm::stored) run_.checks.forget_znodes();
+  }
+  if (ServerNode* one = run_.destination.server_at(node)) one->wanted = one->serving = false;
+  if (ClientNode* client = run_.client_at(node)) {
+    if (client->finished) return;
+    client->keep_down = true;
+  }
+  AppliedFault fault{.lasts = lasts, .description = downtime_text(spec.kind, run_.node_names[node], lasts)};
+  if (was_down && harm == Harm::none) {
+    fault = extend_downtime(run_, spec, node, lasts);
+  } else if (spec.kind == FaultKind::restart) {
+    fault.id = run_.record_effective_fault("restart", run_.node_names[node]);
+    run_.target.request_stop(node);
+  } else {
+    fault.id = power_cut ? *power_cut : injector_->kill(spec, node, random);
+  }
+  fault.undo = keep_down(node, fault.id);
+  add_injected(std::move(fault), into);
+}
+
+std::function<void()> FaultScheduler::keep_down(NodeIndex node, FaultId fault) {
+  return [this, node, release = run_.start_holds.hold(node, fault)] {
+    release();
+    // A stop that is still under way ends in the supervisor's hands.
+    if (ServerNode* one = run_.server_at(node)) one->wanted = true;
+    if (EnsembleNode* one = run_.ensemble_at(node)) one->wanted = true;
+    if (ServerNode* one = run_.destination.server_at(node)) one->wanted = true;
+    start_again(run_, node);
+  };
+}
+
+// A pause outlasts the process that it freezes: the next one starts only after it.
+void FaultScheduler::pause_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
+  std::optional<AppliedFault> fault;
+  if (is_between_processes(run_, node)) {
+    fault = extend_downtime(run_, spec, node, spec.value("for").draw_duration(random));
+  } else {
+    fault = injector_->inject_on_node(spec, node, random);
+    if (!fault) return;
+    if (run_.server_at(node) != nullptr) run_.atlas.slowed(run_.now(), run_.now() + fault->lasts);
+  }
+  fault->undo = [resume = std::move(fault->undo), release = run_.start_holds.hold(node, fault->id)] {
+    if (resume) resume();
+    release();
+  };
+  add_injected(*std::move(fault), into);
+}
+
+void FaultScheduler::storm(const FaultSpec& spec, Random& random, Injected& into) {
+  const std::vector<NodeIndex> struck = without_placeholders(run_, roles_.select(*spec.node, random, firing_.node));
+  const auto rounds = static_cast<std::int64_t>(sample_count(spec, "rounds", random));
+  if (struck.empty()) return;
+  const FaultId fault =
+      run_.target.record_fault("reconnect-storm", struck.size() == 1 ? run_.node_names[struck.front()] : "clients");
+  const auto cancelled = std::make_shared<bool>(false);
+  const auto reset_all = [this, struck, fault, cancelled] {
+    if (*cancelled) return;
+    for (const NodeIndex client : struck) {
+      for (const ServerNode& server : run_.servers) injector_->reset_connections(client, server.node, fault);
+      for (const EnsembleNode& server : run_.ensemble) injector_->reset_connections(client, server.node, fault);
+    }
+  };
+  reset_all();
+  constexpr Duration pause = std::chrono::milliseconds{100};
+  into.push_back({pause * (rounds - 1), fault, fmt::format("{} clients reconnect at once, {} times", struck.size(), rounds)});
+  into.back().cancel = [cancelled] { *cancelled = true; };
+  for (std::int64_t round = 1; round < rounds; ++round) later(pause * round, reset_all);
+}
+
+}  // namespace squall::scenarios

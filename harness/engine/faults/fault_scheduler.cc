@@ -1,0 +1,229 @@
+#include "harness/engine/faults/fault_scheduler.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "harness/engine/supervisor.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+
+FaultScheduler::FaultScheduler(RunContext& run, std::function<void(const Firing&)> on_fire)
+    : run_{run}, on_fire_{std::move(on_fire)} {
+  if (run.plan.outside_clients) run.plan.faults.reserve(run.plan.faults.size() + added_faults_max);
+  for (const FaultSpec& spec : run.plan.faults) arm(spec, "fault " + spec.name);
+}
+
+void FaultScheduler::arm(const FaultSpec& spec, const std::string& stream) {
+  Armed armed{.spec = &spec, .random = run_.target.fork_random(stream)};
+  const bool again = spec.every.has_value() || spec.trigger != TriggerKind::at_time;
+  armed.left = spec.times ? spec.times->draw(armed.random) : spec.every && again ? INT64_MAX : 1;
+  armed_.push_back(armed);
+}
+
+void FaultScheduler::branch(std::uint64_t step) {
+  std::vector<std::size_t> swarm;
+  for (std::size_t index = 0; index < armed_.size(); ++index) {
+    Armed& armed = armed_[index];
+    armed.random = run_.target.fork_random("fault " + armed.spec->name);
+    if (armed.spec->of_swarm) swarm.push_back(index);
+  }
+  if (!started_ || swarm.empty()) return;
+  Random random = run_.target.fork_random(fmt::format("fault of a branch at {}", step));
+  const std::size_t index = swarm[random.below(swarm.size())];
+  // From within a request, 16 us, to within an election, half a second: each doubling as often.
+  const Duration delay = std::chrono::microseconds{16 << random.below(16)};
+  run_.target.after(delay, [this, index] { fire(index); });
+}
+
+void FaultScheduler::start() {
+  started_ = true;
+  for (std::size_t index = 0; index < armed_.size(); ++index) await_trigger(index);
+}
+
+void FaultScheduler::await_trigger(std::size_t index) {
+  Armed& armed = armed_[index];
+  if (armed.spec->trigger == TriggerKind::on_event) {
+    armed.events_needed = armed.spec->event_count.draw(armed.random);
+    if (armed.spec->source == TriggerSource::event) {
+      awaits_events_ = true;
+    } else {
+      injector_->observe(armed.spec->source, [this](const NodeActivity& activity) { count(activity); });
+    }
+  }
+  if (armed.spec->trigger != TriggerKind::at_time) return;
+  Duration first = armed.spec->at.draw_duration(armed.random);
+  if (armed.spec->every && first.count() == 0) first = armed.spec->every->draw_duration(armed.random);
+  schedule(index, first);
+}
+
+void FaultScheduler::schedule(std::size_t index, Duration delay, EventNode event_node) {
+  Armed& armed = armed_[index];
+  if (over_ || armed.left <= 0 || armed.withdrawn) return;
+  if (armed.left != INT64_MAX) --armed.left;
+  delay += armed.spec->delay.draw_duration(armed.random);
+  ++armed.scheduled;
+  const auto action = [this, index, event_node] {
+    --armed_[index].scheduled;
+    fire(index, event_node);
+  };
+  if (event_node && delay == Duration{} && injector_ != nullptr) return injector_->interrupt(action);
+  start_after(delay, action);
+}
+
+bool FaultScheduler::fire(std::size_t index, EventNode event_node) {
+  if (over_ || armed_[index].withdrawn) return false;
+  roles_.set_event_node(event_node);
+  Armed& armed = armed_[index];
+  const FaultSpec& spec = *armed.spec;
+  firing_ = {};
+  firing_.fault = index;
+  firing_.at = run_.now() - run_.begun;
+  if (is_operator_step(spec.kind)) {
+    start_step(index);
+    return true;
+  }
+  const std::size_t injected = run_.target.fault_statistics().injected();
+  const Injected strikes = inject(spec, armed.random);
+  run_.target.fault_statistics().name_after(injected, fault_info(spec.kind).name);
+  if (strikes.empty()) run_.timeline.add(run_.now(), EntryKind::fault, spec.name + ": no matching target");
+  Duration longest{};
+  for (const AppliedFault& one : strikes) {
+    longest = std::max(longest, one.lasts);
+    run_.quiet.fault(spec.kind, run_.now(), one.lasts);
+    run_.timeline.add(run_.now(), EntryKind::fault, fmt::format("{}: {}", spec.name, one.description), {}, one.lasts, one.id);
+    note_active(index, one);
+  }
+  firing_.lasts = longest;
+  if (on_fire_ && !strikes.empty()) on_fire_(firing_);
+  follow(spec.name, false);
+  start_after(longest, [this, &armed] {
+    if (!armed.withdrawn) follow(armed.spec->name, true);
+  });
+  if (spec.every) schedule(index, spec.every->draw_duration(armed.random), event_node);
+  return !strikes.empty();
+}
+
+// `every` counts from the end of a step, so that a step never overlaps itself.
+void FaultScheduler::start_step(std::size_t index) {
+  Armed& armed = armed_[index];
+  const FaultSpec& spec = *armed.spec;
+  auto targets = spec.node ? roles_.select(*spec.node, armed.random, firing_.node) : std::vector<NodeIndex>{};
+  steps_.start(spec, std::move(targets), armed.random, [this, index, &spec] {
+    follow(spec.name, true);
+    if (spec.every) schedule(index, spec.every->draw_duration(armed_[index].random));
+  });
+  if (on_fire_) on_fire_(firing_);
+  follow(spec.name, false);
+}
+
+void FaultScheduler::follow(const std::string& name, bool end) {
+  if (over_) return;
+  for (std::size_t index = 0; index < armed_.size(); ++index) {
+    const FaultSpec& spec = *armed_[index].spec;
+    if (spec.trigger == TriggerKind::after_fault && spec.after == name && spec.after_end == end) schedule(index, Duration{});
+  }
+}
+
+void FaultScheduler::event(const runtime::ProductEvent& event) {
+  if (event.name == runtime::EventName::node_started) filter_.node_started(event.node);
+  if (awaits_events_) count(event);
+  // A disk call that failed before the heal may return after it. The server then gets the restart that the heal gave others.
+  const bool fails_late = over_ && event.name == runtime::EventName::log_dir_failed && run_.quiet.had_disk_errors(event.node);
+  if (fails_late && restarted_after_heal_.insert(event.node).second)
+    run_.target.after(Duration{}, [this, node = event.node] { run_.target.request_stop(node); });
+}
+
+template <class Occurrence>
+void FaultScheduler::count(const Occurrence& occurrence) {
+  if (over_) return;
+  for (std::size_t index = 0; index < armed_.size(); ++index) {
+    Armed& armed = armed_[index];
+    if (armed.left <= 0 || armed.events_needed == 0 || !filter_.matches(*armed.spec, occurrence)) continue;
+    if (++armed.events_seen < armed.events_needed) continue;
+    armed.events_seen = 0;
+    armed.events_needed = armed.spec->event_count.draw(armed.random);
+    schedule(index, Duration{}, occurrence.node);
+  }
+}
+
+void FaultScheduler::later(Duration lasts, std::function<void()> undo) {
+  run_.target.after(lasts, [this, undo = std::move(undo)] {
+    if (pending_starts_.contains(run_.now())) return waiting_ends_.push_back(undo);
+    if (!over_) undo();
+  });
+}
+
+void FaultScheduler::start_after(Duration delay, std::function<void()> start) {
+  run_.target.after(delay, [this, pending = pending_starts_.insert(run_.now() + delay), start = std::move(start)] {
+    pending_starts_.erase(pending);
+    start();
+    if (over_ || pending_starts_.contains(run_.now())) return;
+    for (const auto& undo : std::exchange(waiting_ends_, {})) undo();
+  });
+}
+
+void FaultScheduler::heal() {
+  over_ = true;
+  restore_cluster();
+}
+
+bool FaultScheduler::disk_filled(NodeIndex node) {
+  if (!filled_disks_.insert(node).second) return false;
+  run_.quiet.fault(FaultKind::disk_capacity, run_.now(), over_ ? Duration{1} : Duration{});
+  run_.quiet.fault_target(FaultKind::disk_capacity, node);
+  run_.timeline.add(run_.now(), EntryKind::event, "its disk is full", run_.node_names[node]);
+  if (over_) enlarge_filled_disks();
+  return true;
+}
+
+// The other disks are likely to be nearly full too.
+void FaultScheduler::enlarge_filled_disks() {
+  if (std::exchange(filled_disks_, {}).empty()) return;
+  for (const ServerNode& server : run_.servers) injector_->double_disk_sizes(server.node);
+  for (const ServerNode& server : run_.destination.servers) injector_->double_disk_sizes(server.node);
+  for (const EnsembleNode& server : run_.ensemble) injector_->double_disk_sizes(server.node);
+  run_.timeline.add(run_.now(), EntryKind::phase, "all disks are doubled in size");
+}
+
+void FaultScheduler::restore_cluster() {
+  run_.quiet.healed(run_.now());
+  run_.start_holds.clear();
+  run_.destination.source_stays_off = false;
+  if (injector_ != nullptr) injector_->heal_network();
+  const auto revive = [this](NodeIndex node) {
+    if (injector_ != nullptr) injector_->heal_node(node);
+  };
+  for (ServerNode& server : run_.servers) {
+    revive(server.node);
+    if (server.absent) continue;
+    server.wanted = true;
+    if (!run_.target.has_process(server.node)) {
+      run_.target.restart(server.node);
+    } else if (server.dir_failed) {
+      run_.target.request_stop(server.node);  // as an operator would, once the disk is well; the supervisor starts it again
+    }
+  }
+  for (EnsembleNode& server : run_.ensemble) {
+    revive(server.node);
+    server.wanted = true;  // it may still be stopping
+    start_again(run_, server.node);
+  }
+  for (ServerNode& server : run_.destination.servers) {
+    revive(server.node);
+    server.wanted = true;
+    start_again(run_, server.node);
+  }
+  enlarge_filled_disks();
+  for (const auto& client : run_.clients) {
+    revive(client->node);
+    if (!client->finished) start_again(run_, client->node);
+  }
+  for (const auto& client : run_.outside_clients) {
+    revive(client->node);
+    start_again(run_, client->node);
+  }
+}
+
+}  // namespace squall::scenarios

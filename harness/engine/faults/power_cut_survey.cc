@@ -1,0 +1,82 @@
+#include "harness/engine/faults/power_cut_survey.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "harness/engine/supervisor.h"
+#include "harness/targets/node_inspector.h"
+
+namespace squall::scenarios {
+namespace {
+
+// Reading the files costs real time.
+constexpr std::size_t surveyed_partitions_max = 256;
+constexpr std::int64_t surveyed_records_max = 100'000;
+
+}  // namespace
+
+PowerCutSurvey::PowerCutSurvey(RunContext& run, const ServerNode& server) : run_{run}, node_{server.node} {
+  const ServerInspector* process = run.inspect(server);
+  History& history = run.checks.history();
+  if (history.size() > surveyed_partitions_max) return;
+  if (process == nullptr) {
+    if (run.inspector != nullptr && server.plan->is_broker) read_directories(server);
+    return;
+  }
+  for (ReplicaStatus& replica : process->replicas()) {
+    const bool is_tracked = history.find(replica.topic, replica.partition) != nullptr;
+    if (!is_tracked || replica.log_end.value() - replica.log_start.value() > surveyed_records_max) continue;
+    std::vector<StoredBatch> batches = run.inspector->stored_batches(node_, replica.path);
+    const std::string_view name = std::string_view{replica.path}.substr(replica.path.rfind('/') + 1);
+    const bool has_hidden_batches = run.atlas.has_damage(name, server.plan->id) &&
+                                    !covers_offsets(batches, std::max(replica.log_start, replica.local_start), replica.log_end);
+    replicas_.push_back({history.partition_id(replica.topic, replica.partition), std::move(replica.path), std::move(batches),
+                         has_hidden_batches});
+  }
+}
+
+// For a server without a process that could list its replicas. A log that is in several directories is left out.
+void PowerCutSurvey::read_directories(const ServerNode& server) {
+  History& history = run_.checks.history();
+  for (PartitionId id = 0; id < history.size(); ++id) {
+    const PartitionHistory& partition = history.partition(id);
+    if (partition.end() > surveyed_records_max) continue;
+    const std::string name = fmt::format("{}-{}", partition.topic(), partition.partition());
+    std::vector<Replica> found;
+    for (const std::string& directory : log_directories_of(server)) {
+      const std::string path = fmt::format("{}/{}", directory, name);
+      found.push_back({id, path, run_.inspector->stored_batches(node_, path), run_.atlas.has_damage(name, server.plan->id)});
+    }
+    if (found.size() > 1) std::erase_if(found, [](const Replica& one) { return one.batches.empty(); });
+    if (found.size() == 1) replicas_.push_back(std::move(found.front()));
+  }
+}
+
+Survivors PowerCutSurvey::survivors() const {
+  Survivors survivors;
+  for (const Replica& replica : replicas_) {
+    survivors[replica.partition] = compare_logs(replica.batches, run_.inspector->stored_batches(node_, replica.path));
+    if (replica.has_hidden_batches) survivors[replica.partition].intact = false;
+  }
+  return survivors;
+}
+
+bool covers_offsets(const std::vector<StoredBatch>& batches, Offset start, Offset end) {
+  Offset next = start;
+  for (const StoredBatch& batch : batches) {
+    if (batch.base > next) break;
+    next = std::max(next, batch.end);
+  }
+  return next >= end;
+}
+
+Survivor compare_logs(const std::vector<StoredBatch>& before, const std::vector<StoredBatch>& after) {
+  if (before.empty()) return {.end = 0, .intact = after.empty()};
+  // A deleted segment may be back.
+  const auto first = std::ranges::find(after, before.front());
+  const auto kept = std::mismatch(before.begin(), before.end(), first, after.end()).first;
+  return {.end = kept == before.begin() ? 0 : std::prev(kept)->end.value(), .intact = before == after};
+}
+
+}  // namespace squall::scenarios

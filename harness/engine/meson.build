@@ -1,0 +1,23 @@
+subdir('faults')
+subdir('operator')
+harness_sources += files(
+  'allowances.cc',
+  'capabilities.cc',
+  'client_settings.cc',
+  'client_versions.cc',
+  'cluster_status.cc',
+  'context.cc',
+  'credentials.cc',
+  'node_states.cc',
+  'nothing_leaks.cc',
+  'phases_drain.cc',
+  'phases_load.cc',
+  'phases_recovery.cc',
+  'phases_shutdown.cc',
+  'quiet_watch.cc',
+  'run_driver.cc',
+  'serve_check.cc',
+  'start_clients.cc',
+  'start_holds.cc',
+  'supervisor.cc',
+)

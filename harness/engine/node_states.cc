@@ -1,0 +1,112 @@
+#include "harness/engine/node_states.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <tuple>
+
+#include "base/plural.h"
+#include "harness/engine/context.h"
+#include "harness/targets/node_inspector.h"
+
+namespace squall::scenarios {
+namespace {
+
+std::string_view process_state(ProcessState state, bool serving) {
+  switch (state) {
+    case ProcessState::stopped: return "not running";
+    case ProcessState::powered_off: return "powered off";
+    case ProcessState::paused: return "paused";
+    case ProcessState::running: return serving ? "running" : "starting";
+  }
+  return "";
+}
+
+std::string ensemble_text(const RunContext& run, const EnsembleNode& one) {
+  const ZooKeeperInspector* process = run.inspect(one);
+  if (process == nullptr) return std::string{process_state(run.target.state(one.node), false)};
+  const ZooKeeperStatus standing = process->status();
+  using Role = ZooKeeperStatus::Role;
+  const std::string role = standing.role == Role::looking ? "is electing a leader"
+                           : standing.role == Role::leading
+                               ? fmt::format("leads epoch {}", standing.epoch)
+                               : fmt::format("follows server {} in epoch {}", standing.leader, standing.epoch);
+  return fmt::format("{}, {}; last applied zxid {:#x}, {}, {}, {}", process_state(run.target.state(one.node), standing.serves),
+                     role, standing.applied.value(), counted(standing.sessions, "session"),
+                     counted(standing.connections, "connection"), counted(standing.znodes, "znode"));
+}
+
+std::string quorum_text(const QuorumStatus& standing) {
+  const std::string role = standing.is_active_controller ? fmt::format("active controller of epoch {}", standing.epoch)
+                           : standing.leader == no_node
+                               ? fmt::format("has no known controller in epoch {}", standing.epoch)
+                               : fmt::format("follows controller {} in epoch {}", standing.leader, standing.epoch);
+  return fmt::format("{}; metadata log start offset {}, end offset {}, committed offset {}", role, standing.log_start,
+                     standing.log_end, standing.committed);
+}
+
+std::string ids_text(const std::vector<NodeId>& nodes) { return fmt::format("[{}]", fmt::join(nodes, ", ")); }
+
+std::string replica_text(const ReplicaStatus& replica, const ClusterView& view) {
+  std::string text = fmt::format("{}-{}: acts as {} in epoch {}, log start offset {}, end offset {}, high watermark {}",
+                                 replica.topic, replica.partition, replica.leads ? "leader" : "follower", replica.leader_epoch,
+                                 replica.log_start, replica.log_end, replica.high_watermark);
+  const auto known = replica.leads ? view.partition(replica.topic, replica.partition) : std::nullopt;
+  if (!known) return text;
+  const std::string leader = known->leader == no_node ? "no leader" : fmt::format("leader {}", known->leader);
+  return text + fmt::format("; the cluster's latest metadata has {}, ISR {}, replicas {}", leader, ids_text(known->in_sync),
+                            ids_text(known->replicas));
+}
+
+std::string_view stage_text(OpenRequest::Stage stage) {
+  switch (stage) {
+    case OpenRequest::Stage::unread: return "has not been read";
+    case OpenRequest::Stage::unanswered: return "was read, but has no response yet";
+    case OpenRequest::Stage::answered: return "has a response that has not been read";
+  }
+  return "";
+}
+
+bool wants_no_answer(const RunContext& run, const OpenRequest& request) {
+  return request.api == "Produce" && std::ranges::any_of(run.clients, [&](const auto& client) {
+           return client->node == request.from && run.plan.workloads[client->workload].acks == "0";
+         });
+}
+
+void add_waits(RunContext& run, std::vector<OpenRequest> requests, std::vector<NodeState>& states) {
+  constexpr Duration usual = std::chrono::seconds{1};  // a Fetch waits for half of it when all is well
+  constexpr std::size_t told_max = 20;
+  std::erase_if(requests, [&](const OpenRequest& one) { return run.now() - one.sent < usual || wants_no_answer(run, one); });
+  std::ranges::sort(requests, {}, [](const OpenRequest& one) { return std::tie(one.sent, one.from, one.to, one.api); });
+  for (std::size_t at = 0; at < std::min(told_max, requests.size()); ++at) {
+    const OpenRequest& one = requests[at];
+    states.push_back({run.node_names[one.from],
+                      fmt::format("waits for {}: its {} request, sent {} ago, {}", run.node_names[one.to], one.api,
+                                  show(run.now() - one.sent), stage_text(one.stage)),
+                      {}});
+  }
+  if (requests.size() > told_max)
+    states.push_back({"others", "wait for " + counted(requests.size() - told_max, "more response"), {}});
+}
+
+}  // namespace
+
+std::vector<NodeState> node_states(RunContext& run) {
+  std::vector<NodeState> states;
+  const auto add_server = [&](const ServerNode& server, const ClusterView& view) {
+    NodeState state{server.name, std::string{process_state(run.target.state(server.node), server.serving)}, {}};
+    if (const ServerInspector* process = run.inspect(server)) {
+      if (const auto standing = process->quorum()) state.process += ", " + quorum_text(*standing);
+      for (const auto& replica : process->replicas()) state.replicas.push_back(replica_text(replica, view));
+    }
+    states.push_back(std::move(state));
+  };
+  for (const ServerNode& server : run.servers) add_server(server, run.view());
+  for (const ServerNode& server : run.destination.servers) add_server(server, *run.destination.view);
+  for (const EnsembleNode& one : run.ensemble) states.push_back({one.name, ensemble_text(run, one), {}});
+  if (const NodeInspector* inspector = run.target.inspector()) add_waits(run, inspector->open_requests(), states);
+  return states;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,9 @@
+harness_cold_sources += files(
+  'alter_config.cc',
+  'membership.cc',
+  'operator_steps.cc',
+  'reassign.cc',
+  'rolling_restart.cc',
+  'running_step.cc',
+  'settings_tracker.cc',
+)

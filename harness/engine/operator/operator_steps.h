@@ -1,0 +1,50 @@
+// Runs the operator steps of a scenario, each in a fiber of the control node, and accounts for how each one ended.
+#pragma once
+
+#include <expected>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "harness/engine/context.h"
+
+namespace squall::scenarios {
+
+struct OperatorState;
+class RunningStep;
+
+class OperatorSteps {
+ public:
+  explicit OperatorSteps(RunContext& run);
+
+  // `targets` are the nodes that the step's selector named. `on_done` is called only if the step succeeds.
+  void start(const FaultSpec& spec, std::vector<NodeIndex> targets, Random& random, std::function<void()> on_done);
+  // Sets the procedure of the steps for which `is_link_step` holds. Its error is the reason for a rejection.
+  using Procedure = std::function<std::expected<void, std::string>(RunningStep&, Random&)>;
+  void set_link_procedure(Procedure procedure) { link_procedure_ = std::move(procedure); }
+  [[nodiscard]] bool idle() const;
+  [[nodiscard]] bool is_running(std::string_view name) const;
+  // Whether steps are running, and all of them are of a kind that waits for replicas to catch up.
+  [[nodiscard]] bool only_moves_data() const;
+  // Leaves the running steps unfinished for the rest of the run, without a violation. Returns their names.
+  [[nodiscard]] std::vector<std::string> suspend();
+  [[nodiscard]] bool are_suspended() const;
+  // The run is conclusive even if this step never starts.
+  void make_optional(const std::string& name) { accounted_.insert(name); }
+  // The time that running steps get after the heal.
+  [[nodiscard]] Duration time_limit() const;
+  // Reports each unfinished step as a violation. Returns one line for each step that was rejected or never started and that no
+  // earlier call returned; these make the run inconclusive.
+  [[nodiscard]] std::vector<std::string> conclude();
+
+ private:
+  RunContext& run_;
+  std::shared_ptr<OperatorState> state_;  // shared with the fibers, which are unwound after this object is destroyed
+  std::set<std::string> accounted_;       // the names of steps that started, or were reported as never started
+  std::vector<std::string> problems_;
+  Procedure link_procedure_;
+};
+
+}  // namespace squall::scenarios

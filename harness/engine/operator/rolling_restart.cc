@@ -1,0 +1,123 @@
+// Restarts servers one by one with a controlled shutdown, optionally with new settings.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "harness/engine/operator/procedures.h"
+#include "harness/engine/supervisor.h"
+#include "harness/scenario/plan/server_config.h"
+
+namespace squall::scenarios {
+namespace {
+
+bool was_removed(RunContext& run, NodeIndex node) {
+  const ServerNode* server = run.server_at(node);
+  return server != nullptr && server->absent;
+}
+
+void await_serving(RunningStep& step, NodeIndex node) {
+  step.wait_until(step.run.node_names[node] + " to serve", [&] {
+    if (const ServerNode* server = step.run.server_at(node))
+      return server->absent || (server->serving && step.run.is_up(*server));
+    const EnsembleNode& member = *step.run.ensemble_at(node);
+    return step.run.is_up(member) && step.run.status_of(member).serves;
+  });
+}
+
+// A crashed broker stays in the ISR until its session ends, so liveness counts too. A corrupt replica may never catch up.
+std::optional<std::string> first_under_replicated(RunningStep& step) {
+  const RunningStep::Image image = step.image();
+  const auto damaged = [&](NodeId id) { return step.run.atlas.damaged_servers().contains(id); };
+  for (const auto& [name, topic] : image->topics) {
+    for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
+      const raft::PartitionImage& partition = topic->partitions[index];
+      const auto healthy = [&](NodeId id) {
+        const ServerNode* broker = step.find_broker(id);
+        return partition.adding_replicas().contains(id) ||
+               (broker != nullptr && broker->serving && partition.in_sync_replicas.contains(id));
+      };
+      if (std::ranges::all_of(partition.replicas, healthy) || std::ranges::any_of(partition.replicas, damaged)) continue;
+      return fmt::format("{}/{}", name, index);
+    }
+  }
+  return std::nullopt;
+}
+
+void await_full_isr(RunningStep& step) {
+  if (!step.run.plan.has_brokers()) return;
+  step.wait_until("an active controller", [&] { return step.run.has_active_controller(); });
+  while (const auto partition = first_under_replicated(step)) step.wait("the full ISR of " + *partition);
+}
+
+StepResult edit_properties(ServerNode& server, const ConfigEntries& settings) {
+  auto config = with_settings(*server.config, settings);
+  if (!config) return std::unexpected(config.error());
+  server.config = std::make_shared<const broker::BrokerConfig>(std::move(*config));
+  return {};
+}
+
+void await_process(RunningStep& step, NodeIndex node) {
+  step.wait_until(step.run.node_names[node] + " to start",
+                  [&] { return step.run.target.has_process(node) || was_removed(step.run, node); });
+}
+
+// Returns when the process has exited. It starts again `down` later.
+StepResult stop_for(RunningStep& step, NodeIndex node, Duration down) {
+  RunContext& run = step.run;
+  await_process(step, node);
+  if (was_removed(run, node)) return {};
+  if (ServerNode* server = run.server_at(node)) {
+    if (auto edited = edit_properties(*server, step.spec.step.config); !edited) return edited;
+    server->wanted = false;
+    server->serving = false;
+  } else {
+    run.ensemble_at(node)->wanted = false;
+  }
+  step.note(fmt::format("{} stops for {}", step.run.node_names[node], show(down)), down);
+  const auto release = run.start_holds.hold(node, 0);
+  const std::uint32_t incarnation = run.target.incarnation(node);
+  while (run.target.has_process(node) && run.target.incarnation(node) == incarnation) {
+    run.target.request_stop(node);
+    step.wait(step.run.node_names[node] + " to stop");
+  }
+  // The heal may start it sooner.
+  run.target.after(down, [&run, node, release, stopped = run.target.incarnation(node)] {
+    if (run.stopping) return;
+    release();
+    if (run.target.incarnation(node) == stopped) start_again(run, node);
+  });
+  return {};
+}
+
+}  // namespace
+
+StepResult run_rolling_restart(RunningStep& step, std::span<const NodeIndex> targets, Random& random) {
+  if (targets.empty()) return std::unexpected("`node` matches no server");
+  const ConfigEntries& settings = step.spec.step.config;
+  const std::string wait = step.spec.value("wait").draw_word(random);
+  std::vector<std::string> names;
+  for (NodeIndex node : targets) names.push_back(step.run.node_names[node]);
+  step.begin(fmt::format("rolling restart of {}{}{}", fmt::join(names, ", "), settings.empty() ? "" : " with ",
+                         settings_text(settings)),
+             names.front());
+  const SettingsTracker::Change change = step.shared.settings.begin(step.run, step.spec.step);
+  for (ServerNode& server : step.run.servers) {
+    if (!server.absent) continue;  // a broker that is added later starts with the new settings
+    if (auto edited = edit_properties(server, settings); !edited) return edited;
+  }
+  for (NodeIndex node : targets) {
+    if (node != targets.front()) step.sleep(step.spec.value("pause").draw_duration(random));
+    if (wait == "isr") await_full_isr(step);
+    if (auto stopped = stop_for(step, node, step.spec.value("for").draw_duration(random)); !stopped) return stopped;
+    if (wait == "started") await_process(step, node);
+    if (wait != "isr") continue;
+    await_serving(step, node);
+    await_full_isr(step);
+  }
+  for (NodeIndex node : targets) await_serving(step, node);
+  step.shared.settings.commit(step.run, change);
+  return {};
+}
+
+}  // namespace squall::scenarios

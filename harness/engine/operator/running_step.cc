@@ -1,0 +1,111 @@
+#include "harness/engine/operator/running_step.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "runtime/deadline.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr Duration step_request_timeout = std::chrono::seconds{5};
+constexpr Duration step_poll_interval = std::chrono::milliseconds{100};
+
+}  // namespace
+
+std::string error_text(const client::Outcome& outcome) {
+  return fmt::format("{}{}{}", protocol::to_string(outcome.code), outcome.message.empty() ? "" : ": ", outcome.message);
+}
+
+RunningStep::RunningStep(RunContext& context, OperatorState& state, const FaultSpec& fault, StepId step_id)
+    : run{context}, shared{state}, spec{fault}, id{step_id} {}
+
+client::Admin& RunningStep::admin() {
+  if (!admin_) admin_.emplace(run.control_world(), run.cluster_options("operator", step_request_timeout));
+  return *admin_;
+}
+
+void RunningStep::begin(std::string description, const std::string& target) {
+  description_ = std::move(description);
+  fault_ = run.record_effective_fault(fault_info(spec.kind).name, target);
+  run.timeline.add(run.now(), EntryKind::fault, fmt::format("{}: {}", spec.name, description_), {}, {}, fault_);
+  entry_ = run.timeline.entries().size() - 1;
+}
+
+void RunningStep::note(const std::string& text, Duration lasts) {
+  run.timeline.add(run.now(), EntryKind::event, fmt::format("{}: {}", spec.name, text), {}, lasts);
+}
+
+void RunningStep::end(const StepResult& result) {
+  if (fault_ != 0) run.timeline.end(entry_, run.now());
+  if (result) {
+    run.timeline.add(run.now(), EntryKind::heal,
+                     fmt::format("{}: done after {}: {}", spec.name, show(run.timeline.entries()[entry_].lasts), description_));
+  } else {
+    run.timeline.add(run.now(), EntryKind::fault, fmt::format("{}: rejected: {}", spec.name, result.error()));
+  }
+  if (admin_) admin_->close();
+}
+
+void RunningStep::sleep(Duration time) {
+  runtime::sleep_for(run.control_world(), time);
+  while (shared.suspended) run.control_world().park();
+}
+
+void RunningStep::wait(std::string awaited) {
+  shared.running[id].awaited = std::move(awaited);
+  sleep(step_poll_interval);
+}
+
+void RunningStep::wait_until(const std::string& awaited, const std::function<bool()>& done) {
+  while (!done()) wait(awaited);
+}
+
+RunningStep::Image RunningStep::image() {
+  while (true) {
+    if (Image newest = run.newest_image([this](const ServerNode& one) { return one.serving && run.is_up(one); })) return newest;
+    wait("a live server");
+  }
+}
+
+client::Outcome RunningStep::request(const std::string& what,
+                                     const std::function<client::Result<client::Outcome>(Instant)>& send) {
+  for (bool first = true;; first = false) {
+    const auto outcome = send(runtime::deadline_in(run.control_world(), step_request_timeout));
+    if (outcome && (outcome->done() || !protocol::is_retriable(outcome->code))) return *outcome;
+    const std::string error = outcome ? error_text(*outcome) : outcome.error().to_string();
+    if (first) note(fmt::format("retrying {} ({})", what, error));
+    wait(fmt::format("{} ({})", what, error));
+    (void)admin().cluster().refresh(runtime::deadline_in(run.control_world(), step_request_timeout));
+  }
+}
+
+StepResult RunningStep::alter(client::ConfigResource type, const std::string& name,
+                              std::span<const client::ConfigChange> changes) {
+  const client::Outcome outcome = request("the config change", [&](Instant deadline) -> client::Result<client::Outcome> {
+    // An admin workload may delete one of its topics while that is being moved.
+    const bool temporary = type == client::ConfigResource::topic && name != offsets_topic &&
+                           std::ranges::count(run.plan.topics, name, &TopicPlan::name) == 0;
+    if (temporary && image()->find(name) == nullptr) return client::Outcome{};
+    return admin().alter_configs(type, name, changes, deadline);
+  });
+  return outcome.done() ? StepResult{} : std::unexpected(error_text(outcome));
+}
+
+StepResult RunningStep::exclusively(const std::function<StepResult()>& change) {
+  wait_until("another step's config change", [this] { return !shared.configuring; });
+  shared.configuring = true;
+  StepResult result = change();
+  shared.configuring = false;
+  return result;
+}
+
+const ServerNode* RunningStep::find_broker(NodeId broker) const {
+  for (const ServerNode& server : run.servers) {
+    if (server.plan->id == broker && server.is_current_broker()) return &server;
+  }
+  return nullptr;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,89 @@
+#include "harness/engine/quiet_watch.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "harness/engine/allowances.h"
+#include "harness/targets/node_inspector.h"
+#include "raft/metadata/metadata_image.h"
+
+namespace squall::scenarios {
+namespace {
+
+bool has_full_isr_everywhere(const raft::MetadataImage& image) {
+  for (const auto& [name, topic] : image.topics) {
+    for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
+      const raft::PartitionImage& partition = topic->partitions[index];
+      if (partition.leader == no_node || partition.in_sync_replicas.size() < partition.replicas.size()) return false;
+    }
+  }
+  return true;
+}
+
+bool is_process_stop(std::string_view kind) {
+  return std::ranges::any_of(std::array{FaultKind::crash, FaultKind::restart, FaultKind::kill_client, FaultKind::power_cut},
+                             [&](FaultKind one) { return fault_info(one).name == kind; });
+}
+
+}  // namespace
+
+QuietWatch::QuietWatch(RunContext& run, std::function<bool()> operator_busy)
+    : run_{run}, operator_busy_{std::move(operator_busy)} {
+  run_.quiet.set_probe([this] { return is_operating() || run_.target.fault_statistics().injected() != effects_.size(); });
+}
+
+void QuietWatch::follow_settings() {
+  if (configs_ && std::ranges::equal(*configs_, run_.servers, {}, {}, &ServerNode::config)) return;
+  if (!configs_) costs_ = run_.target.hardware_costs();
+  configs_.emplace();
+  for (const ServerNode& server : run_.servers) configs_->push_back(server.config);
+  if (costs_ && run_.inspector != nullptr) run_.quiet.set_allowances(allowances_of(run_, *costs_));
+}
+
+// A fault is active at least when it is injected and whenever it has an effect.
+void QuietWatch::follow_fault_statistics() {
+  const std::vector<FaultEntry>& faults = run_.target.fault_statistics().entries();
+  for (std::size_t at = 0; at < faults.size(); ++at) {
+    const bool is_new = at == effects_.size();
+    if (is_new) effects_.push_back(0);
+    if (std::exchange(effects_[at], faults[at].effects) == faults[at].effects && !is_new) continue;
+    run_.quiet.disturb(run_.now(), !is_process_stop(faults[at].kind));
+  }
+}
+
+bool QuietWatch::is_healthy() const {
+  for (const EnsembleNode& server : run_.ensemble) {
+    if (!run_.is_up(server) || !run_.inspect(server)->status().serves) return false;
+  }
+  if (!run_.plan.has_brokers()) return true;
+  const auto image = run_.newest_image();
+  if (image == nullptr || !run_.has_active_controller()) return false;
+  const NodeId controller = run_.view().active_controller();
+  for (const ServerNode& server : run_.servers) {
+    if (server.absent) continue;
+    const ServerInspector* process = run_.inspect(server);
+    if (process == nullptr || !server.serving || server.dir_failed || !run_.is_up(server)) return false;
+    if (server.plan->is_broker && !image->is_active(server.plan->id)) return false;
+    if (!run_.znodes_decide && process->quorum_leader() != controller) return false;
+  }
+  return has_full_isr_everywhere(*image);
+}
+
+// A Produce with acks=0 never gets a response, and a member may wait for its group for minutes.
+bool QuietWatch::is_drained() const {
+  return std::ranges::none_of(run_.inspector->open_requests(), [&](const OpenRequest& request) {
+    const bool may_stay_open = request.api == "Produce" || request.api == "JoinGroup" || request.api == "SyncGroup";
+    const bool exempt = may_stay_open && request.stage == OpenRequest::Stage::unanswered;
+    return request.sent <= run_.quiet.disturbed_until() && !exempt;
+  });
+}
+
+void QuietWatch::sample() {
+  follow_settings();
+  follow_fault_statistics();
+  if (is_operating()) run_.quiet.disturb(run_.now(), true);
+  if (run_.quiet.in_aftermath(run_.now())) run_.quiet.sample(run_.now(), is_healthy(), is_drained());
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,152 @@
+#include "harness/features/api/conformance/api_client.h"
+
+#include "base/assert.h"
+#include "broker/config/config.h"
+#include "protocol/api.h"
+#include "protocol/internal_topics.h"
+#include "raft/metadata/metadata_image.h"
+
+namespace squall::scenarios::conformance {
+
+ApiClient::ApiClient(RunContext& its_run, const ClientNode& node, runtime::World& its_world)
+    : run{its_run},
+      world{its_world},
+      plan{its_run.plan.workloads[node.workload]},
+      random{its_world.fork_random("conformance")},
+      node_{node},
+      name_{node.name},
+      prefix_{fmt::format("api-{}-{}-{}", node.workload + 1, node.number + 1, node.incarnations)} {}
+
+std::vector<std::int32_t> ApiClient::broker_ids() {
+  std::vector<std::int32_t> ids;
+  for (const ServerNode& server : run.servers) {
+    if (server.is_current_broker() && !server.leaving) ids.push_back(server.plan->id.value());
+  }
+  for (std::size_t left = ids.size(); left > 1; --left) std::swap(ids[left - 1], ids[random.below(left)]);
+  return ids;
+}
+
+bool ApiClient::connect_to_any() {
+  const std::vector<std::int32_t> ids = broker_ids();
+  return !ids.empty() && connect_to(NodeId{ids.front()});
+}
+
+bool ApiClient::connect_to(NodeId broker) {
+  disconnect();
+  const auto server = std::ranges::find(run.servers, broker, [](const ServerNode& one) { return one.plan->id; });
+  if (server == run.servers.end() || !server->plan->is_broker) return false;
+  broker_ = &*server;
+  round_start_ = run.now();
+  damage_at_start_ = count_damage();
+  began_with_damage_ = has_damaged_log();
+  auto opened = client::Connection::open(world, run.target.endpoint(server->node, ListenerKind::client),
+                                         run.cluster_options(name_, plan.request_timeout, &node_).connection);
+  if (!opened) return false;
+  connection_ = std::move(*opened);
+  ended_ = false;
+  return true;
+}
+
+void ApiClient::disconnect() { connection_.reset(); }
+
+// A round can take minutes if each write waits for a follower's long poll, but a workload must exit when the run ends.
+bool ApiClient::is_out_of_time() {
+  if (run.sending) return false;
+  if (!stop_by_) stop_by_ = run.now() + std::chrono::seconds{10};
+  return run.now() > *stop_by_;
+}
+
+void ApiClient::await_metadata() {
+  if (is_active() && is_quiet()) world.sleep_until(world.now() + run.quiet.allowances().response);
+}
+
+void ApiClient::note_failure(const client::Error& error) {
+  SQUALL_ASSERT(error.failure != client::Failure::unsupported, "a request has only fields that its version can carry");
+  expect(error.failure != client::Failure::malformed, "has a response that cannot be decoded");
+  // A coordinator that is not available closes the connection of an OffsetFetch.
+  const bool may_close = !is_quiet() || static_cast<protocol::ApiKey>(api_) == protocol::ApiKey::offset_fetch;
+  expect(error.failure != client::Failure::disconnected || may_close, "made the broker close the connection");
+  disconnect();
+}
+
+bool ApiClient::may_be_transient(Code code) const {
+  switch (code) {
+    // The request's timeout may be short, and the first request for a group creates the offsets topic.
+    case Code::request_timed_out:
+    case Code::coordinator_load_in_progress:
+    case Code::coordinator_not_available:
+    case Code::not_coordinator: return true;
+    case Code::kafka_storage_error:
+      return run.quiet.had_disk_errors() || run.quiet.had_data_destroyed() || run.plan.disk_size.has_value();
+    case Code::not_controller:
+    case Code::not_leader_or_follower:
+    case Code::leader_not_available:
+    case Code::not_enough_replicas:
+    case Code::not_enough_replicas_after_append:
+    case Code::unknown_topic_or_partition:
+    case Code::unknown_topic_id: return !is_quiet();
+    default: return false;
+  }
+}
+
+bool ApiClient::expect_code(std::int16_t code, Code expected, std::string_view subject, std::initializer_list<Code> if_stale) {
+  const auto got = static_cast<Code>(code);
+  if (got == expected) return passed();
+  ended_ = true;
+  // A leader returns these errors only after the controller has confirmed it, which may take two long polls of the metadata
+  // log.
+  const bool is_unconfirmed = got == Code::not_leader_or_follower &&
+                              (expected == Code::out_of_order_sequence_number || expected == Code::offset_out_of_range) &&
+                              broker_->config->milliseconds("controller.quorum.request.timeout.ms") <
+                                  std::chrono::seconds{1} + run.quiet.allowances().response;
+  const bool is_explained = is_unconfirmed || may_be_transient(got) || (std::ranges::count(if_stale, got) > 0 && !is_quiet());
+  expect(is_explained, "for {} returned {} instead of {}", subject, protocol::to_string(got), protocol::to_string(expected));
+  return false;
+}
+
+bool ApiClient::may_use_log(std::string_view log) const {
+  return log.contains(prefix_ + "-") || (uses_groups_ && log.starts_with(protocol::offsets_topic_name));
+}
+
+// The atlas does not follow the repair of this client's topics, so their damage lasts until they are deleted.
+bool ApiClient::has_damaged_log() const {
+  return std::ranges::any_of(run.atlas.damaged_replicas(), [this](const auto& replica) {
+    const auto& [log, server] = replica;
+    if (!may_use_log(log) || !run.atlas.is_unrepaired(server, log)) return false;
+    const auto image = run.newest_image();
+    return image == nullptr || image->find(std::string_view{log}.substr(0, log.rfind('-'))) != nullptr;
+  });
+}
+
+std::size_t ApiClient::count_damage() const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(run.atlas.damaged_replicas(), [this](const auto& replica) { return may_use_log(replica.first); }));
+}
+
+// Without its metadata, or with a corrupt log that the round uses, a broker may respond with anything.
+bool ApiClient::is_waived() const {
+  return run.checks.metadata().destroyed() || !run.atlas.unlocated_damage().empty() || began_with_damage_ ||
+         count_damage() != damage_at_start_;
+}
+
+bool ApiClient::passed() {
+  run.checks.service().conforms->expect(true, run.now(), [] { return std::string{}; });
+  return true;
+}
+
+void ApiClient::violated(std::string_view problem) {
+  ended_ = true;
+  if (!held_) {
+    held_ = fmt::format("{} v{} from {} to {} {}", protocol::to_string(static_cast<protocol::ApiKey>(api_)), version_, name_,
+                        broker_->name, problem);
+  }
+  if (!holding_) release_violations(true);
+}
+
+void ApiClient::release_violations(bool confirmed) {
+  if (held_ && confirmed && !is_waived()) run.checks.service().conforms->expect(false, run.now(), [&] { return *held_; });
+  held_.reset();
+  holding_ = false;
+}
+
+}  // namespace squall::scenarios::conformance

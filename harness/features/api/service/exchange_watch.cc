@@ -1,0 +1,416 @@
+#include "harness/features/api/service/exchange_watch.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+#include <utility>
+
+#include "base/crc32c.h"
+#include "harness/engine/allowances.h"
+#include "harness/features/zookeeper/history/znode_checks.h"
+#include "harness/targets/node_inspector.h"
+#include "harness/verdict/impact/impact.h"
+#include "protocol/api.h"
+#include "raft/metadata/metadata_image.h"
+#include "raft/quorum/config.h"
+#include "runtime/events.h"
+#include "runtime/metrics.h"
+
+namespace squall::scenarios {
+namespace {
+
+using protocol::ApiKey;
+using KafkaError = protocol::ErrorCode;
+
+// Whether a key or a value of any setting contains `word`, at the start or after an operator step.
+bool settings_mention(const Plan& plan, std::string_view word) {
+  const auto in = [word](const DrawnConfig& config) {
+    return std::ranges::any_of(config,
+                               [word](const auto& one) { return one.first.contains(word) || one.second.contains(word); });
+  };
+  return in(plan.config) || in(plan.broker_config) ||
+         std::ranges::any_of(plan.topics, [&](const TopicPlan& topic) { return in(topic.config); }) ||
+         std::ranges::any_of(plan.faults, [](const FaultSpec& fault) { return !fault.step.config.empty(); });
+}
+
+// The quiet periods and allowances are those of the source cluster, without a WAN.
+bool involves_destination(const RunContext& run, const Exchange& exchange) {
+  return run.destination.has_node(exchange.client) || run.destination.has_node(exchange.server);
+}
+
+bool is_group_api(ApiKey api) {
+  return (api >= ApiKey::offset_commit && api <= ApiKey::list_groups) || api == ApiKey::consumer_group_heartbeat;
+}
+
+// A coordinator responds once its writes to the offsets topic are committed.
+bool waits_for_offsets_topic(ApiKey api) {
+  return api == ApiKey::delete_groups || api == ApiKey::offset_delete || api == ApiKey::consumer_group_describe;
+}
+
+bool is_transaction_api(ApiKey api) { return api >= ApiKey::add_partitions_to_txn && api <= ApiKey::txn_offset_commit; }
+
+// The transaction checks judge whether a producer was fenced for a cause.
+bool is_transaction_outcome(ApiKey api, KafkaError code) {
+  using enum protocol::ErrorCode;
+  constexpr std::array codes{invalid_producer_epoch,    producer_fenced,       invalid_producer_id_mapping,
+                             invalid_txn_state,         transaction_abortable, concurrent_transactions,
+                             coordinator_not_available, not_coordinator,       coordinator_load_in_progress,
+                             network_exception};
+  return (api == ApiKey::produce || api == ApiKey::init_producer_id) && std::ranges::count(codes, code) > 0;
+}
+
+bool is_from_transactional_client(RunContext& run, const Exchange& exchange) {
+  const ClientNode* const client = run.client_at(exchange.client);
+  return client != nullptr && run.plan.workloads[client->workload].is_transactional();
+}
+
+// A client may keep asking for a topic that an admin client has deleted, or has failed to create.
+bool reports_only_absent_topics(const RunContext& run, const ResponseSummary& summary) {
+  const auto is_absent = [&run](const std::string& topic) {
+    if (std::ranges::count(run.plan.topics, topic, &TopicPlan::name) > 0) return false;
+    return !run.plan.is_cluster() || !run.view().partition(topic, 0);  // a single node's view has every topic
+  };
+  return summary.unknown_topics.size() == summary.errors.size() && std::ranges::all_of(summary.unknown_topics, is_absent);
+}
+
+bool may_have_lost_metadata(RunContext& run) {
+  return run.quiet.had_data_destroyed() &&
+         (run.atlas.may_lose_metadata() || run.checks.metadata().destroyed() || run.checks.znodes().survive->destroyed());
+}
+
+// A throttled connection is not read, so its requests wait without a fault.
+bool may_be_over_quota(RunContext& run, const Exchange& exchange) {
+  const ClientNode* client = run.plan.security ? run.client_at(exchange.client) : nullptr;
+  if (client == nullptr) return false;
+  const WorkloadPlan& workload = run.plan.workloads[client->workload];
+  const auto limits_it = [&](const WorkloadPlan& one) { return one.user == workload.user && !one.quota.empty(); };
+  return std::ranges::count(workload.operations, AdminOperation::test_access) > 0 ||
+         std::ranges::any_of(run.plan.workloads, limits_it);
+}
+
+// Reads from the object store fail while a fault affects it, and in its aftermath.
+bool is_store_failure(RunContext& run, const Exchange& exchange, KafkaError code) {
+  const bool reads = exchange.api == ApiKey::fetch || exchange.api == ApiKey::list_offsets;
+  if (!run.plan.store || !reads || run.quiet.covers(exchange.sent)) return false;
+  // A lookup also times out while __remote_log_metadata is unavailable.
+  if (code == KafkaError::request_timed_out) return exchange.api == ApiKey::list_offsets;
+  return std::ranges::any_of(run.target.fault_statistics().entries(), [code](const FaultEntry& fault) {
+    if (fault.effects == 0 || !fault.kind.starts_with("store_")) return false;
+    return code == KafkaError::kafka_storage_error || (code == KafkaError::corrupt_message && fault.kind == "store_damage");
+  });
+}
+
+// The round trips for an index and for blocks, after those of the reads that queue before it.
+Duration store_read_time(const Plan& plan) {
+  if (!plan.store) return {};
+  constexpr std::int64_t round_trips = 16;
+  constexpr Duration longest = std::chrono::minutes{1};
+  if (plan.broker_value("remote.log.manager.fetch.max.bytes.per.second")) return longest;
+  return round_trips * std::min(Duration{plan.store->latency.greatest()}, longest);
+}
+
+}  // namespace
+
+ExchangeWatch::ExchangeWatch(RunContext& run)
+    : run_{run},
+      checks_{run.checks.service()},
+      committed_(run.servers.size()),
+      appended_(run.servers.size()),
+      remote_read_at_(run.servers.size()),
+      cache_waits_(run.servers.size()),
+      may_compact_{settings_mention(run.plan, "compact")},
+      may_throttle_{settings_mention(run.plan, "throttled")} {}
+
+SenderKind ExchangeWatch::sender_of(const Exchange& exchange) const {
+  if (exchange.client < run_.servers.size()) return SenderKind::server;
+  return exchange.client == run_.control ? SenderKind::harness : SenderKind::workload;
+}
+
+std::string ExchangeWatch::subject(const Exchange& exchange) const {
+  return fmt::format("{} from {} to {}", protocol::to_string(exchange.api), run_.node_names[exchange.client],
+                     run_.node_names[exchange.server]);
+}
+
+void ExchangeWatch::event(const runtime::ProductEvent& event) {
+  using enum runtime::EventName;
+  if (event.node >= run_.servers.size()) return;
+  switch (event.name) {
+    case high_watermark_moved: return note_progress(committed_, event, 0);
+    case records_appended: return note_progress(appended_, event, 1);
+    case remote_read: return note_remote_read(event);
+    case log_damaged:
+    case log_repaired:
+    case log_refilled:
+    case records_lost: return reported_damage_.note(event);
+    case remote_read_failed: return remote_read_failures_.note(run_, event);
+    case log_truncated:
+    case log_recovered:
+    case log_removed:
+      for (auto* servers : {&committed_, &appended_}) (*servers)[event.node].clear();
+      [[fallthrough]];
+    case leader_elected:
+    case topic_created:
+    case topic_deleted:
+    case partitions_added:
+    case isr_shrunk:
+    case isr_expanded: metadata_changed_ = event.at; return;
+    default: return;
+  }
+}
+
+// Both events name the partition first and an offset last. `past` is added to that offset.
+void ExchangeWatch::note_progress(std::vector<ProgressByPartition>& servers, const runtime::ProductEvent& event,
+                                  std::int64_t past) {
+  if (run_.quiet.disturbed_until() >= event.at || !run_.quiet.allowances().has_room) return;
+  const auto* partition = std::get_if<std::string_view>(&event.fields.front().value);
+  const auto* offset = std::get_if<std::int64_t>(&event.fields.back().value);
+  if (partition == nullptr || offset == nullptr) return;
+  Progress& progress = servers[event.node][*partition];
+  if (progress.newer.at != end_of_time && event.at < progress.newer.at + run_.quiet.allowances().response) return;
+  progress.older = std::exchange(progress.newer, {.at = event.at, .end = *offset + past});
+}
+
+void ExchangeWatch::note_remote_read(const runtime::ProductEvent& event) {
+  const auto* partition = std::get_if<std::string_view>(&event.fields.front().value);
+  if (partition != nullptr) remote_read_at_[event.node][*partition] = event.at;
+}
+
+// Only the simulator provides a store, and it has a `World` for each running server too.
+void ExchangeWatch::note_cache_waits() {
+  if (!run_.plan.store) return;
+  for (const ServerNode& server : run_.servers) {
+    if (run_.inspector->server(server.node) == nullptr) continue;
+    const auto& counters = run_.target.world(server.node).metrics().counters();
+    const auto found = counters.find("squall_broker_remote_cache_waits_total");
+    const std::uint64_t count = found == counters.end() ? 0 : found->second.value;
+    CacheWaits& waits = cache_waits_[server.node];
+    if (count > std::exchange(waits.count, count)) waits.rose_at = run_.now();
+  }
+}
+
+// Readers take turns in a full cache, so the other readers determine how long such a Fetch waits.
+bool ExchangeWatch::may_have_queued_for_cache(const Exchange& exchange, const std::string& partition) const {
+  const Instant* const read_at = remote_read_at_[exchange.server].find(partition);
+  return read_at != nullptr && *read_at >= exchange.first_in_line &&
+         cache_waits_[exchange.server].rose_at >= exchange.first_in_line;
+}
+
+void ExchangeWatch::answered(const Exchange& exchange) {
+  note_cache_waits();
+  if (involves_destination(run_, exchange)) return;
+  if (is_group_api(exchange.api) || !exchange.awaited || exchange.injected) return;
+  const auto api = static_cast<std::uint16_t>(exchange.api);
+  Route& route = routes_[std::uint64_t{exchange.client} << 40U | std::uint64_t{exchange.server} << 16U | api];
+  const ResponseSummary* summary = reader_.read(exchange);
+  if (summary != nullptr) {
+    checks_.responses->expect(summary->defect.empty() || run_.quiet.had_data_destroyed(), run_.now(),
+                              [&] { return fmt::format("{} got a response with {}", subject(exchange), summary->defect); });
+    if (!summary->errors.empty() && !may_be_invalid(exchange)) judge_errors(exchange, *summary, route);
+    if (summary->producer_ids > 0 && !is_from_transactional_client(run_, exchange)) judge_producer_ids(exchange, *summary);
+    if (!summary->records.empty()) judge_fetch_wait(exchange, *summary);
+  }
+  judge_duration(exchange, summary);
+  if (!may_be_invalid(exchange)) judge_repetition(exchange, summary, route);
+}
+
+// In ZooKeeper mode, a broker forwards elections and reassignments as its own requests.
+bool ExchangeWatch::may_be_invalid(const Exchange& exchange) const {
+  if (const ClientNode* client = run_.client_at(exchange.client)) return run_.plan.workloads[client->workload].tests_api();
+  return sender_of(exchange) == SenderKind::server &&
+         (exchange.api == ApiKey::elect_leaders || exchange.api == ApiKey::alter_partition_reassignments) &&
+         std::ranges::any_of(run_.plan.workloads, &WorkloadPlan::tests_api);
+}
+
+void ExchangeWatch::abandoned(const Exchange& exchange) {
+  if (!is_group_api(exchange.api) && !involves_destination(run_, exchange)) judge_duration(exchange, nullptr);
+}
+
+bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {
+  return exchange.api == ApiKey::fetch && run_.now() - exchange.first_in_line > run_.quiet.allowances().response &&
+         run_.quiet.covers(exchange.sent);
+}
+
+bool ExchangeWatch::is_explained(const Exchange& exchange, ErrorCause cause, KafkaError code) const {
+  if (cause == ErrorCause::request || cause == ErrorCause::change) return true;
+  if (is_store_failure(run_, exchange, code)) return true;
+  if (code == KafkaError::kafka_storage_error && remote_read_failures_.explain(run_, exchange)) return true;
+  if (code == KafkaError::kafka_storage_error && reported_damage_.explains(exchange.server, exchange.sent)) return true;
+  if (is_transaction_outcome(exchange.api, code) && is_from_transactional_client(run_, exchange)) return true;
+  if (code == KafkaError::invalid_record && may_compact_) return true;  // a compacted topic rejects records without a key
+  // Other requests may be forwarded, and fail on the controller's disk.
+  const bool is_local =
+      exchange.api == ApiKey::produce || exchange.api == ApiKey::fetch || exchange.api == ApiKey::list_offsets;
+  const ServerNode* const server = is_local ? run_.server_at(exchange.server) : nullptr;
+  if (run_.atlas.may_serve_damage(server == nullptr ? no_node : server->plan->id, exchange.sent)) return true;
+  if (cause == ErrorCause::server_defect) return run_.checks.metadata().destroyed();
+  if (may_have_lost_metadata(run_)) return true;
+  const bool disk_failed = is_local ? run_.quiet.had_disk_errors(exchange.server) : run_.quiet.had_disk_errors();
+  return cause == ErrorCause::disk && (disk_failed || run_.plan.disk_size.has_value());
+}
+
+void ExchangeWatch::judge_errors(const Exchange& exchange, const ResponseSummary& summary, Route& route) {
+  const Instant now = run_.now();
+  std::optional<KafkaError> stale;
+  for (const KafkaError code : summary.errors) {
+    const ErrorCause cause = cause_of(exchange.api, code, sender_of(exchange));
+    if (cause == ErrorCause::change) stale = code;
+    checks_.responses->expect(is_explained(exchange, cause, code), now, [&] {
+      return fmt::format("{} failed with {}, {}", subject(exchange), protocol::to_string(code),
+                         cause == ErrorCause::disk        ? "but no fault has made that disk fail"
+                         : cause == ErrorCause::lost_data ? "but no fault has destroyed stored data"
+                                                          : "which this request must never get");
+    });
+  }
+  const Instant stable_from = metadata_changed_ + run_.quiet.allowances().replication;
+  if (!stale || now < stable_from || !run_.quiet.covers(exchange.sent)) return;
+  if (reports_only_absent_topics(run_, summary)) return;
+  if (route.stale_since < stable_from || !run_.quiet.covers(route.stale_since)) {
+    route.stale_errors = 0;
+    route.stale_since = now;
+  }
+  // A client may have many requests in flight when it first learns that its metadata is stale.
+  const bool persists = ++route.stale_errors > stale_errors_max && now > route.stale_since + run_.quiet.allowances().response;
+  checks_.bounded->expect(!persists, now, [&] {
+    return fmt::format("{} has failed {} times in {}, last with {}, with no fault and no metadata change", subject(exchange),
+                       route.stale_errors, show_rounded(now - route.stale_since), protocol::to_string(*stale));
+  });
+}
+
+void ExchangeWatch::judge_producer_ids(const Exchange& exchange, const ResponseSummary& summary) {
+  if (may_have_lost_metadata(run_)) return;
+  auto& given = exchange.api == ApiKey::init_producer_id ? producer_ids_ : producer_id_blocks_;
+  const std::int64_t first = summary.first_producer_id;
+  const std::int64_t end = first + summary.producer_ids;
+  const auto after = given.lower_bound(end);
+  const bool is_new = after == given.begin() || std::prev(after)->second <= first;
+  checks_.responses->expect(is_new, run_.now(), [&] {
+    return fmt::format("{} got producer id {}, which was given out before", subject(exchange),
+                       std::max(first, std::prev(after)->first));
+  });
+  given.emplace(first, end);
+}
+
+// A leader returns OUT_OF_ORDER_SEQUENCE_NUMBER only after the metadata log has confirmed its leadership. That takes the rest
+// of the current long poll and one more. If its timeout expires first, it returns NOT_LEADER_OR_FOLLOWER instead.
+Duration ExchangeWatch::confirmation_wait(const Exchange& exchange, const ResponseSummary* summary) const {
+  if (exchange.api != ApiKey::produce) return {};
+  const auto has = [&](KafkaError code) { return summary != nullptr && std::ranges::count(summary->errors, code) > 0; };
+  // These outcomes do not show a sequence gap, and only API test clients send one without a fault.
+  const bool may_hide_gap = (summary == nullptr || has(KafkaError::not_leader_or_follower)) && may_be_invalid(exchange);
+  if (!has(KafkaError::out_of_order_sequence_number) && !may_hide_gap) return {};
+  // Without a quorum, the leader reads the partition's znode, which needs no long poll.
+  if (std::ranges::none_of(run_.servers, [](const ServerNode& one) { return one.plan->is_controller; })) return {};
+  const Duration long_poll =
+      std::min(raft::QuorumConfig{}.fetch_wait_max, longest_setting(run_, "controller.quorum.fetch.timeout.ms") / 4);
+  return std::min(2 * long_poll, longest_setting(run_, "controller.quorum.request.timeout.ms"));
+}
+
+// A Fetch may wait for as long as its sender wants. The wait of a forwarded request is judged on its way to the broker.
+void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSummary* summary) {
+  if (exchange.api == ApiKey::fetch || !run_.quiet.covers(exchange.sent) || may_be_over_quota(run_, exchange)) return;
+  const Allowances& allowances = run_.quiet.allowances();
+  const bool needs_followers = exchange.api == ApiKey::produce || exchange.api == ApiKey::delete_records;
+  // Other requests may wait for a long poll of the metadata log.
+  Duration wait = needs_followers ? allowances.replication : std::chrono::seconds{1};
+  if (waits_for_offsets_topic(exchange.api)) wait = std::max(wait, allowances.replication);
+  if (exchange.api == ApiKey::list_offsets) wait += store_read_time(run_.plan);
+  // It may wait for the previous transaction's markers and its last state record, and then for its own writes.
+  const bool is_transactional_write = (exchange.api == ApiKey::produce || exchange.api == ApiKey::init_producer_id) &&
+                                      is_from_transactional_client(run_, exchange);
+  if (is_transactional_write || is_transaction_api(exchange.api)) wait = std::chrono::seconds{1} + 4 * allowances.replication;
+  const Duration limit = allowances.response + wait + confirmation_wait(exchange, summary);
+  const Duration waited = run_.now() - exchange.first_in_line;
+  checks_.timely->expect(waited <= limit, run_.now(), [&] {
+    return fmt::format("{} had no response for {} with no fault active; this run's settings and hardware explain at most {}",
+                       subject(exchange), show_rounded(waited), show_rounded(limit));
+  });
+}
+
+void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSummary& summary) {
+  // Brokers also read __remote_log_metadata as consumers. The request starts with the client id.
+  const bool from_follower = sender_of(exchange) == SenderKind::server &&
+                             !(run_.plan.store && as_text(exchange.request).contains("remote-metadata-consumer"));
+  if (!wants_large_response(exchange) || (from_follower && may_throttle_) || fetch_min_bytes(exchange).value_or(2) > 1) return;
+  // A read_committed Fetch waits for the last stable offset.
+  if (is_from_transactional_client(run_, exchange) || may_be_over_quota(run_, exchange)) return;
+  const ServerInspector* server = run_.inspector->server(exchange.server);
+  const auto image = server == nullptr ? nullptr : server->image();
+  if (image == nullptr) return;
+  const ProgressByPartition& partitions = (from_follower ? appended_ : committed_)[exchange.server];
+  const Instant now = run_.now();
+  const Duration allowed =
+      run_.quiet.allowances().response + (sender_of(exchange) == SenderKind::server ? Duration{} : store_read_time(run_.plan));
+  if (run_.plan.store && now - exchange.first_in_line <= allowed) return;
+  for (const FetchedRecords& records : summary.records) {
+    const auto topic = image->find(records.topic);
+    if (topic == nullptr) continue;
+    const std::string partition = fmt::format("{}-{}", topic->name, records.partition);
+    const Progress* const found = partitions.find(partition);
+    if (found == nullptr || may_have_queued_for_cache(exchange, partition)) continue;
+    for (const Mark& mark : {found->older, found->newer}) {
+      const bool was_late = mark.end > records.last_offset && mark.at < now - allowed;
+      checks_.timely->expect(!was_late, now, [&] {
+        return fmt::format("{} waited for {} although offset {} of {}/{} was available", subject(exchange),
+                           show_rounded(now - std::max(mark.at, exchange.first_in_line)), records.last_offset, topic->name,
+                           records.partition);
+      });
+      if (was_late) return;
+    }
+  }
+}
+
+// Half of the shortest timer that paces such requests, which leaves room for jitter and for a fast clock.
+Duration ExchangeWatch::least_period(const Exchange& exchange) const {
+  Duration period = std::chrono::milliseconds{10};
+  if (sender_of(exchange) == SenderKind::server) {
+    for (const std::string_view key :
+         {"controller.quorum.retry.backoff.ms", "replica.fetch.backoff.ms", "replica.fetch.wait.max.ms",
+          "broker.heartbeat.interval.ms", "controlled.shutdown.retry.backoff.ms"}) {
+      period = std::min(period, shortest_setting(run_, key));
+    }
+    period = std::min(period, shortest_setting(run_, "controller.quorum.fetch.timeout.ms") / 4);
+  } else if (const ClientNode* client = run_.client_at(exchange.client)) {
+    const WorkloadPlan& workload = run_.plan.workloads[client->workload];
+    if (workload.kind == WorkloadKind::consume)
+      period = std::min(period, Duration{std::chrono::milliseconds{to_ms(workload.max_wait)}});
+    if (workload.kind == WorkloadKind::admin) period = std::min(period, Duration{workload.interval_ns} / 2);
+  }
+  return period / 2;
+}
+
+// A client may repeat a successful request as often as it likes, and a server forwards what clients send.
+void ExchangeWatch::judge_repetition(const Exchange& exchange, const ResponseSummary* summary, Route& route) {
+  bool fruitless = !exchange.response.empty() && exchange.api != ApiKey::envelope;
+  // Under the old protocol, the markers and verifications of consecutive transactions are equal.
+  if (is_transaction_api(exchange.api)) {
+    fruitless = fruitless && std::ranges::none_of(run_.plan.workloads, [&](const WorkloadPlan& one) {
+                  return one.is_transactional() &&
+                         (one.transactions.is_pipeline() || Duration{one.interval_ns} < 4 * least_period(exchange));
+                });
+  }
+  if (const SenderKind sender = sender_of(exchange); sender != SenderKind::server) {
+    const bool empty_fetch = summary != nullptr && exchange.api == ApiKey::fetch && summary->records.empty();
+    fruitless = sender == SenderKind::workload && summary != nullptr && (empty_fetch || !summary->errors.empty());
+  }
+  if (!fruitless) {
+    route.repeats = 0;
+    return;
+  }
+  // The session epoch makes each Fetch request differ.
+  const std::uint32_t digest = crc32c(exchange.response, exchange.api == ApiKey::fetch ? 0 : crc32c(exchange.request));
+  if (std::exchange(route.digest, digest) != digest) route.repeats = 0;
+  const Instant now = run_.now();
+  if (route.repeats++ == 0) route.repeating_since = now;
+  if (route.repeats < repeats_max) return;
+  route.repeats = 0;
+  const Duration took = now - route.repeating_since;
+  checks_.bounded->expect(took >= repeats_max * least_period(exchange), now, [&] {
+    const bool failed = summary != nullptr && !summary->errors.empty();
+    return fmt::format("{} got the same response {} times within {}{}", subject(exchange), repeats_max, show_rounded(took),
+                       failed ? fmt::format(": {}", protocol::to_string(summary->errors.front())) : "");
+  });
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,96 @@
+// Judges every Kafka request and response between any two nodes, including those that a client library retries silently:
+// its errors (responses_valid), its duration (timely_when_quiet) and its repetition (work_bounded).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/name_map.h"
+#include "harness/engine/context.h"
+#include "harness/features/api/service/error_rules.h"
+#include "harness/features/api/service/remote_read_failures.h"
+#include "harness/features/api/service/reported_damage.h"
+#include "harness/features/api/service/response_reader.h"
+
+namespace squall::scenarios {
+
+class ExchangeWatch final : public ExchangeListener {
+ public:
+  // In a row, with the same request and the same response.
+  static constexpr std::int64_t repeats_max = 200;
+  // From one server to one sender, after both have had time to learn of the last metadata change.
+  static constexpr std::int64_t stale_errors_max = 12;
+
+  // The servers are configured. Needs an inspector.
+  explicit ExchangeWatch(RunContext& run);
+
+  void event(const runtime::ProductEvent& event);
+  void answered(const Exchange& exchange) override;
+  void abandoned(const Exchange& exchange) override;
+  [[nodiscard]] bool wants_large_response(const Exchange& exchange) const override;
+
+ private:
+  // The requests of one API from one node to another.
+  struct Route {
+    std::uint32_t digest = 0;  // of the last exchange
+    std::int64_t repeats = 0;
+    Instant repeating_since{};
+    std::int64_t stale_errors = 0;
+    Instant stale_since{};
+  };
+  // A replica had records below `end` at `at`.
+  struct Mark {
+    Instant at = end_of_time;
+    std::int64_t end = 0;
+  };
+  // Two marks, so that one is old enough most of the time.
+  struct Progress {
+    Mark older;
+    Mark newer;
+  };
+  using ProgressByPartition = NameMap<Progress>;
+  // One server's squall_broker_remote_cache_waits_total.
+  struct CacheWaits {
+    std::uint64_t count = 0;
+    Instant rose_at{};
+  };
+
+  // Whether a client may have sent the request to test the API. `api_conforms` then validates the response.
+  [[nodiscard]] bool may_be_invalid(const Exchange& exchange) const;
+  [[nodiscard]] SenderKind sender_of(const Exchange& exchange) const;
+  [[nodiscard]] std::string subject(const Exchange& exchange) const;
+  [[nodiscard]] bool is_explained(const Exchange& exchange, ErrorCause cause, protocol::ErrorCode code) const;
+  void judge_errors(const Exchange& exchange, const ResponseSummary& summary, Route& route);
+  void judge_producer_ids(const Exchange& exchange, const ResponseSummary& summary);
+  // `summary` is null if there was no response, or if it was not captured.
+  [[nodiscard]] Duration confirmation_wait(const Exchange& exchange, const ResponseSummary* summary) const;
+  void judge_duration(const Exchange& exchange, const ResponseSummary* summary);
+  void judge_fetch_wait(const Exchange& exchange, const ResponseSummary& summary);
+  // Whether the Fetch read `partition` from remote storage, and a download waited for room in its server's cache.
+  [[nodiscard]] bool may_have_queued_for_cache(const Exchange& exchange, const std::string& partition) const;
+  void note_cache_waits();
+  void note_remote_read(const runtime::ProductEvent& event);
+  void judge_repetition(const Exchange& exchange, const ResponseSummary* summary, Route& route);
+  [[nodiscard]] Duration least_period(const Exchange& exchange) const;
+  void note_progress(std::vector<ProgressByPartition>& servers, const runtime::ProductEvent& event, std::int64_t past);
+
+  RunContext& run_;
+  const ServiceChecks& checks_;
+  ResponseReader reader_;
+  std::map<std::uint64_t, Route> routes_;
+  std::map<std::int64_t, std::int64_t> producer_ids_;  // from the first id to one past the last
+  std::map<std::int64_t, std::int64_t> producer_id_blocks_;
+  std::vector<ProgressByPartition> committed_;  // by server
+  std::vector<ProgressByPartition> appended_;
+  std::vector<NameMap<Instant>> remote_read_at_;  // by server and partition
+  std::vector<CacheWaits> cache_waits_;           // by server
+  RemoteReadFailures remote_read_failures_;
+  ReportedDamage reported_damage_;
+  Instant metadata_changed_{};
+  bool may_compact_;
+  bool may_throttle_;
+};
+
+}  // namespace squall::scenarios

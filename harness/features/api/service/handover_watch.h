@@ -1,0 +1,50 @@
+// Judges what happens to a broker's partitions when its process ends (leaders_handed_over).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "harness/engine/context.h"
+
+namespace squall::scenarios {
+
+class HandoverWatch {
+ public:
+  // The servers are configured. Needs an inspector.
+  explicit HandoverWatch(RunContext& run)
+      : run_{run},
+        check_{*run.checks.service().handed_over},
+        alive_at_(run.servers.size(), run.now()),
+        incarnations_(run.servers.size()) {}
+
+  void event(const runtime::ProductEvent& event);
+  // About every 100 ms.
+  void sample();
+
+ private:
+  // A restart that ended a quiet period, and that no other fault has followed.
+  struct Shutdown {
+    const ServerNode* server = nullptr;
+    std::size_t faults = 0;  // injected so far, including this one
+    std::uint32_t incarnation = 0;
+    Instant requested{};
+    std::optional<Instant> stopped;
+  };
+
+  void judge_dead_brokers();
+  void find_shutdown();
+  // Returns whether the shutdown is fully judged.
+  [[nodiscard]] bool judge_shutdown(Shutdown& shutdown);
+  void judge_partitions_left(const ServerNode& server);
+
+  RunContext& run_;
+  ServiceCheck& check_;
+  std::vector<Instant> alive_at_;            // by server: when it last had a process
+  std::vector<std::uint32_t> incarnations_;  // by server, at the last sample: a restart can complete before the next one
+  Instant control_changed_{};                // a new controller or ZooKeeper leader starts all sessions again
+  std::size_t faults_seen_ = 0;
+  std::optional<Shutdown> shutdown_;
+};
+
+}  // namespace squall::scenarios

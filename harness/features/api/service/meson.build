@@ -1,0 +1,8 @@
+harness_sources += files(
+  'error_rules.cc',
+  'exchange_watch.cc',
+  'handover_watch.cc',
+  'remote_read_failures.cc',
+  'response_reader.cc',
+  'stability_watch.cc',
+)

@@ -1,0 +1,32 @@
+// Tracks the reads from a healthy object store that a fault on a broker has failed. They explain KAFKA_STORAGE_ERROR for
+// their partitions.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <string>
+
+#include "harness/engine/context.h"
+#include "harness/targets/exchange.h"
+
+namespace squall::scenarios {
+
+class RemoteReadFailures {
+ public:
+  // `event` is a server's remote-read-failed.
+  void note(RunContext& run, const runtime::ProductEvent& event);
+  // Whether every KAFKA_STORAGE_ERROR in the response is explained.
+  [[nodiscard]] bool explain(RunContext& run, const Exchange& exchange) const;
+
+ private:
+  struct Failure {
+    Instant at;
+    std::string partition;
+    std::string object;
+    bool is_excused = false;
+  };
+
+  std::map<NodeIndex, std::deque<Failure>> failures_;  // by server, oldest first
+};
+
+}  // namespace squall::scenarios

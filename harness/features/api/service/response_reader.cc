@@ -1,0 +1,212 @@
+#include "harness/features/api/service/response_reader.h"
+
+#include <algorithm>
+
+#include "protocol/api.h"
+#include "protocol/messages/allocate_producer_ids.h"
+#include "protocol/messages/alter_partition.h"
+#include "protocol/messages/alter_partition_reassignments.h"
+#include "protocol/messages/assign_replicas_to_dirs.h"
+#include "protocol/messages/begin_quorum_epoch.h"
+#include "protocol/messages/broker_heartbeat.h"
+#include "protocol/messages/broker_registration.h"
+#include "protocol/messages/controlled_shutdown.h"
+#include "protocol/messages/controller_registration.h"
+#include "protocol/messages/create_partitions.h"
+#include "protocol/messages/create_topics.h"
+#include "protocol/messages/delete_records.h"
+#include "protocol/messages/delete_topics.h"
+#include "protocol/messages/describe_configs.h"
+#include "protocol/messages/elect_leaders.h"
+#include "protocol/messages/end_quorum_epoch.h"
+#include "protocol/messages/fetch.h"
+#include "protocol/messages/fetch_snapshot.h"
+#include "protocol/messages/incremental_alter_configs.h"
+#include "protocol/messages/init_producer_id.h"
+#include "protocol/messages/leader_and_isr.h"
+#include "protocol/messages/list_offsets.h"
+#include "protocol/messages/list_partition_reassignments.h"
+#include "protocol/messages/metadata.h"
+#include "protocol/messages/offset_for_leader_epoch.h"
+#include "protocol/messages/produce.h"
+#include "protocol/messages/stop_replica.h"
+#include "protocol/messages/unregister_broker.h"
+#include "protocol/messages/update_metadata.h"
+#include "protocol/messages/vote.h"
+#include "protocol/reader.h"
+#include "protocol/record_batch.h"
+
+namespace squall::scenarios {
+namespace {
+
+// Kafka's schemas use only a few names for the lists that hold error codes.
+template <class Part>
+void collect_errors(const Part& part, std::vector<protocol::ErrorCode>& errors) {
+  if constexpr (requires { part.error_code; }) {
+    if (part.error_code != 0) errors.push_back(static_cast<protocol::ErrorCode>(part.error_code));
+  }
+  [[maybe_unused]] const auto visit = [&errors](const auto& list) {
+    for (const auto& item : list) collect_errors(item, errors);
+  };
+  if constexpr (requires { part.topics; }) visit(part.topics);
+  if constexpr (requires { part.responses; }) visit(part.responses);
+  if constexpr (requires { part.results; }) visit(part.results);
+  if constexpr (requires { part.directories; }) visit(part.directories);
+  if constexpr (requires { part.partitions; }) visit(part.partitions);
+  if constexpr (requires { part.partition_responses; }) visit(part.partition_responses);
+  if constexpr (requires { part.partition_errors; }) visit(part.partition_errors);
+  if constexpr (requires { part.replica_election_results; }) visit(part.replica_election_results);
+  if constexpr (requires { part.partition_result; }) visit(part.partition_result);
+}
+
+template <class Response>
+void collect_details(const Response&, ResponseSummary&) {}
+
+// KIP-951: a client takes the hint only if its epoch is newer than the one that it knows.
+template <class Partition>
+void check_leader_hint(const Partition& partition, ResponseSummary& summary) {
+  if (partition.current_leader.leader_id >= 0 && partition.current_leader.leader_epoch < 0) {
+    summary.defect = "a leader hint that has no epoch";
+  }
+}
+
+void collect_details(const protocol::ProduceResponse& response, ResponseSummary& summary) {
+  for (const auto& topic : response.responses) {
+    for (const auto& partition : topic.partition_responses) {
+      check_leader_hint(partition, summary);
+      if (partition.error_code == 0 && partition.base_offset < 0) summary.defect = "neither an error nor an offset";
+    }
+  }
+}
+
+void collect_details(const protocol::MetadataResponse& response, ResponseSummary& summary) {
+  constexpr std::int16_t first_with_epochs = 7;
+  for (const auto& topic : response.topics) {
+    if (topic.name && topic.error_code == protocol::to_wire(protocol::ErrorCode::unknown_topic_or_partition)) {
+      summary.unknown_topics.emplace_back(*topic.name);
+    }
+    for (const auto& partition : topic.partitions) {
+      if (partition.leader_id < 0) continue;
+      if (partition.leader_epoch < 0 && summary.version >= first_with_epochs) summary.defect = "a leader that has no epoch";
+      if (std::ranges::count(partition.isr_nodes, partition.leader_id) != 1) summary.defect = "a leader that is not in its ISR";
+    }
+  }
+}
+
+void collect_details(const protocol::OffsetForLeaderEpochResponse& response, ResponseSummary& summary) {
+  for (const auto& topic : response.topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.end_offset >= 0 && partition.leader_epoch < 0) summary.defect = "an end offset that has no epoch";
+    }
+  }
+}
+
+void collect_details(const protocol::FetchResponse& response, ResponseSummary& summary) {
+  for (const auto& topic : response.responses) {
+    for (const auto& partition : topic.partitions) {
+      check_leader_hint(partition, summary);
+      if (partition.diverging_epoch.end_offset >= 0 && partition.diverging_epoch.epoch < 0)
+        summary.defect = "a diverging offset that has no epoch";
+      if (partition.last_stable_offset > partition.high_watermark)
+        summary.defect = "a last stable offset above the high watermark";
+      protocol::BatchCursor cursor{partition.records.bytes};
+      if (protocol::RecordBatchView batch; cursor.next(batch)) {
+        summary.records.push_back({topic.topic_id, partition.partition_index, batch.next_offset().value() - 1});
+      }
+    }
+  }
+}
+
+void collect_details(const protocol::InitProducerIdResponse& response, ResponseSummary& summary) {
+  summary.first_producer_id = response.producer_id;
+  summary.producer_ids = response.error_code == 0 ? 1 : 0;
+}
+
+void collect_details(const protocol::AllocateProducerIdsResponse& response, ResponseSummary& summary) {
+  summary.first_producer_id = response.producer_id_start;
+  summary.producer_ids = response.error_code == 0 ? response.producer_id_len : 0;
+}
+
+template <class Response>
+const ResponseSummary* summarise(const Exchange& exchange, Response& response, ResponseSummary& summary) {
+  summary.version = exchange.version;
+  summary.errors.clear();
+  summary.records.clear();
+  summary.unknown_topics.clear();
+  summary.producer_ids = 0;
+  protocol::Reader reader{exchange.response};
+  if (protocol::response_header_version(exchange.api, exchange.version) > 0) reader.skip_tagged_fields();
+  summary.defect = decode(reader, exchange.version, response).has_value() ? "" : "bytes that cannot be decoded";
+  if (!summary.defect.empty()) return &summary;
+  collect_errors(response, summary.errors);
+  collect_details(response, summary);
+  return &summary;
+}
+
+template <class Response>
+const ResponseSummary* summarise_as(const Exchange& exchange, ResponseSummary& summary) {
+  Response response;
+  return summarise(exchange, response, summary);
+}
+
+}  // namespace
+
+struct ResponseReader::Reused {
+  protocol::ProduceResponse produce;
+  protocol::FetchResponse fetch;
+};
+
+ResponseReader::ResponseReader() : reused_{std::make_unique<Reused>()} {}
+ResponseReader::~ResponseReader() = default;
+
+const ResponseSummary* ResponseReader::read(const Exchange& exchange) {
+  using namespace protocol;
+  if (exchange.response.empty()) return nullptr;
+  switch (exchange.api) {
+    case ApiKey::produce: return summarise(exchange, reused_->produce, summary_);
+    case ApiKey::fetch: return summarise(exchange, reused_->fetch, summary_);
+    case ApiKey::list_offsets: return summarise_as<ListOffsetsResponse>(exchange, summary_);
+    case ApiKey::metadata: return summarise_as<MetadataResponse>(exchange, summary_);
+    case ApiKey::leader_and_isr: return summarise_as<LeaderAndIsrResponse>(exchange, summary_);
+    case ApiKey::stop_replica: return summarise_as<StopReplicaResponse>(exchange, summary_);
+    case ApiKey::update_metadata: return summarise_as<UpdateMetadataResponse>(exchange, summary_);
+    case ApiKey::controlled_shutdown: return summarise_as<ControlledShutdownResponse>(exchange, summary_);
+    case ApiKey::create_topics: return summarise_as<CreateTopicsResponse>(exchange, summary_);
+    case ApiKey::delete_topics: return summarise_as<DeleteTopicsResponse>(exchange, summary_);
+    case ApiKey::delete_records: return summarise_as<DeleteRecordsResponse>(exchange, summary_);
+    case ApiKey::init_producer_id: return summarise_as<InitProducerIdResponse>(exchange, summary_);
+    case ApiKey::offset_for_leader_epoch: return summarise_as<OffsetForLeaderEpochResponse>(exchange, summary_);
+    case ApiKey::describe_configs: return summarise_as<DescribeConfigsResponse>(exchange, summary_);
+    case ApiKey::create_partitions: return summarise_as<CreatePartitionsResponse>(exchange, summary_);
+    case ApiKey::elect_leaders: return summarise_as<ElectLeadersResponse>(exchange, summary_);
+    case ApiKey::incremental_alter_configs: return summarise_as<IncrementalAlterConfigsResponse>(exchange, summary_);
+    case ApiKey::alter_partition_reassignments: return summarise_as<AlterPartitionReassignmentsResponse>(exchange, summary_);
+    case ApiKey::list_partition_reassignments: return summarise_as<ListPartitionReassignmentsResponse>(exchange, summary_);
+    case ApiKey::vote: return summarise_as<VoteResponse>(exchange, summary_);
+    case ApiKey::begin_quorum_epoch: return summarise_as<BeginQuorumEpochResponse>(exchange, summary_);
+    case ApiKey::end_quorum_epoch: return summarise_as<EndQuorumEpochResponse>(exchange, summary_);
+    case ApiKey::alter_partition: return summarise_as<AlterPartitionResponse>(exchange, summary_);
+    case ApiKey::fetch_snapshot: return summarise_as<FetchSnapshotResponse>(exchange, summary_);
+    case ApiKey::broker_registration: return summarise_as<BrokerRegistrationResponse>(exchange, summary_);
+    case ApiKey::broker_heartbeat: return summarise_as<BrokerHeartbeatResponse>(exchange, summary_);
+    case ApiKey::unregister_broker: return summarise_as<UnregisterBrokerResponse>(exchange, summary_);
+    case ApiKey::allocate_producer_ids: return summarise_as<AllocateProducerIdsResponse>(exchange, summary_);
+    case ApiKey::controller_registration: return summarise_as<ControllerRegistrationResponse>(exchange, summary_);
+    case ApiKey::assign_replicas_to_dirs: return summarise_as<AssignReplicasToDirsResponse>(exchange, summary_);
+    default: return nullptr;
+  }
+}
+
+std::optional<std::int32_t> fetch_min_bytes(const Exchange& exchange) {
+  constexpr std::int16_t first_without_replica_id = 15;
+  protocol::Reader reader{exchange.request};
+  const auto client_id_bytes = reader.integer<std::int16_t>();
+  if (client_id_bytes > 0) (void)reader.take(static_cast<std::size_t>(client_id_bytes));
+  if (protocol::request_header_version(exchange.api, exchange.version) > 1) reader.skip_tagged_fields();
+  if (exchange.version < first_without_replica_id) (void)reader.integer<std::int32_t>();
+  (void)reader.integer<std::int32_t>();  // max_wait_ms
+  const auto min_bytes = reader.integer<std::int32_t>();
+  return reader.failed() ? std::nullopt : std::optional{min_bytes};
+}
+
+}  // namespace squall::scenarios

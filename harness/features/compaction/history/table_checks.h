@@ -1,0 +1,130 @@
+// The history of the table workloads, and the checks that compare each restored table with it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "harness/features/api/history/service_checks.h"
+
+namespace squall::scenarios {
+
+using WriteId = std::uint64_t;  // its index in the history
+
+struct TableWrite {
+  enum class Outcome : std::uint8_t {
+    open,       // its transaction has not asked to commit
+    unknown,    // it is in flight, or it or the commit has timed out
+    committed,  // and acknowledged
+    aborted,    // or certainly not appended
+  };
+
+  PartitionId partition = 0;
+  std::string key{};
+  bool is_delete = false;
+  std::int64_t timestamp_ms = 0;
+  Instant sent{};
+  Outcome outcome = Outcome::unknown;
+  std::int64_t offset = -1;  // once it is acknowledged
+};
+
+// What the scenario says of a table's topic.
+struct TableRules {
+  Duration min_lag{};           // zero if it is not known
+  Duration delete_retention{};  // likewise
+  bool keeps_create_time = true;
+  bool has_retention = false;  // records below the log start may be deleted
+  bool is_transactional = false;
+};
+
+struct RestoredRecord {
+  std::int64_t offset = 0;
+  std::int64_t timestamp_ms = 0;
+  std::string key{};
+  WriteId write = 0;
+  bool is_tombstone = false;
+  bool is_intact = true;  // its value is that of the write
+};
+
+// One read_committed read of a partition, from its log start.
+struct TableRestore {
+  PartitionId partition = 0;
+  std::int64_t start = 0;
+  std::int64_t end = 0;
+  Instant begun{};
+  Instant at{};
+  bool is_final = false;  // all writers had ended before it began
+  std::vector<RestoredRecord> records{};
+  // The preloaded records from `start` to here were intact and consecutive. A final restore leaves them to the final read.
+  std::int64_t preloaded_end = 0;
+};
+
+class TableChecks {
+ public:
+  // `history` says which losses the faults permit. It outlives this object.
+  TableChecks(CheckList& list, const History& history);
+
+  void add_partition(PartitionId id, const TableRules& rules) { partitions_[id].rules = rules; }
+  [[nodiscard]] bool has_partition(PartitionId id) const { return partitions_.contains(id); }
+  [[nodiscard]] WriteId add(TableWrite write);
+  // The reference is valid until the next `add`.
+  [[nodiscard]] TableWrite& write(WriteId id) { return writes_[id]; }
+
+  // A replica of the partition may be outside the ISR at this time.
+  void replica_lags(PartitionId id, Instant at) { partitions_.at(id).lagged_at = at; }
+  // A fault may have cost a transaction coordinator its state.
+  void transactions_lost() { transactions_lost_ = true; }
+  // Whether Kafka still guarantees that the partition's transactions end, and end as their producers were told.
+  [[nodiscard]] bool are_transactions_reliable(PartitionId id) const;
+
+  void restored(const TableRestore& restore);
+
+  // The keys that came back because a replica lagged for longer than delete.retention.ms, by partition.
+  [[nodiscard]] const std::map<PartitionId, std::set<std::string>>& returned_keys() const { return returned_keys_; }
+  [[nodiscard]] std::size_t keys(PartitionId id) const { return partitions_.at(id).keys.size(); }
+  // The keys whose last acknowledged write the final restore has not found, whether or not that is permitted.
+  // Empty until there was a final restore.
+  [[nodiscard]] std::optional<std::int64_t> lost_keys(PartitionId id) const { return partitions_.at(id).lost_keys; }
+  [[nodiscard]] ServiceCheck& progress() const { return *progress_; }
+
+ private:
+  struct Key {
+    std::vector<WriteId> writes;
+    // A deleted value that a restore has returned, and when that restore ended.
+    std::optional<std::pair<WriteId, Instant>> suspect;
+  };
+  struct Partition {
+    TableRules rules;
+    std::map<std::string, Key> keys;
+    std::optional<Instant> first_write;
+    std::optional<Instant> lagged_at;
+    std::optional<std::int64_t> lost_keys;
+  };
+
+  [[nodiscard]] bool may_be_lost(const TableWrite& write) const;
+  [[nodiscard]] std::string show(const TableWrite& write) const;
+  // False after a violation.
+  bool check_record(const TableRestore& restore, const RestoredRecord& record);
+  [[nodiscard]] bool is_lost(const TableRestore& restore, const Key& key, const RestoredRecord* found) const;
+  void check_lag(const TableRestore& restore, const TableWrite& write);
+  void check_key(const TableRestore& restore, Key& key, const RestoredRecord* found);
+  void check_deleted_key(const TableRestore& restore, Key& key, const TableWrite& tombstone, const RestoredRecord* found);
+
+  const History& history_;
+  ServiceCheck* intact_;
+  ServiceCheck* latest_;
+  ServiceCheck* deleted_;
+  ServiceCheck* aborted_;
+  ServiceCheck* lag_;
+  ServiceCheck* progress_;
+  std::vector<TableWrite> writes_;
+  std::map<PartitionId, Partition> partitions_;
+  std::map<PartitionId, std::set<std::string>> returned_keys_;
+  bool transactions_lost_ = false;
+};
+
+}  // namespace squall::scenarios

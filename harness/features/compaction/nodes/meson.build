@@ -1,0 +1,4 @@
+harness_sources += files(
+  'cleaner_observer.cc',
+  'compaction_rules.cc',
+)

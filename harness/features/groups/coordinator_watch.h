@@ -1,0 +1,33 @@
+// Observes the group coordinators of all brokers. It passes each of their steps to a `CoordinatorAudit`, and checks the shell
+// around them: loading, admission, and that a response waits for the high watermark.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "harness/engine/context.h"
+
+namespace squall::scenarios {
+
+class CoordinatorWatch {
+ public:
+  explicit CoordinatorWatch(RunContext& run);
+  ~CoordinatorWatch();
+  CoordinatorWatch(const CoordinatorWatch&) = delete;
+  CoordinatorWatch& operator=(const CoordinatorWatch&) = delete;
+
+  // The observer for a new process of the server. It lives as long as the watch.
+  [[nodiscard]] broker::GroupObserver* process_started(NodeIndex node);
+  // Call about every 100 ms.
+  void sample();
+
+ private:
+  struct Shared;
+  class Process;
+  class Shard;
+
+  std::unique_ptr<Shared> shared_;
+  std::vector<std::unique_ptr<Process>> processes_;
+};
+
+}  // namespace squall::scenarios

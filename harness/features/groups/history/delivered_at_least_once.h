@@ -1,0 +1,59 @@
+// A group processes every record at least once: it commits no offset beyond one that nobody has processed, and in the end it
+// has processed all that was acknowledged.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "harness/model/offset_ranges.h"
+#include "harness/verdict/check.h"
+
+namespace squall::scenarios {
+
+class DeliveredAtLeastOnce final : public Check {
+ public:
+  DeliveredAtLeastOnce()
+      : Check("delivered_at_least_once", "A group processes every record before it commits an offset beyond it.") {}
+
+  // The group begins there, if it has not begun. What lies below is not its business.
+  void begins(std::string_view group, PartitionId partition, std::int64_t offset);
+  // The records below `offset` were deleted on purpose: the group is not waited for there.
+  void deleted_below(std::string_view group, PartitionId partition, std::int64_t offset);
+  // A member has received the record at `next`. The frontier moves past the earlier records that compaction may have removed.
+  void skip_compacted(const History& history, std::string_view group, PartitionId partition, std::int64_t next);
+  // A member has processed [from, to).
+  void processed(std::string_view group, PartitionId partition, std::int64_t from, std::int64_t to);
+  void committed(const History& history, std::string_view group, PartitionId partition, std::int64_t offset, Instant at);
+  // The workloads are over, and the group had time to come to the end.
+  void ended(const History& history, std::string_view group, PartitionId partition, Instant at);
+
+  // The first offset that the group has not processed.
+  [[nodiscard]] std::int64_t frontier(std::string_view group, PartitionId partition) const;
+  // Records that were processed more than once, each time but the first.
+  [[nodiscard]] std::uint64_t repeated(std::string_view group) const;
+
+ private:
+  struct Progress {
+    std::int64_t begin = -1;
+    std::int64_t frontier = 0;  // all from `begin` to here is processed
+    OffsetRanges processed;
+  };
+  struct Group {
+    std::map<PartitionId, Progress> partitions;
+    std::uint64_t repeated = 0;
+  };
+
+  [[nodiscard]] Progress& progress(std::string_view group, PartitionId partition);
+  // The first acknowledged record below `end` that the group has not processed.
+  [[nodiscard]] std::optional<std::string> missing(const PartitionHistory& partition, const Progress& seen, std::int64_t end,
+                                                   Instant at);
+
+  std::map<std::string, Group, std::less<>> groups_;
+};
+
+}  // namespace squall::scenarios

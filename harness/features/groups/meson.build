@@ -1,0 +1,10 @@
+subdir('history')
+subdir('nodes')
+harness_sources += files(
+  'coordinator_watch.cc',
+  'group_client.cc',
+  'group_watch.cc',
+  'member_events.cc',
+  'member_progress.cc',
+  'stray_requests.cc',
+)

@@ -1,0 +1,4 @@
+harness_sources += files(
+  'metadata_durable.cc',
+  'metadata_linearizable.cc',
+)

@@ -1,0 +1,2 @@
+subdir('history')
+subdir('nodes')

@@ -1,0 +1,158 @@
+#include "harness/features/quorum/nodes/quorum_monitor.h"
+
+#include <algorithm>
+
+namespace squall::scenarios {
+namespace {
+
+bool is_replica_of(const raft::Voter& voter, const raft::ReplicaKey& replica) {
+  return voter.key.id == replica.id && (!voter.key.has_directory() || voter.key.directory == replica.directory);
+}
+
+template <class Agrees>
+std::size_t count_voters(const raft::VoterSet& voters, Agrees agrees) {
+  return static_cast<std::size_t>(std::ranges::count_if(voters.voters(), agrees));
+}
+
+std::size_t count_grants(const raft::VoterSet& voters, const raft::ReplicaKey& candidate,
+                         const std::set<raft::ReplicaKey>& grants) {
+  return count_voters(voters, [&](const raft::Voter& voter) {
+    return is_replica_of(voter, candidate) ||
+           std::ranges::any_of(grants, [&](const raft::ReplicaKey& one) { return is_replica_of(voter, one); });
+  });
+}
+
+}  // namespace
+
+// ---- elections ----
+
+void ElectionMonitor::voted(const raft::ReplicaKey& voter, LeaderEpoch epoch, NodeId candidate,
+                            const std::optional<raft::ElectionState>& stored) {
+  // A durable later epoch, or a durable leader of this one, also rules out another vote.
+  const bool durable = stored && (stored->epoch > epoch ||
+                                  (stored->epoch == epoch && (stored->voted.id == candidate || stored->leader != no_node)));
+  checks_.votes->require(durable, "node {} sent its vote for node {} in epoch {} before the vote was durable", voter.id,
+                         candidate, epoch);
+  const NodeId first = cast_.try_emplace({epoch, voter}, candidate).first->second;
+  checks_.votes->require(first == candidate, "node {} voted for nodes {} and {} in epoch {}", voter.id, first, candidate,
+                         epoch);
+}
+
+void ElectionMonitor::granted(const raft::ReplicaKey& voter, const raft::VoteRequest& request, LogPrefix acknowledged,
+                              const raft::ElectionState& previous) {
+  const bool is_repeated = !request.pre_vote && previous.epoch == request.epoch && previous.voted.id == request.candidate.id;
+  checks_.votes->require(
+      is_repeated || request.last >= acknowledged,
+      "node {} granted a {} to node {}, whose log ends at {} in epoch {}, but had acknowledged {} in epoch {}", voter.id,
+      std::string_view{request.pre_vote ? "pre-vote" : "vote"}, request.candidate.id, request.last.offset, request.last.epoch,
+      acknowledged.offset, acknowledged.epoch);
+  (request.pre_vote ? pre_votes_ : votes_)[{request.epoch, request.candidate.id}].insert(voter);
+}
+
+void ElectionMonitor::became_candidate(const raft::ReplicaKey& node, LeaderEpoch epoch, const raft::VoterSet& voters) {
+  const std::size_t grants = count_grants(voters, node, pre_votes_[{epoch - 1, node.id}]);
+  checks_.votes->require(2 * grants > voters.size(), "node {} became a candidate in epoch {} with {} pre-votes of {} voters",
+                         node.id, epoch, grants, voters.size());
+}
+
+void ElectionMonitor::elected(const raft::ReplicaKey& node, LeaderEpoch epoch, const raft::VoterSet& voters) {
+  const std::size_t grants = count_grants(voters, node, votes_[{epoch, node.id}]);
+  checks_.quorum_leader->require(2 * grants > voters.size(), "node {} leads the quorum in epoch {} with {} votes of {} voters",
+                                 node.id, epoch, grants, voters.size());
+  checks_.quorum_leader->require(!announced_.contains({epoch, node.id}),
+                                 "node {} leads the quorum in epoch {} for the second time", node.id, epoch);
+}
+
+void ElectionMonitor::wiped(NodeId node) {
+  std::erase_if(cast_, [node](const auto& vote) { return vote.first.second.id == node; });
+  std::erase_if(announced_, [node](const auto& term) { return term.second == node; });
+}
+
+// ---- a leader's term ----
+
+void LeadershipMonitor::fetched(const raft::ReplicaKey& replica, Offset acknowledged, Instant now) {
+  auto follower = std::ranges::find(followers_, replica, &Follower::key);
+  if (follower == followers_.end()) follower = followers_.insert(follower, {.key = replica});
+  follower->acknowledged = std::max(follower->acknowledged, acknowledged);
+  follower->last_fetch = now;
+  // Without directory ids, the leader keeps one position for each node id.
+  for (Follower& one : followers_) {
+    if (one.key.id == replica.id) one.position = no_offset;
+  }
+  follower->position = acknowledged;
+}
+
+void LeadershipMonitor::forget_positions() {
+  for (Follower& follower : followers_) follower.position = no_offset;
+}
+
+void LeadershipMonitor::check_progress(const raft::VoterSet& voters, Offset epoch_start, Offset flushed_end) const {
+  const Offset committed = std::max(high_watermark_, epoch_start);
+  const std::size_t ahead = count_voters(voters, [&](const raft::Voter& voter) {
+    if (is_replica_of(voter, leader_)) return flushed_end > committed;
+    return std::ranges::any_of(followers_,
+                               [&](const Follower& one) { return is_replica_of(voter, one.key) && one.position > committed; });
+  });
+  checks_.quorum_commit->require(
+      2 * ahead <= voters.size(),
+      "node {} has not committed offset {} in epoch {}, although {} of {} voters have acknowledged it", leader_.id, committed,
+      epoch_, ahead, voters.size());
+}
+
+void LeadershipMonitor::committed(LogPrefix prefix, const raft::VoterSet& voters, bool leader_has_it) {
+  high_watermark_ = prefix.offset;
+  checks_.quorum_commit->require(prefix.epoch == epoch_,
+                                 "node {} committed the metadata up to {} in epoch {}, but the last record is of epoch {}",
+                                 leader_.id, prefix.offset, epoch_, prefix.epoch);
+  const std::size_t copies = count_voters(voters, [&](const raft::Voter& voter) {
+    if (is_replica_of(voter, leader_)) return leader_has_it;
+    return std::ranges::any_of(
+        followers_, [&](const Follower& one) { return is_replica_of(voter, one.key) && one.acknowledged >= prefix.offset; });
+  });
+  checks_.quorum_commit->require(2 * copies > voters.size(),
+                                 "node {} committed the metadata up to {} in epoch {}, but it is durable on {} of {} voters",
+                                 leader_.id, prefix.offset, epoch_, copies, voters.size());
+}
+
+void LeadershipMonitor::voters_changed(Offset previous, Instant now) {
+  since_ = now;
+  checks_.quorum_leader->require(high_watermark_ != no_offset && previous < high_watermark_,
+                                 "node {} changed the voters in epoch {} before it had committed its epoch and the last change",
+                                 leader_.id, epoch_);
+}
+
+// Kafka restarts the timer when a majority has fetched since the last restart. If that takes several followers, the first of
+// them may have fetched one period before the restart. A leader that was paused may also handle a fetch before its timer.
+void LeadershipMonitor::still_leads(const raft::VoterSet& voters, Instant now) {
+  const std::size_t needed = voters.size() / 2 + (voters.is_voter(leader_) ? 0 : 1);
+  if (needed > 1 && now - last_step_ > check_quorum_timeout_) since_ = now;
+  last_step_ = now;
+  note_majority(voters, needed);
+  const Duration limit = check_quorum_timeout_ * (needed > 1 ? 3 : 1);
+  const auto recent = std::ranges::count_if(
+      followers_, [&](const Follower& one) { return voters.find(one.key.id) != nullptr && now - one.last_fetch <= limit; });
+  checks_.quorum_leader->require(now - since_ <= limit || static_cast<std::size_t>(recent) >= needed,
+                                 "node {} still leads the quorum in epoch {}, although no majority has fetched for {} ms",
+                                 leader_.id, epoch_, to_ms(limit));
+}
+
+// Only valid fetches since the last change of the voters have a position.
+void LeadershipMonitor::note_majority(const raft::VoterSet& voters, std::size_t needed) {
+  for (const Follower& oldest : followers_) {
+    if (oldest.last_fetch <= last_majority_ || voters.find(oldest.key.id) == nullptr) continue;
+    const std::size_t since = count_voters(voters, [&](const raft::Voter& voter) {
+      return voter.key.id != leader_.id && std::ranges::any_of(followers_, [&](const Follower& one) {
+               return is_replica_of(voter, one.key) && one.position != no_offset && one.last_fetch >= oldest.last_fetch;
+             });
+    });
+    if (since > 0 && since >= needed) last_majority_ = oldest.last_fetch;
+  }
+}
+
+void LeadershipMonitor::resigned_by_itself(Instant now) const {
+  checks_.quorum_leader->require(now - last_majority_ >= check_quorum_timeout_,
+                                 "node {} resigned in epoch {} without a reason: a majority fetched {} ms earlier", leader_.id,
+                                 epoch_, to_ms(now - last_majority_));
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,91 @@
+// Bounds on time: how long an acknowledgement may take, how long a workload may go without one, how soon after the heal every
+// partition works again. Only what the scenario expects is judged; everything is measured.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "harness/verdict/check.h"
+#include "harness/verdict/histogram.h"
+
+namespace squall::scenarios {
+
+struct AvailabilityBounds {
+  std::optional<Duration> after_heal;
+  std::optional<Duration> latency_max;
+  std::optional<Duration> unavailable_max;
+  std::optional<Duration> controller_failover;
+};
+
+// Of the workloads' batches, from being sent to being acknowledged.
+struct Latencies {
+  Duration sum{};
+  Duration longest{};
+  std::int64_t count = 0;
+  Histogram histogram;
+  std::int64_t excused = 0;  // sent or acknowledged while too few nodes were up: not in the others
+
+  void add(Duration latency) {
+    sum += latency;
+    longest = std::max(longest, latency);
+    ++count;
+    histogram.add(latency);
+  }
+  [[nodiscard]] Duration mean() const { return count == 0 ? Duration{} : sum / count; }
+};
+
+class StaysAvailable final : public Check {
+ public:
+  explicit StaysAvailable(AvailabilityBounds bounds)
+      : Check("stays_available", "The cluster responds within the time bounds that the scenario sets."), bounds_{bounds} {}
+
+  void on_acked(const History& history, const AckedBatch& batch) override;
+  // The workload `workload` begins or ends to send.
+  void sending(std::size_t workload, Instant at);
+  void stopped(std::size_t workload, Instant at);
+  void acknowledged(std::size_t workload, Instant at);
+
+  // Whether so many nodes are up that the cluster can answer. While they are not, no bound runs; what was sent before they
+  // were has no bound at all.
+  void possible(bool is, Instant at);
+
+  // Whether there is an active controller that is up; `could` says whether enough controllers are up to have one. Asked again
+  // and again: an absence counts from the first time that it is seen.
+  void controlled(bool is, bool could, Instant at);
+
+  // All faults are lifted.
+  void healed(Instant at) { healed_at_ = at; }
+  // After the heal the partition took a write and showed it to a reader.
+  void works(const PartitionHistory& partition, Instant at);
+  // It never did.
+  void never_worked(const PartitionHistory& partition, Instant at);
+  // A client had time enough after the heal. `lacks` is a clause: what shows that it does not go on.
+  void stands_still(std::string_view client, std::string_view lacks, Instant at);
+
+  [[nodiscard]] const Latencies& latencies() const { return latencies_; }
+  [[nodiscard]] Duration longest_gap() const { return longest_gap_; }
+  [[nodiscard]] Duration longest_failover() const { return longest_failover_; }
+  [[nodiscard]] Duration available_after() const { return available_after_; }
+  // For how long the bounds on acknowledgements did not run, and whether that on controller failover ever did not.
+  [[nodiscard]] Duration suspended(Instant now) const { return suspended_ + (possible_ ? Duration{} : now - looked_at_); }
+  [[nodiscard]] bool lacked_quorum() const { return lacked_quorum_; }
+
+ private:
+  AvailabilityBounds bounds_;
+  std::vector<std::optional<Instant>> last_ack_;  // by workload, while it sends
+  std::optional<Instant> healed_at_;
+  bool possible_ = true;
+  Instant possible_since_{};
+  Instant looked_at_{};
+  Duration suspended_{};
+  bool lacked_quorum_ = false;
+  Latencies latencies_;
+  Duration longest_gap_{};
+  std::optional<Instant> uncontrolled_since_;
+  Duration longest_failover_{};
+  Duration available_after_{};
+};
+
+}  // namespace squall::scenarios

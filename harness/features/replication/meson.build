@@ -1,0 +1,15 @@
+subdir('nodes')
+harness_sources += files(
+  'cluster_bounds.cc',
+  'cluster_watch.cc',
+  'degraded_clock.cc',
+  'gauges.cc',
+  'lagging_replicas.cc',
+  'partition_health.cc',
+  'phases_rebuild.cc',
+  'rebuild_meter.cc',
+  'rebuild_pace.cc',
+  'resource_meter.cc',
+  'throttle_meter.cc',
+)
+harness_cold_sources += files('liveness_core.cc')

@@ -1,0 +1,73 @@
+// The operation test-access: changes the ACLs and the password of its own user, tries what they allow and forbid, and reports
+// to the check `nothing_without_grant`.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "client/admin.h"
+#include "harness/engine/context.h"
+#include "harness/engine/credentials.h"
+#include "harness/features/security/access_model.h"
+
+namespace squall::scenarios::conformance {
+
+class AccessClient {
+ public:
+  // `admin` acts as the super user.
+  AccessClient(RunContext& run, const ClientNode& node, runtime::World& world, client::Admin& admin, SecuritySpec security);
+
+  // One change, and then a few attempts. May wait.
+  void run_round();
+
+ private:
+  using Link = std::shared_ptr<client::Connection>;
+  enum class Change : std::uint8_t { abandoned, done_once, maybe_repeated };
+
+  // ---- changes ----
+  [[nodiscard]] bool prepare();
+  [[nodiscard]] Change change(const std::function<bool()>& send, AccessState next);
+  void toggle_rule();
+  [[nodiscard]] bool change_password(const protocol::AlterUserScramCredentialsRequest& request);
+  [[nodiscard]] bool rotate_password();
+  [[nodiscard]] bool delete_password();
+
+  // ---- attempts ----
+  void try_operation(protocol::AclOperation operation);
+  void try_password(std::int64_t password);
+  void try_bad_credential();
+  void try_quota();
+  [[nodiscard]] std::optional<std::int16_t> fetch();
+  [[nodiscard]] std::optional<std::int16_t> alter_config();
+  void judge(Permitted permitted, bool succeeded, const std::string& action);
+
+  [[nodiscard]] const ServerNode* choose_broker();
+  [[nodiscard]] client::Result<Link> connect(std::shared_ptr<client::Security> security, const std::string& client_id);
+  [[nodiscard]] std::shared_ptr<client::Security> credentials(std::int64_t password);
+  [[nodiscard]] std::string password_text(std::int64_t password) const;
+  [[nodiscard]] Offset oldest_metadata() const;
+  [[nodiscard]] Instant deadline() const { return world_.now() + timeout_; }
+
+  RunContext& run_;
+  runtime::World& world_;
+  client::Admin& admin_;
+  SecuritySpec security_;
+  Random random_;
+  Duration timeout_;
+  std::string user_;
+  std::string topic_;
+  AccessModel model_;
+  Offset prepared_at_ = no_offset;  // the metadata end from which the topic and the quota exist
+  bool quota_tested_ = false;
+  bool is_first_process_;
+  std::string broker_name_;  // of the last connection
+  // Kept across changes, so that neither a connection nor a fetch session can outlive a grant.
+  Link link_;
+  std::string link_broker_;
+  std::int32_t session_id_ = 0;
+  std::int32_t session_epoch_ = 0;
+};
+
+}  // namespace squall::scenarios::conformance

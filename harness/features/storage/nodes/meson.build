@@ -1,0 +1,6 @@
+harness_sources += files(
+  'flush_timer_monitor.cc',
+  'producer_state_rules.cc',
+  'retention_rules.cc',
+  'storage_claims.cc',
+)

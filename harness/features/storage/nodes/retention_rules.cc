@@ -1,0 +1,58 @@
+#include "harness/features/storage/nodes/retention_rules.h"
+
+#include "log/files.h"
+#include "protocol/record_batch.h"
+
+namespace squall::scenarios {
+namespace {
+
+std::int64_t segment_bytes_from(const StoredLog& files, Offset start) {
+  std::uint64_t bytes = 0;
+  for (const std::string& entry : entries_of(files.disk(), files.path())) {
+    const auto name = log::parse_segment_file_name(entry);
+    if (!name || name->suffix != ".log" || name->base < start) continue;
+    bytes += files.disk().names().find(fmt::format("{}/{}", files.path(), entry))->image.size();
+  }
+  return static_cast<std::int64_t>(bytes);
+}
+
+bool are_batches_expired(const StoredLog& files, const LogStartMove& expiry, std::int64_t retention_ms) {
+  if (!expiry.now_ms) return true;
+  for (Offset offset = expiry.from; offset < expiry.to;) {
+    const sim::Extents stored = files.extents_at(offset);
+    if (stored.empty()) break;
+    const ByteBuffer bytes = stored.copy(0, protocol::batch_header_bytes);
+    const protocol::RecordBatchView batch{bytes};
+    if (batch.base_offset() >= expiry.to) break;
+    if (batch.max_timestamp_ms() >= 0 && *expiry.now_ms - batch.max_timestamp_ms() <= retention_ms) return false;
+    offset = batch.next_offset();
+  }
+  return true;
+}
+
+// Local retention, like Kafka, deletes by size and then by age in one pass. Timestamps need not rise with the offsets, so the
+// segments that it deletes by size may be younger than the rest. Returns the part of `expiry` that the size does not explain.
+LogStartMove without_excess_segments(const StoredLog& files, const log::LogConfig& config, LogStartMove expiry) {
+  if (!config.remote_storage || config.remote_copy_disabled || config.retention_bytes < 0) return expiry;
+  for (const std::string& entry : entries_of(files.disk(), files.path())) {
+    const auto name = log::parse_segment_file_name(entry);
+    if (!name || name->suffix != ".log" || name->base <= expiry.from || name->base >= expiry.to) continue;
+    if (segment_bytes_from(files, name->base) >= config.retention_bytes) expiry.from = name->base;
+  }
+  return expiry;
+}
+
+}  // namespace
+
+void check_expiry(Invariant& check, const StoredLog& files, const log::LogConfig& config, const LogStartMove& expiry) {
+  check.require(expiry.to <= expiry.high_watermark, "{} deletes the records of {} below {}, but its high watermark is {}",
+                expiry.node, files.path(), expiry.to, expiry.high_watermark);
+  const bool is_large = config.retention_bytes >= 0 && segment_bytes_from(files, expiry.to) >= config.retention_bytes;
+  const bool is_old = !is_large && config.retention_ms >= 0 &&
+                      are_batches_expired(files, without_excess_segments(files, config, expiry), config.retention_ms);
+  check.require(config.cleanup_delete && (is_large || is_old),
+                "{} deletes the records of {} from {} to {}, which retention.ms={} and retention.bytes={} keep", expiry.node,
+                files.path(), expiry.from, expiry.to - 1, config.retention_ms, config.retention_bytes);
+}
+
+}  // namespace squall::scenarios

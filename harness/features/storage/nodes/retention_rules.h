@@ -1,0 +1,25 @@
+// Checks that retention deletes only committed records that are beyond `retention.ms` or `retention.bytes`.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "harness/model/logs/stored_log.h"
+#include "harness/targets/sim/observers/invariant_checks.h"
+#include "log/log_config.h"
+
+namespace squall::scenarios {
+
+// A leader moves its log start from `from` to `to`, although no client has requested that. No file is deleted yet.
+struct LogStartMove {
+  std::string_view node;
+  Offset from;
+  Offset to;
+  Offset high_watermark;
+  std::optional<std::int64_t> now_ms;  // on the node's wall clock; empty if that may have been set back
+};
+
+void check_expiry(Invariant& check, const StoredLog& files, const log::LogConfig& config, const LogStartMove& expiry);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,2 @@
+subdir('nodes')
+harness_sources += files('phases_tiered.cc')

@@ -1,0 +1,4 @@
+harness_sources += files(
+  'remote_copies.cc',
+  'tier_monitor.cc',
+)

@@ -1,0 +1,4 @@
+harness_sources += files(
+  'transaction_checks.cc',
+  'transaction_producers.cc',
+)

@@ -1,0 +1,202 @@
+// The checks of transactions, and the history of producers, transactions and read_committed reads that they compare.
+//
+// Kafka permits these anomalies, so they count as impact only:
+// - Any anomaly, once a fault may have lost records of a partition that transactions use.
+// - Under the old protocol, a request that got no response may arrive during a later transaction of the same epoch. A late
+//   EndTxn ends that transaction (KAFKA-17754), and a late TxnOffsetCommit replaces its offsets.
+// - Under the old protocol, a delayed WriteTxnMarkers request ends a later transaction of the same epoch in its partitions.
+// - Under the old protocol without partition verification, a late Produce joins another transaction or hangs.
+// - A pipeline repeats its input after its committed offsets have expired.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "harness/features/api/history/service_checks.h"
+#include "harness/model/offset_ranges.h"
+#include "harness/verdict/impact/transaction_counts.h"
+
+namespace squall::scenarios {
+
+using InstanceId = std::uint32_t;     // one producer object, from its InitProducerId to its end
+using TransactionId = std::uint32_t;  // counts all transactions of the run
+
+struct InstanceStart {
+  std::string transactional_id;
+  PartitionId state_partition = 0;  // of __transaction_state
+  Duration safe_duration{};         // a shorter transaction cannot time out
+  bool may_expire = false;          // the coordinator may forget the transactional id
+};
+
+struct EpochGrant {
+  std::int64_t producer_id = 0;
+  std::int32_t epoch = 0;
+  bool by_end_txn = false;  // under transaction.version 2; otherwise by InitProducerId
+};
+
+enum class TransactionRequest : std::uint8_t { init, add, offset_commit, end };
+
+// An offset in the input of a pipeline.
+struct PipelineOffset {
+  std::string group;
+  PartitionId partition = 0;
+  std::int64_t offset = -1;
+  auto operator<=>(const PipelineOffset&) const = default;
+};
+
+// Consecutive results of a read_committed consumer in one partition.
+struct CommittedRead {
+  PartitionId partition = 0;
+  std::int64_t from = -1;  // its position before them; -1: unknown
+  std::span<const ObservedRecord> records;
+  Instant at{};
+  bool is_final = false;
+};
+
+class TransactionChecks {
+ public:
+  TransactionChecks(CheckList& list, const History& history);
+
+  // ---- waivers ----
+  void uses(PartitionId partition) { used_.insert(partition); }
+  void verification_is_off() { verifies_ = false; }
+  // The cleaner may remove a marker before a lagging replica has fetched it.
+  void markers_may_be_missed() { may_miss_markers_ = true; }
+  void offsets_expired(std::string_view group) { expired_groups_.emplace(group); }
+  // A delayed marker of an earlier transaction has ended the one that this producer had open at `opened`.
+  void marker_arrived_late(std::int64_t producer_id, std::int32_t epoch, Instant opened);
+  // Whether a fault may have lost records or producer state that transactions depend on.
+  [[nodiscard]] bool may_have_lost_data() const;
+  // Whether transactions may hang, so that no progress is guaranteed.
+  [[nodiscard]] bool may_hang() const { return may_have_lost_data() || (!verifies_ && used_old_protocol_); }
+  [[nodiscard]] std::int64_t exposed_to_late_requests() const;
+
+  // ---- producers (transaction_producers.cc) ----
+  // Call before the first InitProducerId is sent.
+  [[nodiscard]] InstanceId start_instance(InstanceStart start);
+  void granted(InstanceId instance, const EpochGrant& grant, Instant at);
+  // A request failed with a retriable error, or without a response.
+  void attempt_failed(InstanceId instance, TransactionRequest request, bool has_response);
+  void failed_fatally(InstanceId instance, std::string_view error, Instant at);
+
+  [[nodiscard]] TransactionId begin(InstanceId instance, bool version_2, Instant at);
+  // Returns the number of the record. All records of `tag.client` must be reported, in the order of their sequences.
+  [[nodiscard]] std::uint32_t sent(TransactionId transaction, const RecordTag& tag, const std::optional<PipelineOffset>& input);
+  void acknowledged(std::uint32_t record, std::int64_t offset, Instant at);
+  void offset_sent(TransactionId transaction, const PipelineOffset& offset, std::int32_t generation);
+  // Call after all records are acknowledged, and before EndTxn is sent.
+  void commit_requested(TransactionId transaction);
+  void committed(TransactionId transaction, Instant at);
+  void aborted(TransactionId transaction, Instant at);
+
+  // ---- consumers ----
+  void read(const CommittedRead& read);
+  // The result of a RequireStable OffsetFetch by a member of `generation`.
+  void offset_found(const PipelineOffset& found, std::int32_t generation, Instant asked, Instant at);
+  // The final read has covered the partition from `log_start` to its end.
+  void fully_read(PartitionId partition, std::int64_t log_start);
+  // Call after the final read.
+  void judge_transactions(Instant at);
+  // Call after `judge_transactions`, with the last committed offset of each input partition.
+  void judge_pipeline(const PipelineOffset& committed, Instant at);
+
+  [[nodiscard]] ServiceCheck& hanging() const { return *hanging_; }
+  [[nodiscard]] ServiceCheck& progress() const { return *progress_; }
+  [[nodiscard]] TransactionCounts counts() const;
+
+ private:
+  enum class Outcome : std::uint8_t { open, commit_requested, committed, aborted };
+  struct Instance {
+    InstanceStart start;
+    std::optional<EpochGrant> grant{};
+    std::vector<InstanceId> predecessors{};  // were initialised before this one started, and are not fenced yet
+    std::optional<TransactionId> transaction{};
+    bool fenced = false;         // a successor is initialised
+    bool may_be_fenced = false;  // for any reason
+    bool late_end = false;       // a request of this epoch may still arrive, under the old protocol
+    bool late_offsets = false;
+  };
+  struct Transaction {
+    InstanceId instance = 0;
+    Instant began{};
+    bool version_2 = false;
+    bool late_end = false;
+    bool late_offsets = false;
+    bool by_zombie = false;  // the commit was requested after a successor had been initialised
+    Outcome outcome = Outcome::open;
+    Instant committed_at = end_of_time;
+    std::optional<std::uint32_t> overtaken{};  // a consumer had read past this record before the commit was requested
+    std::vector<std::uint32_t> records{};
+
+    [[nodiscard]] bool may_be_committed() const {
+      return outcome == Outcome::commit_requested || outcome == Outcome::committed;
+    }
+  };
+  struct Input {
+    std::vector<std::uint32_t> outputs;
+  };
+  struct Record {
+    TransactionId transaction = 0;
+    RecordTag tag;
+    const std::pair<const PipelineOffset, Input>* input = nullptr;
+    std::int64_t offset = -1;
+    bool by_zombie = false;
+    bool visible = false;
+    bool in_final_read = false;
+  };
+  struct Partition {
+    std::map<ClientId, std::vector<std::uint32_t>> records;  // by sequence
+    OffsetRanges skipped;                                    // a consumer passed them without a record
+    std::int64_t read_end = 0;                               // after the last record that any consumer got
+    std::vector<std::int64_t> final_offsets;                 // of the workloads' records in the final read
+    std::optional<std::int64_t> log_start;                   // once the final read is complete
+  };
+  struct OffsetCommit {
+    TransactionId transaction = 0;
+    std::int64_t offset = 0;
+    std::int32_t generation = 0;
+  };
+
+  [[nodiscard]] bool is_waived(const Transaction& transaction) const;
+  [[nodiscard]] bool is_waived(const PipelineOffset& at, const Input& input) const;
+  [[nodiscard]] bool is_missing(const Record& record) const;
+  [[nodiscard]] std::string name_of(TransactionId transaction) const;
+  [[nodiscard]] std::string name_of(const Record& record) const;
+  [[nodiscard]] std::string name_of(const PipelineOffset& input) const;
+  void note_duration(Instance& instance, Instant at);
+  void became_visible(Record& record, Instant at);
+  void judge_transaction(TransactionId id, Instant at);
+
+  const History* history_;
+  ServiceCheck* atomic_;
+  ServiceCheck* reads_;
+  ServiceCheck* exactly_once_;
+  ServiceCheck* zombies_;
+  ServiceCheck* epochs_;
+  ServiceCheck* hanging_;
+  ServiceCheck* progress_;
+  std::vector<Instance> instances_;
+  std::vector<Transaction> transactions_;
+  std::vector<Record> records_;
+  std::map<PartitionId, Partition> partitions_;
+  std::map<PipelineOffset, Input> inputs_;
+  std::map<std::pair<std::string, PartitionId>, std::vector<OffsetCommit>> commits_;
+  std::map<std::pair<std::int64_t, std::int32_t>, InstanceId> epoch_owners_;
+  std::map<std::int64_t, std::string> producer_ids_;
+  std::set<std::string> late_inits_;  // transactional ids whose InitProducerId may still arrive
+  std::set<PartitionId> used_;
+  std::set<std::string, std::less<>> expired_groups_;
+  TransactionCounts counts_;
+  bool verifies_ = true;
+  bool may_miss_markers_ = false;
+  bool used_old_protocol_ = false;
+};
+
+}  // namespace squall::scenarios

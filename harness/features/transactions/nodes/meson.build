@@ -1,0 +1,1 @@
+harness_sources += files('transaction_monitor.cc')

@@ -1,0 +1,232 @@
+#include "harness/features/transactions/nodes/transaction_monitor.h"
+
+#include <algorithm>
+#include <array>
+#include <limits>
+
+#include "protocol/compression.h"
+#include "protocol/framing.h"
+#include "protocol/internal_topics.h"
+#include "protocol/record.h"
+#include "protocol/record_batch.h"
+
+namespace squall::scenarios {
+namespace {
+
+// As stored by Kafka.
+enum class StoredState : std::uint8_t { empty, ongoing, prepare_commit, prepare_abort, complete_commit, complete_abort };
+
+constexpr std::size_t stored_batch_bytes_max = std::size_t{64} << 20;
+constexpr std::int16_t marker_only_epoch = std::numeric_limits<std::int16_t>::max();
+
+StoredState stored_state(const protocol::TransactionLogValue& value) {
+  return static_cast<StoredState>(value.transaction_status);
+}
+
+std::string_view stored_state_name(const protocol::TransactionLogValue& value) {
+  constexpr std::array<std::string_view, 6> names{"Empty",        "Ongoing",        "PrepareCommit",
+                                                  "PrepareAbort", "CompleteCommit", "CompleteAbort"};
+  const auto index = static_cast<std::size_t>(stored_state(value));
+  return index < names.size() ? names[index] : "an unknown state";
+}
+
+bool is_stored_decision(const protocol::TransactionLogValue& value) {
+  return stored_state(value) == StoredState::prepare_commit || stored_state(value) == StoredState::prepare_abort;
+}
+
+bool is_stored_idle(const protocol::TransactionLogValue& value) {
+  return stored_state(value) != StoredState::ongoing && !is_stored_decision(value);
+}
+
+TransactionMonitor::Marker marker_of_decision(const protocol::TransactionLogValue& value) {
+  return {value.producer_id, value.producer_epoch, stored_state(value) == StoredState::prepare_commit};
+}
+
+bool may_follow_stored(const protocol::TransactionLogValue& before, const protocol::TransactionLogValue& after) {
+  using enum StoredState;
+  const StoredState from = stored_state(before);
+  const bool replaces_id = from == stored_state(after) && after.producer_id != before.producer_id;
+  switch (stored_state(after)) {
+    case empty: return is_stored_idle(before);
+    case ongoing: return !is_stored_decision(before);
+    case prepare_commit: return from == ongoing;
+    case prepare_abort: return from == ongoing || (is_stored_idle(before) && after.client_transaction_version >= 2);
+    case complete_commit: return from == prepare_commit || replaces_id;
+    case complete_abort: return from == prepare_abort || replaces_id;
+  }
+  return false;
+}
+
+}  // namespace
+
+// ---- __transaction_state ----
+
+void TransactionMonitor::read_state(const StateLeader& leader) {
+  StateLog& log = logs_[leader.partition];
+  // A deposed leader may lack later records, but what it commits must agree with them.
+  const bool agrees = log.committed.has(leader.log.prefix(std::min(leader.high_watermark, log.committed.end)));
+  if (!agrees || (leader.epoch >= log.committed_in && !leader.log.has(log.committed.whole()))) has_lost_state_ = true;
+  while (!has_lost_state_ && log.committed.end < leader.high_watermark) {
+    read_batch(leader.batch_at(log.committed.end), log);
+    log.committed_in = std::max(log.committed_in, leader.epoch);
+  }
+}
+
+void TransactionMonitor::read_batch(ByteView bytes, StateLog& log) {
+  protocol::RecordBatchView batch;
+  if (!protocol::BatchCursor{bytes}.next(batch) || batch.base_offset() != log.committed.end) {
+    has_lost_state_ = true;
+    return;
+  }
+  log.committed.append({.base = batch.base_offset(), .end = batch.next_offset(), .epoch = batch.partition_leader_epoch()});
+  protocol::Compressor compressor;
+  ByteBuffer scratch;
+  auto records = protocol::RecordReader::open(batch, compressor, scratch, stored_batch_bytes_max);
+  for (protocol::RecordView record; records && records->next(record);) {
+    const auto key = protocol::decode_transaction_key(record.key.value_or(ByteView{}));
+    const auto value = protocol::decode_transaction_value(0, record.value.value_or(ByteView{}));
+    if (!check_.require(key && (value || !record.value), "offset {} of __transaction_state is not in Kafka's format",
+                        record.offset)) {
+      continue;
+    }
+    state_committed(std::get<protocol::TransactionLogKey>(*key).transactional_id,
+                    value ? &std::get<protocol::TransactionLogValue>(*value) : nullptr);
+  }
+}
+
+void TransactionMonitor::state_committed(const std::string& id, const protocol::TransactionLogValue* value) {
+  const auto before = transactions_.find(id);
+  if (value == nullptr) {
+    if (before == transactions_.end()) return;
+    check_.require(is_stored_idle(before->second.value), "the transactional id '{}' expires in {}", id,
+                   stored_state_name(before->second.value));
+    transactions_.erase(before);
+    return;
+  }
+  Transaction after{.value = *value, .partitions = {}};
+  if (value->transaction_partitions) {
+    for (const auto& topic : *value->transaction_partitions) {
+      for (const std::int32_t index : topic.partition_ids) after.partitions.emplace(topic.topic, index);
+    }
+  }
+  if (before == transactions_.end()) {
+    check_.require(stored_state(*value) == StoredState::empty, "the transactional id '{}' begins in {}", id,
+                   stored_state_name(*value));
+  } else {
+    check_transition(id, before->second, after);
+  }
+  if (stored_state(*value) == StoredState::ongoing) {
+    added_[{value->producer_id, value->producer_epoch}].insert(after.partitions.begin(), after.partitions.end());
+  }
+  if (is_stored_decision(*value)) decided_[marker_of_decision(*value)] = after.partitions;
+  transactions_[id] = std::move(after);
+}
+
+void TransactionMonitor::check_transition(const std::string& id, const Transaction& before, const Transaction& after) {
+  if (!check_.require(may_follow_stored(before.value, after.value), "the transactional id '{}' goes from {} to {}", id,
+                      stored_state_name(before.value), stored_state_name(after.value))) {
+    return;
+  }
+  check_epoch(id, before.value, after.value);
+  if (stored_state(before.value) == StoredState::ongoing) {
+    check_.require(std::ranges::includes(after.partitions, before.partitions),
+                   "the transaction of '{}' loses a partition when it is stored as {}", id, stored_state_name(after.value));
+    check_.require(after.value.transaction_start_timestamp_ms == before.value.transaction_start_timestamp_ms,
+                   "the transaction of '{}' changes its start time, on which its timeout depends", id);
+  }
+  if (is_stored_decision(before.value)) check_markers(id, marker_of_decision(before.value));
+}
+
+void TransactionMonitor::check_epoch(const std::string& id, const protocol::TransactionLogValue& before,
+                                     const protocol::TransactionLogValue& after) {
+  const StoredState state = stored_state(after);
+  const std::int32_t rise = after.producer_epoch - before.producer_epoch;
+  bool is_valid = rise == 0;
+  if (after.producer_id != before.producer_id || (is_stored_decision(before) && before.next_producer_id >= 0)) {
+    const bool is_announced = !is_stored_decision(before) || after.producer_id == before.next_producer_id;
+    is_valid =
+        is_stored_idle(after) && is_announced && before.producer_epoch >= marker_only_epoch - 1 && after.producer_epoch == 0;
+  } else if (is_stored_decision(after) && after.client_transaction_version >= 2) {
+    is_valid = rise == 1;
+  } else if (state == StoredState::empty || state == StoredState::prepare_abort) {
+    is_valid = rise == 0 || rise == 1;
+  }
+  if (state == StoredState::empty || state == StoredState::ongoing) is_valid &= after.producer_epoch != marker_only_epoch;
+  check_.require(is_valid,
+                 "the transactional id '{}' goes from producer {} with epoch {} in {} to producer {} with epoch {} in {}", id,
+                 before.producer_id, before.producer_epoch, stored_state_name(before), after.producer_id, after.producer_epoch,
+                 stored_state_name(after));
+}
+
+void TransactionMonitor::check_markers(const std::string& id, const Marker& marker) {
+  for (const auto& [topic, index] : std::exchange(decided_[marker], {})) {
+    check_.require(deleted_topics_.contains(topic) || unobserved_.contains({topic, index}),
+                   "the transaction of '{}' completes without a committed marker in {}/{}", id, topic, index);
+  }
+}
+
+// ---- partitions ----
+
+std::optional<TransactionMonitor::UndecidedEnd> TransactionMonitor::batch_appended(NodeId leader, const Partition& partition,
+                                                                                   ByteView bytes, Instant now) {
+  protocol::RecordBatchView batch;
+  if (!protocol::BatchCursor{bytes}.next(batch)) return std::nullopt;
+  if (!batch.is_control()) {
+    records_appended(leader, partition, {batch.producer_id().value(), batch.producer_epoch().value()}, now);
+    return std::nullopt;
+  }
+  protocol::Compressor compressor;
+  ByteBuffer scratch;
+  auto records = protocol::RecordReader::open(batch, compressor, scratch, stored_batch_bytes_max);
+  protocol::RecordView record;
+  if (!records || !records->next(record)) return std::nullopt;
+  const bool commit = protocol::control_type_of(record) == protocol::ControlType::commit;
+  return marker_appended(leader, partition, {batch.producer_id().value(), batch.producer_epoch().value(), commit},
+                         batch.next_offset());
+}
+
+// The transaction need not be open any more: a deposed leader may append after its end.
+void TransactionMonitor::records_appended(NodeId leader, const Partition& partition, const Producer& producer, Instant now) {
+  if (has_lost_state_) return;
+  opened_.try_emplace({producer, partition}, now);
+  const auto added = added_.find(producer);
+  check_.require(added != added_.end() && added->second.contains(partition),
+                 "broker {} appends a transactional batch of producer {} with epoch {} to {}/{}, but no committed state adds "
+                 "that partition",
+                 leader, producer.first, producer.second, partition.first, partition.second);
+}
+
+std::optional<TransactionMonitor::UndecidedEnd> TransactionMonitor::marker_appended(NodeId leader, const Partition& partition,
+                                                                                    const Marker& marker, Offset end) {
+  if (has_lost_state_) return std::nullopt;
+  const auto decision = decided_.find(marker);
+  check_.require(decision != decided_.end(),
+                 "broker {} writes {} marker for producer {} with epoch {} to {}/{}, but no such decision is committed", leader,
+                 std::string_view{marker.commit ? "a commit" : "an abort"}, marker.producer_id, marker.epoch, partition.first,
+                 partition.second);
+  uncommitted_.push_back({leader, partition, marker, end});
+  const Producer producer{marker.producer_id, marker.epoch};
+  const auto open = opened_.extract({producer, partition});
+  if (open.empty() || decision == decided_.end() || decision->second.contains(partition)) return std::nullopt;
+  return UndecidedEnd{.producer = producer, .opened = open.mapped()};
+}
+
+void TransactionMonitor::partition_committed(NodeId leader, std::string_view topic, std::int32_t index, Offset end) {
+  std::erase_if(uncommitted_, [&](const UncommittedMarker& one) {
+    if (one.leader != leader || one.partition.second != index || one.end > end || one.partition.first != topic) return false;
+    if (const auto lacking = decided_.find(one.marker); lacking != decided_.end()) lacking->second.erase(one.partition);
+    return true;
+  });
+}
+
+void TransactionMonitor::leader_unobserved(const Partition& partition) {
+  unobserved_.insert(partition);
+  if (partition.first == protocol::transaction_state_topic_name) has_lost_state_ = true;
+}
+
+void TransactionMonitor::topic_deleted(std::string_view topic) {
+  deleted_topics_.emplace(topic);
+  if (topic == protocol::transaction_state_topic_name) has_lost_state_ = true;
+}
+
+}  // namespace squall::scenarios

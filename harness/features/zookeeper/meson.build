@@ -1,0 +1,13 @@
+subdir('history')
+subdir('nodes')
+harness_sources += files(
+  'ensemble_watch.cc',
+  'znode_client.cc',
+  'znode_control.cc',
+  'znode_reporter.cc',
+)
+harness_cold_sources += files(
+  'migration_operator.cc',
+  'znode_model.cc',
+  'znode_round.cc',
+)

@@ -1,0 +1,110 @@
+#include "harness/features/zookeeper/nodes/committed_znodes.h"
+
+#include "base/config_text.h"
+#include "zookeeper/controller/znodes.h"
+#include "zookeeper/ensemble/tree/transaction.h"
+
+namespace squall::scenarios {
+namespace {
+
+bool enables_unclean_elections(ByteView data) {
+  const auto config = zookeeper::decode_config(data);
+  if (!config) return false;
+  const auto found = config->find(unclean_election_key);
+  return found != config->end() && config_text::parse_boolean(found->second).value_or(false);
+}
+
+ByteView znode_bytes(const zookeeper::Data& data) { return data ? ByteView{*data} : ByteView{}; }
+
+}  // namespace
+
+void CommittedZnodes::commit(zookeeper::Zxid zxid, ByteView bytes) {
+  zookeeper::Transaction transaction;
+  zookeeper::JuteReader reader{bytes};
+  reader.value(transaction);
+  if (reader.failed()) return;
+  for (const zookeeper::Change& change : transaction.changes) {
+    if (const auto* create = std::get_if<zookeeper::CreateZnode>(&change.record)) {
+      written(zxid, create->path, znode_bytes(create->data), 0);
+    } else if (const auto* set = std::get_if<zookeeper::SetZnodeData>(&change.record)) {
+      written(zxid, set->path, znode_bytes(set->data), set->version);
+    }
+  }
+}
+
+void CommittedZnodes::written(zookeeper::Zxid zxid, std::string_view path, ByteView data, std::int32_t version) {
+  using zookeeper::child_of;
+  if (path == zookeeper::controller_epoch_path) {
+    const zookeeper::ControllerEpoch epoch = zookeeper::decode_controller_epoch(data).value_or(zookeeper::ControllerEpoch{0});
+    checks_.stale_controller->require(version == 0 || epoch > controller_epoch_, "the controller epoch went from {} to {}",
+                                      controller_epoch_, epoch);
+    controller_epoch_ = epoch;
+  } else if (const auto broker = zookeeper::parse_number(child_of(zookeeper::broker_ids_path, path))) {
+    if (version == 0) broker_epochs_[NodeId{*broker}] = zxid.value();
+  } else if (const std::string_view configured = child_of(zookeeper::topic_configs_path, path); !configured.empty()) {
+    if (enables_unclean_elections(data)) unclean_.topics.emplace(configured);
+  } else if (!child_of(zookeeper::broker_configs_path, path).empty()) {
+    unclean_.by_default = unclean_.by_default || enables_unclean_elections(data);
+  }
+  if (ignores_partitions_ || !path.starts_with(zookeeper::topics_path) || path.size() == zookeeper::topics_path.size()) return;
+  // The rest is TOPIC, or TOPIC/partitions/INDEX/state.
+  std::string_view rest = path.substr(zookeeper::topics_path.size() + 1);
+  const std::string_view topic = rest.substr(0, rest.find('/'));
+  if (topic == rest) return topic_written(topic, data);
+  constexpr std::string_view suffix = "/state";
+  if (!rest.ends_with(suffix)) return;
+  rest.remove_suffix(suffix.size());
+  const auto index = zookeeper::parse_number(rest.substr(rest.rfind('/') + 1));
+  const auto state = zookeeper::decode_state(data, version);
+  if (index && state) state_written(topic, *index, *state);
+}
+
+void CommittedZnodes::topic_written(std::string_view name, ByteView data) {
+  auto assignment = zookeeper::decode_topic(data);
+  if (!assignment) return;
+  Topic& topic = topics_[std::string{name}];
+  if (topic.assignment.id != assignment->id) topic.partitions.clear();
+  topic.assignment = std::move(*assignment);
+  for (auto& [index, state] : topic.partitions) {
+    if (index >= std::ssize(topic.assignment.partitions)) break;
+    raft::NodeList replicas{topic.assignment.partitions[static_cast<std::size_t>(index)].replicas};
+    if (replicas == state.replicas) continue;
+    state.replicas = std::move(replicas);
+    listener_({topic.assignment.id, index}, name, state, false);
+  }
+}
+
+void CommittedZnodes::state_written(std::string_view name, std::int32_t index, const zookeeper::LeaderAndIsr& state) {
+  const auto found = topics_.find(name);
+  if (found == topics_.end() || index < 0 || index >= std::ssize(found->second.assignment.partitions)) return;
+  Topic& topic = found->second;
+  checks_.stale_controller->require(state.controller_epoch == controller_epoch_,
+                                    "the controller of epoch {} changed {}-{}, but the controller epoch is {}",
+                                    state.controller_epoch, name, index, controller_epoch_);
+  raft::PartitionImage next;
+  next.replicas = raft::NodeList{topic.assignment.partitions[static_cast<std::size_t>(index)].replicas};
+  next.in_sync_replicas = raft::NodeList{state.in_sync};
+  next.leader = state.leader;
+  next.leader_epoch = state.leader_epoch;
+  next.partition_epoch = state.partition_epoch;
+  next.recovery = static_cast<raft::LeaderRecovery>(state.recovery);
+  const auto [known, is_new] = topic.partitions.try_emplace(index);
+  const PartitionTransition change{name, index, known->second, next};
+  if (!is_new) check_transition(*checks_.partition_changes, change, unclean_.by_default || unclean_.topics.contains(name));
+  listener_({topic.assignment.id, index}, name, next, !is_new && change.is_unclean_election());
+  known->second = std::move(next);
+}
+
+const raft::PartitionImage* CommittedZnodes::find(std::string_view name, raft::PartitionKey key) const {
+  const auto topic = topics_.find(name);
+  if (topic == topics_.end() || topic->second.assignment.id != key.topic) return nullptr;
+  const auto partition = topic->second.partitions.find(key.partition);
+  return partition == topic->second.partitions.end() ? nullptr : &partition->second;
+}
+
+std::int64_t CommittedZnodes::broker_epoch(NodeId broker) const {
+  const auto found = broker_epochs_.find(broker);
+  return found == broker_epochs_.end() ? 0 : found->second;
+}
+
+}  // namespace squall::scenarios

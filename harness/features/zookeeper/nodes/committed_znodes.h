@@ -1,0 +1,50 @@
+// The committed metadata of a ZooKeeper-mode cluster, followed through the transactions of its ensemble.
+// It checks each change of a partition's state.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "harness/features/replication/nodes/partition_change_rules.h"
+#include "zookeeper/controller/types.h"
+
+namespace squall::scenarios {
+
+class CommittedZnodes {
+ public:
+  // `unclean` outlives this object.
+  CommittedZnodes(const InvariantChecks& checks, UncleanElections& unclean, PartitionListener listener)
+      : checks_{checks}, unclean_{unclean}, listener_{std::move(listener)} {}
+
+  // Called once for each committed transaction, in order.
+  void commit(zookeeper::Zxid zxid, ByteView transaction);
+  // The znode was created with version 0, or changed.
+  void written(zookeeper::Zxid zxid, std::string_view path, ByteView data, std::int32_t version);
+  // A KRaft controller has taken over: the znodes are only a delayed copy of its metadata from now on.
+  void ignore_partitions() { ignores_partitions_ = true; }
+
+  // Null if the partition has no state.
+  [[nodiscard]] const raft::PartitionImage* find(std::string_view topic, raft::PartitionKey key) const;
+  // The epoch of the broker's last registration; 0 if there was none.
+  [[nodiscard]] std::int64_t broker_epoch(NodeId broker) const;
+
+ private:
+  struct Topic {
+    zookeeper::TopicAssignment assignment;
+    std::map<std::int32_t, raft::PartitionImage> partitions;
+  };
+
+  void topic_written(std::string_view name, ByteView data);
+  void state_written(std::string_view name, std::int32_t index, const zookeeper::LeaderAndIsr& state);
+
+  const InvariantChecks& checks_;
+  UncleanElections& unclean_;
+  PartitionListener listener_;
+  std::map<std::string, Topic, std::less<>> topics_;
+  std::map<NodeId, std::int64_t> broker_epochs_;
+  zookeeper::ControllerEpoch controller_epoch_{0};
+  bool ignores_partitions_ = false;
+};
+
+}  // namespace squall::scenarios

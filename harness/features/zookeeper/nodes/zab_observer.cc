@@ -1,0 +1,244 @@
+#include "harness/features/zookeeper/nodes/zab_observer.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+
+#include "harness/features/storage/nodes/storage_claims.h"
+
+namespace squall::scenarios {
+namespace {
+
+using zookeeper::Zxid;
+
+// The zxid in a file name such as "log.0000000100000002".
+std::optional<Zxid> zxid_in_name(std::string_view name, std::string_view prefix) {
+  if (!name.starts_with(prefix)) return std::nullopt;
+  std::int64_t zxid = 0;
+  const auto [end, error] = std::from_chars(name.data() + prefix.size(), name.data() + name.size(), zxid, 16);
+  if (error != std::errc{} || end != name.data() + name.size()) return std::nullopt;
+  return Zxid{zxid};
+}
+
+std::string_view file_name_of(std::string_view path) { return path.substr(path.rfind('/') + 1); }
+
+zookeeper::Epoch epoch_after(std::string_view text, std::string_view key) {
+  std::int32_t epoch = 0;
+  const std::size_t at = text.find(key);
+  if (at != std::string_view::npos) std::from_chars(text.data() + at + key.size(), text.data() + text.size(), epoch);
+  return zookeeper::Epoch{epoch};
+}
+
+zookeeper::Epochs epochs_in(std::string_view text) { return {epoch_after(text, "accepted="), epoch_after(text, "current=")}; }
+
+}  // namespace
+
+ZabObserver::ZabObserver(ClusterState& cluster, EnsembleState& ensemble, sim::Node& machine)
+    : cluster_{cluster}, ensemble_{ensemble}, machine_{machine} {
+  ensemble_.servers.push_back(this);
+}
+
+// A fiber of a process that has just died may still run until its next wait.
+bool ZabObserver::is_checked() const { return machine_.state() == sim::NodeState::running && cluster_.is_checked(); }
+
+void ZabObserver::process_started(std::string data_dir) {
+  data_dir_ = std::move(data_dir);
+  installed_snapshot_.clear();
+  is_electing_ = true;
+  reported_leaders_.clear();
+  scan_ = {};
+}
+
+// ---- the disk; the formats are in docs/reference/formats/ensemble.md ----
+
+void ZabObserver::scan_log(const std::string& name) {
+  constexpr std::uint64_t file_header_bytes = 16;
+  constexpr std::uint64_t alignment = 8;
+  sim::NameTree& names = machine_.disk(data_dir_).names();
+  const std::string path = fmt::format("{}/{}", data_dir_, name);
+  if (!names.is_durable(path)) return;
+  if (scan_.log != name) scan_ = {.zxid = scan_.zxid, .log = name, .position = file_header_bytes};
+  const sim::FileImage& file = names.find(path)->image;
+  const std::uint64_t durable = file.durable_size();
+  for (std::array<std::uint8_t, 24> header{}; scan_.position + header.size() <= durable;) {
+    file.read(header, scan_.position);
+    const std::uint64_t size =
+        (header.size() + load_be<std::uint32_t>(header.data() + 4) + alignment - 1) / alignment * alignment;
+    if (scan_.position + size > durable) return;
+    scan_.position += size;
+    scan_.zxid = std::max(scan_.zxid, Zxid{load_be<std::int64_t>(header.data() + 8)});
+  }
+}
+
+bool ZabObserver::is_durable(Zxid zxid) {
+  if (scan_.zxid < zxid && !scan_.log.empty() &&
+      machine_.disk(data_dir_).names().find(data_dir_ + "/" + scan_.log) != nullptr) {
+    scan_log(std::string{scan_.log});
+  }
+  if (scan_.zxid >= zxid) return true;
+  sim::Disk& disk = machine_.disk(data_dir_);
+  const std::vector<std::string> names = entries_of(disk, data_dir_);
+  for (const std::string& name : names) {
+    const auto snapshot = zxid_in_name(name, "snapshot.");
+    if (snapshot > scan_.zxid && is_durable_file(disk, fmt::format("{}/{}", data_dir_, name))) scan_.zxid = *snapshot;
+  }
+  // A log counts only if everything before it is durable.
+  for (const std::string& name : names) {
+    const auto after = zxid_in_name(name, "log.");
+    if (after && *after <= scan_.zxid && name >= scan_.log) scan_log(name);
+  }
+  return scan_.zxid >= zxid;
+}
+
+bool ZabObserver::are_durable(zookeeper::Epochs epochs) {
+  const auto suffice = [&] { return durable_epochs_.accepted >= epochs.accepted && durable_epochs_.current >= epochs.current; };
+  if (suffice()) return true;
+  if (const auto text = durable_content(machine_.disk(data_dir_), data_dir_ + "/epochs")) durable_epochs_ = epochs_in(*text);
+  return suffice();
+}
+
+void ZabObserver::check_last_log(std::string_view moment) const {
+  sim::Disk& disk = machine_.disk(data_dir_);
+  if (!removed_last_log_.empty()) StorageClaims{cluster_.checks, machine_.name()}.removed(disk, removed_last_log_);
+  const std::vector<std::string> names = entries_of(disk, data_dir_);
+  const auto last =
+      std::find_if(names.rbegin(), names.rend(), [](const std::string& name) { return name.starts_with("log."); });
+  if (last == names.rend()) return;
+  StorageClaims{cluster_.checks, machine_.name()}.relies_on(disk, fmt::format("{}/{}", data_dir_, *last), moment);
+}
+
+// A power cut may keep any unsynced change of the directory and lose the others, so each must be safe alone.
+void ZabObserver::changing_entry(const std::string& from, const std::string& to) {
+  if (!is_checked()) return;
+  if (to.empty()) return check_removal(from);
+  if (!from.empty() && file_name_of(to) == "epochs") return check_new_epochs(from, to);
+  if (file_name_of(from).starts_with("received.")) installed_snapshot_ = to;
+  const auto after = zxid_in_name(file_name_of(to), "log.");
+  if (!after) return;
+  if (to == removed_last_log_) removed_last_log_.clear();
+  const bool durable = is_durable(*after);
+  cluster_.checks.durability->require(durable, "{} creates {}, but the transactions before it are durable only up to {:#x}",
+                                      machine_.name(), to, scan_.zxid.value());
+  scan_ = {};  // recovery may not have truncated a torn end yet
+}
+
+// A server follows or leads only the last epoch that it has accepted.
+void ZabObserver::check_new_epochs(const std::string& from, const std::string& to) const {
+  const sim::Disk& disk = machine_.disk(data_dir_);
+  const zookeeper::Epochs before = epochs_in(as_text(disk.peek(to).value_or(ByteBuffer{})));
+  const zookeeper::Epochs after = epochs_in(as_text(disk.peek(from).value_or(ByteBuffer{})));
+  cluster_.checks.zab_commit->require(
+      after.accepted >= before.accepted && (after.current == before.current || after.current == after.accepted),
+      "{} changes its accepted and current epochs from {} and {} to {} and {}", machine_.name(), before.accepted,
+      before.current, after.accepted, after.current);
+}
+
+void ZabObserver::check_removal(const std::string& path) {
+  const auto snapshot = zxid_in_name(file_name_of(path), "snapshot.");
+  const auto transactions = zxid_in_name(file_name_of(path), "log.");
+  if (!snapshot && !transactions) return;
+  sim::Disk& disk = machine_.disk(data_dir_);
+  std::optional<Zxid> newest_snapshot;  // that is durable
+  std::optional<Zxid> next_log;
+  for (const std::string& name : entries_of(disk, data_dir_)) {
+    if (const auto after = zxid_in_name(name, "log."); after > transactions && !next_log) next_log = after;
+    const auto zxid = zxid_in_name(name, "snapshot.");
+    if (zxid && is_durable_file(disk, fmt::format("{}/{}", data_dir_, name))) newest_snapshot = zxid;
+  }
+  if (snapshot || next_log) {
+    cluster_.checks.durability->require(snapshot ? newest_snapshot > snapshot : newest_snapshot >= next_log,
+                                        "{} removes {}, but no durable snapshot replaces it", machine_.name(), path);
+    return;
+  }
+  removed_last_log_ = path;
+  if (installed_snapshot_.empty()) return;
+  StorageClaims{cluster_.checks, machine_.name()}.relies_on(disk, installed_snapshot_, "removes its last log");
+}
+
+void ZabObserver::recovered() {
+  if (!is_checked()) return;
+  check_last_log("started");
+  sim::Disk& disk = machine_.disk(data_dir_);
+  for (const std::string& name : entries_of(disk, data_dir_)) {
+    if (name != "epochs" && !zxid_in_name(name, "snapshot.")) continue;
+    StorageClaims{cluster_.checks, machine_.name()}.relies_on(disk, fmt::format("{}/{}", data_dir_, name), "started");
+  }
+}
+
+void ZabObserver::log_replaced() {
+  scan_ = {};
+  if (is_checked()) check_last_log("replaced the end of its log");
+}
+
+// ---- decisions ----
+
+// A server joins an elected leader exactly when that leader, its followers and the server itself are a majority.
+void ZabObserver::stepped(const zookeeper::Notification* heard, zookeeper::ServerId leader) {
+  const bool was_electing = std::exchange(is_electing_, leader == zookeeper::no_server);
+  if (!was_electing) return reported_leaders_.clear();
+  if (heard == nullptr || !is_checked()) return;
+  if (heard->state == zookeeper::ServerState::looking) return static_cast<void>(reported_leaders_.erase(heard->from));
+  const zookeeper::ServerId elected = heard->vote.leader;
+  reported_leaders_[heard->from] = elected;
+  const auto own_report = reported_leaders_.find(elected);
+  const bool claims_to_lead = own_report != reported_leaders_.end() && own_report->second == elected;
+  const auto members = std::ranges::count_if(reported_leaders_, [&](const auto& one) { return one.second == elected; });
+  const bool must_join = claims_to_lead && 2 * (members + 1) > std::ssize(ensemble_.servers);
+  cluster_.checks.zab_commit->require(leader == (must_join ? elected : zookeeper::no_server),
+                                      "{} {} server {}, which {} of {} servers report as their leader", machine_.name(),
+                                      std::string_view{must_join ? "does not join" : "ends its election because of"},
+                                      elected.value(), members, ensemble_.servers.size());
+}
+
+void ZabObserver::sending(const zookeeper::LinkMessage& message) {
+  if (!is_checked()) return;
+  Invariant& check = *cluster_.checks.zab_commit;
+  if (const auto* ack = std::get_if<zookeeper::Ack>(&message)) {
+    const bool durable = is_durable(ack->zxid);
+    check.require(durable, "{} acknowledged zxid {:#x}, but its log is durable only up to {:#x}", machine_.name(),
+                  ack->zxid.value(), scan_.zxid.value());
+    check.require(are_durable({.current = zookeeper::leader_epoch(ack->zxid)}),
+                  "{} acknowledged zxid {:#x} before that epoch was durable", machine_.name(), ack->zxid.value());
+    acknowledged_ = std::max(acknowledged_, ack->zxid);
+  } else if (const auto* info = std::get_if<zookeeper::LeaderInfo>(&message)) {
+    check.require(are_durable({.accepted = info->epoch}), "{} proposed epoch {} before that epoch was durable", machine_.name(),
+                  info->epoch);
+  } else if (const auto* promise = std::get_if<zookeeper::AckEpoch>(&message); promise != nullptr && promise->counts) {
+    // The promise is for a later epoch than any that this server has promised before.
+    check.require(are_durable({.accepted = promised_ + 1}), "{} accepted an epoch after {} before that was durable",
+                  machine_.name(), promised_);
+    promised_ = durable_epochs_.accepted;
+  }
+}
+
+void ZabObserver::applied(Zxid zxid, ByteView transaction) {
+  if (!is_checked() || zxid <= ensemble_.committed) return;
+  ensemble_.committed = zxid;
+  const bool has_it = is_durable(zxid);
+  const auto copies = std::ranges::count_if(
+      ensemble_.servers, [&](const ZabObserver* server) { return server == this ? has_it : server->acknowledged_ >= zxid; });
+  cluster_.checks.zab_commit->require(2 * copies > std::ssize(ensemble_.servers),
+                                      "{} committed zxid {:#x}, but it is durable on {} of {} servers", machine_.name(),
+                                      zxid.value(), copies, ensemble_.servers.size());
+  cluster_.znodes.commit(zxid, transaction);
+}
+
+void ZabObserver::leading(zookeeper::Epoch epoch, Zxid applied) {
+  if (!is_checked()) return;
+  Invariant& check = *cluster_.checks.zab_commit;
+  check.require(applied >= ensemble_.committed || zookeeper::leader_epoch(ensemble_.committed) > epoch,
+                "{} leads epoch {} with transactions up to {:#x}, but {:#x} is committed", machine_.name(), epoch,
+                applied.value(), ensemble_.committed.value());
+  // Another server may be replacing its file with a later epoch at this moment, so its visible content counts.
+  const auto followers = std::ranges::count_if(ensemble_.servers, [&](const ZabObserver* server) {
+    if (server == this) return are_durable({.current = epoch});
+    if (server->data_dir_.empty()) return false;
+    const auto bytes = server->machine_.disk(server->data_dir_).peek(server->data_dir_ + "/epochs");
+    return bytes && epochs_in(as_text(*bytes)).current >= epoch;
+  });
+  check.require(2 * followers > std::ssize(ensemble_.servers), "{} leads epoch {}, but {} of {} servers have stored that epoch",
+                machine_.name(), epoch, followers, ensemble_.servers.size());
+}
+
+}  // namespace squall::scenarios

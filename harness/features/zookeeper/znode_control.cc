@@ -1,0 +1,121 @@
+#include <fmt/format.h>
+
+#include <functional>
+
+#include "harness/engine/workloads.h"
+#include "harness/features/zookeeper/znode_reporter.h"
+#include "runtime/deadline.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr Duration control_session = std::chrono::seconds{10};
+constexpr Duration between_tries = std::chrono::milliseconds{100};
+
+// Runs `body` in sessions of the run's own client until it is true, or `deadline`.
+bool with_session(RunContext& run, runtime::World& world, Instant deadline,
+                  const std::function<bool(zookeeper::Session&, ZnodeReporter&)>& body) {
+  bool done = false;
+  while (!done && !runtime::has_passed(world, deadline)) {
+    ZnodeReporter reporter{run};
+    zookeeper::Session session{world, {.servers = run.ensemble_endpoints(), .timeout = control_session}, &reporter};
+    reporter.follow(session);
+    while (!done && session.wait_until_connected(deadline) && !runtime::has_passed(world, deadline)) {
+      done = body(session, reporter);
+      if (!done) runtime::sleep_for(world, between_tries);
+    }
+    if (!session.is_over()) (void)session.close(runtime::deadline_in(world, control_session));
+  }
+  return done;
+}
+
+// With all that it lies below. What is there already is as good.
+bool create_path(zookeeper::Session& session, const std::string& path, std::string& why) {
+  for (std::size_t end = path.find('/', 1);; end = path.find('/', end + 1)) {
+    const auto made = session.call(zookeeper::CreateRequest{.path = path.substr(0, end)});
+    if (!made && made.error().code != zookeeper::ErrorCode::node_exists) {
+      why = fmt::format("{}: {}", path.substr(0, end), to_string(made.error().code));
+      return false;
+    }
+    if (end == std::string::npos) return true;
+  }
+}
+
+bool read_all(RunContext& run, zookeeper::Session& session, ZnodeReporter& reporter) {
+  const ZnodeSent sent = reporter.sending();
+  const auto synced = session.call(zookeeper::SyncRequest{.path = "/"});
+  if (!synced) return false;
+  run.checks.znodes().zxids->synced(synced->zxid, sent.before, run.now());
+  for (const std::string& path : run.checks.znodes().survive->known()) {
+    const auto read = session.call(zookeeper::GetDataRequest{.path = path});
+    if (read) {
+      reporter.found(path, *read, false);
+    } else if (read.error().code == zookeeper::ErrorCode::no_node) {
+      reporter.absent(path, read.error().zxid, false);
+    } else {
+      return false;
+    }
+  }
+  return true;
+}
+
+// What is left of the ephemeral znodes; nothing if no server answered.
+std::optional<std::set<std::string>> ephemerals_left(RunContext& run, zookeeper::Session& session) {
+  std::set<std::string> left;
+  for (const WorkloadPlan& workload : run.plan.workloads) {
+    if (workload.kind != WorkloadKind::znodes) continue;
+    const std::string parent = ephemerals_path(workload);
+    const auto listed = session.call(zookeeper::GetChildrenRequest{.path = parent});
+    if (!listed) return std::nullopt;
+    for (const std::string& name : listed->response.children) left.insert(parent + "/" + name);
+  }
+  return left;
+}
+
+}  // namespace
+
+std::string ephemerals_path(const WorkloadPlan& workload) { return workload.topic + "/live"; }
+
+bool create_znodes(RunContext& run, runtime::World& world, Instant deadline, std::string& why) {
+  return with_session(run, world, deadline, [&](zookeeper::Session& session, ZnodeReporter&) {
+    return std::ranges::all_of(run.plan.workloads, [&](const WorkloadPlan& workload) {
+      return workload.kind != WorkloadKind::znodes || create_path(session, ephemerals_path(workload), why);
+    });
+  });
+}
+
+void remove_znodes(RunContext& run, runtime::World& world, const std::vector<std::string>& paths) {
+  (void)with_session(run, world, end_of_time, [&](zookeeper::Session& session, ZnodeReporter&) {
+    return std::ranges::all_of(paths, [&](const std::string& path) {
+      const auto removed = session.call(zookeeper::DeleteRequest{.path = path});
+      return removed || removed.error().code == zookeeper::ErrorCode::no_node;
+    });
+  });
+}
+
+void probe_ensemble(RunContext& run, runtime::World& world, Instant deadline) {
+  const bool took = with_session(run, world, deadline, [](zookeeper::Session& session, ZnodeReporter&) {
+    return session.call(zookeeper::SetDataRequest{.path = "/"}).has_value();
+  });
+  if (took) {
+    run.checks.znodes().recovers->took_a_write();
+  } else {
+    run.checks.znodes().recovers->never_took_a_write(run.now());
+  }
+}
+
+void sweep_znodes(RunContext& run, runtime::World& world, Instant deadline) {
+  std::set<std::string> left;
+  const bool read = with_session(run, world, deadline, [&](zookeeper::Session& session, ZnodeReporter& reporter) {
+    return read_all(run, session, reporter);
+  });
+  (void)with_session(run, world, deadline, [&](zookeeper::Session& session, ZnodeReporter&) {
+    const auto seen = ephemerals_left(run, session);
+    if (seen) left = *seen;
+    return seen && left.empty();
+  });
+  if (!read) run.checks.znodes().recovers->never_took_a_write(run.now());
+  run.checks.znodes().ephemerals->left(left, run.now());
+}
+
+}  // namespace squall::scenarios

@@ -1,5 +1,0 @@
-command_sources += files(
-  'corpus.cc',
-  'fuzz.cc',
-  'generated_runs.cc',
-)

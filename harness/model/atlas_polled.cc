@@ -1,0 +1,43 @@
+// The waiver for a wiped replica that may be elected, on a target without server events.
+//
+// A polled view may show such an election only after clients have seen its effects, and shows nothing while all brokers are
+// down. So the waiver starts as soon as the election is possible: the wiped replica may still be electable, and no intact
+// in-sync replica is healthy. It ends when the partition is fully replicated again, because a deposed leader cannot be
+// observed.
+#include <algorithm>
+
+#include "harness/model/atlas.h"
+
+namespace squall::scenarios {
+
+bool Atlas::may_elect_wiped_replica(PartitionId id, const PartitionView& partition, const HealthTest& is_healthy) const {
+  const auto is_wiped = [&](NodeId replica) { return unclean_.contains({id, replica}); };
+  // With an empty ISR, the controller may fall back to the last known leader.
+  const bool is_electable = std::ranges::any_of(partition.in_sync.empty() ? partition.replicas : partition.in_sync, is_wiped);
+  return is_electable &&
+         std::ranges::none_of(partition.in_sync, [&](NodeId replica) { return !is_wiped(replica) && is_healthy(replica); });
+}
+
+void Atlas::waive_unseen_lossy_elections(const HealthTest& is_healthy) {
+  std::set<PartitionId> affected = unseen_lossy_elections_;
+  for (const auto& [replica, harm] : unclean_) affected.insert(replica.first);
+  for (const PartitionId id : affected) {
+    const PartitionView* const partition = seen(id);
+    if (partition == nullptr || partition->replicas.size() < 2) continue;
+    if (may_elect_wiped_replica(id, *partition, is_healthy)) {
+      if (unseen_lossy_elections_.insert(id).second) {
+        unclean_elections_.insert(id);
+        checks_.history().partition(id).excuse_deletions(0);
+        excuse(id, 0, "a wiped replica could be elected, because no intact in-sync replica was available");
+      }
+    } else if (partition->in_sync.size() == partition->replicas.size() &&
+               std::ranges::all_of(partition->replicas, is_healthy)) {
+      unseen_lossy_elections_.erase(id);  // `look` ends the waiver
+    }
+    // Once it leads, its log is what counts.
+    const auto leader = unclean_.find({id, partition->leader});
+    if (leader != unclean_.end() && leader->second.served) unclean_.erase(leader);
+  }
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,304 @@
+// What the clients of a run know: which records they sent, which were acknowledged at which offset, which were read where.
+// The checks compare each new observation with it before it is added.
+//
+// Consecutive records of one sender are stored as one range. All times are the simulation's own.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/partition_map.h"
+#include "base/run_map.h"
+#include "base/time.h"
+#include "harness/model/compacted_keys.h"
+#include "harness/model/preloaded_records.h"
+
+namespace squall::scenarios {
+
+using PartitionId = std::uint32_t;  // index in the history
+using ClientId = std::uint16_t;
+
+struct Slot {
+  static constexpr std::uint8_t acknowledged = 1;
+  static constexpr std::uint8_t read = 2;
+  static constexpr std::uint8_t swept = 4;  // read again after the heal
+  std::uint64_t sequence = 0;
+  ClientId client = 0;
+  std::uint8_t flags = 0;
+  [[nodiscard]] bool known() const { return flags != 0; }
+  [[nodiscard]] bool same(ClientId other_client, std::uint64_t other_sequence) const {
+    return client == other_client && sequence == other_sequence;
+  }
+};
+
+class PartitionHistory {
+ public:
+  PartitionHistory(std::string topic, std::int32_t partition) : topic_{std::move(topic)}, partition_{partition} {}
+
+  [[nodiscard]] const std::string& topic() const { return topic_; }
+  [[nodiscard]] std::int32_t partition() const { return partition_; }
+  [[nodiscard]] std::string name() const;
+
+  // ---- what was sent ----
+  // The next sequence of `client` here; the record counts as sent, with that timestamp (-1: not told).
+  std::uint64_t next_sequence(ClientId client, std::int64_t timestamp_ms = -1);
+  [[nodiscard]] std::uint64_t sent(ClientId client) const {
+    const Sender* from = find_sender(client);
+    return from == nullptr ? 0 : static_cast<std::uint64_t>(from->sent);
+  }
+  // Where the record was first read or acknowledged, or -1.
+  [[nodiscard]] std::int64_t seen_at(ClientId client, std::uint64_t sequence) const {
+    const auto index = static_cast<std::int64_t>(sequence);
+    const Distance seen = find_sender(client)->seen_at.at(index);
+    return seen == Distance{} ? -1 : index + seen.to_offset;
+  }
+  // The timestamp that its producer gave it; -1: not told.
+  [[nodiscard]] std::int64_t timestamp_ms(ClientId client, std::uint64_t sequence) const {
+    const auto index = static_cast<std::int64_t>(sequence);
+    return is_preloader(client) ? preload_.timestamp_ms(index) : find_sender(client)->sent_ms.at(index).ms;
+  }
+  // Saves their memory in a run that looks up no offset by time.
+  void forget_timestamps() { keeps_timestamps_ = false; }
+  void set_idempotent(ClientId client);
+  [[nodiscard]] bool is_idempotent(ClientId client) const {
+    const Sender* from = find_sender(client);
+    return from != nullptr && from->idempotent;
+  }
+
+  // ---- what stands where ----
+  // Transaction markers take offsets at which a consumer gets no record.
+  void allow_gaps() { has_gaps_ = true; }
+  [[nodiscard]] bool has_gaps() const { return has_gaps_; }
+  void allow_compaction() {
+    allow_gaps();
+    compacted_keys_ = std::make_unique<CompactedKeys>();
+  }
+  // Null unless `produce` workloads write a compacted topic.
+  [[nodiscard]] CompactedKeys* compacted_keys() const { return compacted_keys_.get(); }
+  // The lowest offset at or after `from` that compaction cannot have removed.
+  [[nodiscard]] std::int64_t first_required(std::int64_t from, bool after_final_read = false) const {
+    return compacted_keys_ ? compacted_keys_->first_required(from, after_final_read) : from;
+  }
+  // Not `known` if nothing was observed there.
+  [[nodiscard]] Slot slot(std::int64_t offset) const {
+    if (offset < 0 || offset >= end_) return {};
+    const Origin origin = origins_.at(offset);
+    const int flags = (acknowledged_.at(offset) ? Slot::acknowledged : 0) | (read_.at(offset) ? Slot::read : 0) |
+                      (swept_.at(offset) ? Slot::swept : 0);
+    return {static_cast<std::uint64_t>(offset + origin.to_sequence), origin.client, static_cast<std::uint8_t>(flags)};
+  }
+  // The end of the slots from `offset` on that have the same flags.
+  [[nodiscard]] std::int64_t same_flags_end(std::int64_t offset) const {
+    return std::min({acknowledged_.run_end(offset), read_.run_end(offset), swept_.run_end(offset)});
+  }
+  [[nodiscard]] std::int64_t end() const { return end_; }
+  // Notes `count` records with consecutive offsets and sequences.
+  void note(std::int64_t offset, ClientId client, std::uint64_t sequence, std::uint8_t flag, std::int64_t count = 1);
+  // Batches acknowledged at `at` end before `end_offset`.
+  void note_acknowledged_until(Instant at, std::int64_t end_offset) { acknowledgements_.emplace_back(at, end_offset); }
+  // One past the last offset that had been acknowledged at `at`.
+  [[nodiscard]] std::int64_t acknowledged_until(Instant at) const;
+
+  // A broker began to lead in `epoch`.
+  void note_leader(Instant at, std::int32_t epoch) { leaders_.emplace_back(at, epoch); }
+  // When a broker first led in an epoch after `epoch`; `end_of_time` if none has.
+  [[nodiscard]] Instant superseded_at(std::int32_t epoch) const {
+    const auto later = std::ranges::find_if(leaders_, [epoch](const auto& one) { return one.second > epoch; });
+    return later == leaders_.end() ? end_of_time : later->first;
+  }
+
+  // ---- existing data; it counts as acknowledged ----
+  void note_preload(const PreloadedRecords& records, Instant at);
+  [[nodiscard]] const PreloadedRecords& preload() const { return preload_; }
+  [[nodiscard]] bool is_preloader(ClientId client) const { return client == preload_client && preload_.batches > 0; }
+  // After the heal, the leader's log starts at `from` and has the preloaded batches up to `to`.
+  void note_verified_preload(std::int64_t from, std::int64_t to);
+  [[nodiscard]] std::int64_t verified_preload_end() const { return verified_preload_end_; }
+
+  // ---- what may have been deleted on purpose ----
+  // Records below may be gone. Retention by time or size: anything may.
+  void allow_deletion_below(std::int64_t offset) { deletable_below_ = offset > deletable_below_ ? offset : deletable_below_; }
+  [[nodiscard]] std::int64_t deletable_below() const { return deletable_below_; }
+  // Some replica has moved its log start. A later leader may have a lower one.
+  void note_log_start(std::int64_t offset) { highest_log_start_ = std::max(highest_log_start_, offset); }
+  [[nodiscard]] std::int64_t highest_log_start() const { return highest_log_start_; }
+  // A follower's log now ends at `end`. At or below a leader's log start, it has started again there without producer state.
+  void note_truncation(std::int64_t end);
+  // A replica may not know the producers of the records below this offset.
+  [[nodiscard]] std::int64_t producers_unknown_below() const { return producers_unknown_below_; }
+  // An acknowledged DeleteRecords: the records below `below` are gone for good, unless a later loss is permitted.
+  struct Deletion {
+    std::int64_t below = 0;
+    Instant sent{};
+    Instant acknowledged{};
+  };
+  void note_deletion(const Deletion& deletion) {
+    if (deletion.below > deletion_.below) deletion_ = deletion;
+  }
+  // Likewise, but a replica has missed it, so it is guaranteed only until a broker leads an epoch after `epoch`.
+  void note_deletion_by_leader(const Deletion& deletion, std::int32_t epoch) {
+    leader_deletion_ = deletion;
+    leader_deletion_epoch_ = epoch;
+  }
+  // Whether a read that was asked for at `begun` must not show `offset` any more.
+  [[nodiscard]] bool deleted(Instant begun, std::int64_t offset) const {
+    const auto covers = [&](const Deletion& one) {
+      return offset < one.below && begun > one.acknowledged &&
+             (one.below <= std::min(floor_, deletion_floor_) || one.sent > excused_until());
+    };
+    return covers(deletion_) || (covers(leader_deletion_) && superseded_at(leader_deletion_epoch_) == end_of_time);
+  }
+
+  // ---- what a fault may have cost ----
+  // Records at `floor` and above may be lost, and what was asked for before `until` says nothing of them.
+  void excuse(std::int64_t floor, Instant until);
+  // The fault is over at `now`: what is asked for from now on is held to account again.
+  void end_excuse(Instant now);
+  // Each excuse covers only its own records and its own time.
+  [[nodiscard]] bool excused(Instant begun, std::int64_t offset) const {
+    return offset >= floor_ &&
+           std::ranges::any_of(excuses_, [&](const Excuse& one) { return begun < one.until && offset >= one.floor; });
+  }
+  // A DeleteRecords that reached above `floor` may be undone, even if the records there survive.
+  void excuse_deletions(std::int64_t floor) { deletion_floor_ = std::min(deletion_floor_, floor); }
+  // The lowest offset that a fault was ever excused for.
+  [[nodiscard]] std::int64_t excused_from() const { return floor_; }
+  // When the last waiver ended: `end_of_time` while one is active, and zero if there was none.
+  [[nodiscard]] Instant excused_until() const;
+  // With its records a partition may have lost what it knew of their producers. A broker takes any first sequence of a producer
+  // that it does not know, so of what was under way by then a later batch may come before an earlier one that was refused.
+  [[nodiscard]] bool order_excused(ClientId client, std::uint64_t sequence) const {
+    const Sender* from = find_sender(client);
+    return from != nullptr && (sequence < from->unordered_below || from->unfenced.at(static_cast<std::int64_t>(sequence)));
+  }
+  // The client continues with a new producer id, and no broker fences the old one. Its records that have not been seen yet may
+  // be appended after later ones.
+  void note_unfenced_producer_id(ClientId client);
+  // Whether a leader that was elected after `sent` may never have had the record at `offset`. A follower whose log ends at its
+  // leader's log start does not get the producer state of the deleted records.
+  [[nodiscard]] bool may_have_missed_deleted_record(Instant sent, std::int64_t offset) const {
+    return offset < highest_log_start_ && !leaders_.empty() && leaders_.back().first > sent;
+  }
+  // Raised by each excuse: what a reader remembers of the order is void.
+  [[nodiscard]] std::uint32_t generation() const { return generation_; }
+  [[nodiscard]] std::uint64_t excused_records() const { return excused_records_; }
+
+ private:
+  // Offsets and sequences are stored as their difference, which is the same for consecutive records.
+  struct Distance {
+    std::int64_t to_offset = INT64_MIN;
+    bool operator==(const Distance&) const = default;
+  };
+  struct Origin {
+    std::int64_t to_sequence = 0;
+    ClientId client = 0;
+    bool operator==(const Origin&) const = default;
+  };
+  struct Timestamp {
+    std::int64_t ms = -1;
+    bool operator==(const Timestamp&) const = default;
+  };
+  struct Sender {
+    ClientId client = 0;
+    std::int64_t sent = 0;
+    RunMap<Distance> seen_at{};  // by sequence, like the next two
+    RunMap<Timestamp> sent_ms{};
+    RunMap<bool> unfenced{};
+    std::uint64_t unordered_below = 0;  // sent before the last excuse was over
+    bool idempotent = false;
+  };
+  struct Excuse {
+    std::int64_t floor = 0;
+    Instant until{};
+  };
+  // Made at the first call.
+  Sender& sender(ClientId client);
+  // Null: it has sent nothing here. Else `found_` is its place. The checks ask several times for each record.
+  [[nodiscard]] const Sender* find_sender(ClientId client) const {
+    if (found_ < senders_.size() && senders_[found_].client == client) return &senders_[found_];
+    const auto at = std::ranges::lower_bound(senders_, client, {}, &Sender::client);
+    if (at == senders_.end() || at->client != client) return nullptr;
+    found_ = static_cast<std::size_t>(at - senders_.begin());
+    return &*at;
+  }
+  void excuse_order();
+
+  std::string topic_;
+  std::int32_t partition_;
+  std::vector<Sender> senders_;    // by client; of many partitions each has few
+  mutable std::size_t found_ = 0;  // among the senders: who was asked for last
+  // By offset. Each flag has its own map, so that every change is near the end of one.
+  RunMap<Origin> origins_;
+  RunMap<bool> acknowledged_;
+  RunMap<bool> read_;
+  RunMap<bool> swept_;
+  std::int64_t end_ = 0;
+  PreloadedRecords preload_;
+  std::int64_t verified_preload_end_ = 0;
+  bool keeps_timestamps_ = true;
+  std::vector<std::pair<Instant, std::int64_t>> acknowledgements_;  // unordered: a client may report late
+  std::vector<std::pair<Instant, std::int32_t>> leaders_;           // by time
+  std::int64_t deletable_below_ = 0;
+  std::int64_t highest_log_start_ = 0;
+  std::int64_t producers_unknown_below_ = 0;
+  Deletion deletion_;
+  Deletion leader_deletion_;
+  std::int32_t leader_deletion_epoch_ = 0;
+  std::int64_t floor_ = INT64_MAX;  // the lowest that was ever excused
+  std::int64_t deletion_floor_ = INT64_MAX;
+  std::vector<Excuse> excuses_;
+  std::uint32_t generation_ = 0;
+  bool has_gaps_ = false;
+  std::unique_ptr<CompactedKeys> compacted_keys_;
+  std::uint64_t excused_records_ = 0;
+};
+
+class History {
+ public:
+  // The partition's index; made at the first call.
+  PartitionId partition_id(std::string_view topic, std::int32_t partition);
+  [[nodiscard]] PartitionHistory& partition(PartitionId id) { return *partitions_[id]; }
+  [[nodiscard]] const PartitionHistory& partition(PartitionId id) const { return *partitions_[id]; }
+  [[nodiscard]] std::size_t size() const { return partitions_.size(); }
+  [[nodiscard]] const PartitionHistory* find(std::string_view topic, std::int32_t partition) const;
+
+  // What the consumer group is and has committed stands in that partition. No client reads it, but faults may strike it.
+  void place_group(std::string_view group, PartitionId in) { groups_.emplace(group, in); }
+  // The coordinator has deleted the group, so its generations may start again.
+  void group_deleted(std::string_view group, Instant at) { deleted_groups_[std::string{group}] = at; }
+  // The time since which the group has been neither deleted nor subject to a permitted loss. The group checks start again
+  // then, and ignore members that joined earlier, whose state may come from records that are gone.
+  [[nodiscard]] Instant group_intact_since(std::string_view group) const;
+
+  // From now on, any partition may hold records and transaction markers of clients outside the harness.
+  void allow_outside_records() {
+    if (!has_outside_records_) {
+      for (const auto& partition : partitions_) partition->allow_gaps();
+    }
+    has_outside_records_ = true;
+  }
+  [[nodiscard]] bool has_outside_records() const { return has_outside_records_; }
+  // Apache Kafka takes a Fetch response's high watermark before it reads the log, so the records may pass it.
+  void allow_stale_high_watermarks() { has_stale_high_watermarks_ = true; }
+  [[nodiscard]] bool has_stale_high_watermarks() const { return has_stale_high_watermarks_; }
+
+ private:
+  bool has_outside_records_ = false;
+  bool has_stale_high_watermarks_ = false;
+  std::vector<std::unique_ptr<PartitionHistory>> partitions_;  // references to them stay valid
+  PartitionMap<std::string, std::optional<PartitionId>> ids_;
+  std::map<std::string, PartitionId, std::less<>> groups_;
+  std::map<std::string, Instant, std::less<>> deleted_groups_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,1 @@
+harness_sources += files('stored_log.cc')

@@ -1,5 +1,0 @@
-harness_sources += files(
-  'override.cc',
-  'override_config.cc',
-  'override_keys.cc',
-)

@@ -1,0 +1,37 @@
+#include "harness/runner/run_scenario.h"
+
+#include <memory>
+
+#include "harness/runner/scale/estimate.h"
+#include "harness/runner/scale/real_units.h"
+#include "harness/runner/scale/scale_down.h"
+#include "harness/scenario/plan/freeze.h"
+#include "harness/targets/sim/simulator_target.h"
+
+namespace squall::scenarios {
+namespace {
+
+// In an exact run, `real` and `simulated` are equal.
+std::expected<RunResult, LanguageError> simulate(const Scenario& real, const Scenario& simulated, const RunOptions& options) {
+  auto target = std::make_unique<SimulatorTarget>(options);
+  ScaleHooks hooks;
+  hooks.set_timed = [&target](bool is_timed) { target->set_data_timed(is_timed); };
+  if (simulated.run.scale > 1) {
+    hooks.to_real_units = [&](RunResult& result) { convert_to_real_units(result, real, simulated); };
+  }
+  auto result = run_on_target(simulated, *target, options, hooks);
+  if (options.ends_process) (void)target.release();  // its processes still refer to it
+  return result;
+}
+
+}  // namespace
+
+std::expected<RunResult, LanguageError> run_scenario(const Scenario& scenario, const RunOptions& options) {
+  if (scenario.run.scale == 1) return simulate(scenario, scenario, options);
+  const Scenario real = freeze(scenario, options.seed);
+  const std::int64_t factor = scale_factor_of(real);
+  if (auto error = find_unscalable(real, factor)) return std::unexpected(std::move(*error));
+  return simulate(real, scale_down(real, factor), options);
+}
+
+}  // namespace squall::scenarios

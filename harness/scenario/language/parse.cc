@@ -1,0 +1,181 @@
+#include "harness/scenario/language/parse.h"
+
+#include <fmt/format.h>
+#include <xxhash.h>
+
+#include <algorithm>
+#include <array>
+
+#include "harness/scenario/language/kafka_settings.h"
+#include "harness/scenario/language/limits.h"
+#include "harness/scenario/language/parse_internal.h"
+#include "harness/scenario/language/properties.h"
+#include "sim/profile.h"
+
+namespace squall::scenarios {
+namespace {
+
+template <class Function>
+void for_each_table(Section& document, std::string_view key, ErrorSink& errors, Function&& function) {
+  const toml::node* node = document.node(key);
+  if (node == nullptr) return;
+  const toml::array* array = node->as_array();
+  if (array != nullptr && array->empty()) return;
+  if (array == nullptr || !array->is_homogeneous(toml::node_type::table)) {
+    errors.report(place_of(*node), std::string{key}, fmt::format("write each one as its own table: [[{}]]", key));
+    return;
+  }
+  for (std::size_t at = 0; at < array->size(); ++at) {
+    function(Section{*(*array)[at].as_table(), fmt::format("{}[{}]", key, at + 1), errors});
+  }
+}
+
+void parse_document(const toml::table& table, Scenario& scenario, ErrorSink& errors) {
+  Section document{table, "", errors};
+  scenario.title = document.text("title").value_or("");
+  if (const toml::table* cluster = document.table("cluster")) {
+    Section section{*cluster, "cluster", errors};
+    section.know("properties");
+    parse_cluster(section, scenario.cluster);
+    merge_properties(section, scenario.cluster);
+  }
+  for_each_table(document, "topic", errors, [&](Section section) { scenario.topics.push_back(parse_topic(section)); });
+  for_each_table(document, "workload", errors, [&](Section section) { scenario.workloads.push_back(parse_workload(section)); });
+  for_each_table(document, "fault", errors, [&](Section section) { scenario.faults.push_back(parse_fault(section)); });
+  if (scenario.clients == Clients::outside) std::ranges::for_each(scenario.faults, apply_served_defaults);
+  if (const toml::table* swarm = document.table("swarm")) scenario.swarm = parse_swarm(Section{*swarm, "swarm", errors});
+  scenario.link = parse_link(document);
+  if (const toml::table* migration = document.table("migration")) {
+    scenario.migration = parse_migration(Section{*migration, "migration", errors});
+  }
+  if (const toml::table* security = document.table("security")) {
+    scenario.security = parse_security(Section{*security, "security", errors});
+  }
+  if (const toml::table* store = document.table("store")) scenario.store = parse_store(Section{*store, "store", errors});
+  if (const toml::table* run = document.table("run")) parse_run(Section{*run, "run", errors}, scenario.run);
+  if (const toml::table* expect = document.table("expect")) {
+    Section section{*expect, "expect", errors};
+    scenario.expect.impact = parse_impact_bounds(section, scenario);
+    parse_expect(section, scenario.expect);
+  }
+  document.finish();
+  // Last: what is missing stands at the start of the file, and would hide every other error, a misspelt title among them.
+  if (!errors.first()) document.require("title", "a one-line description of the scenario");
+}
+
+// Returns the number of keys below `node`. An array counts as one, and each of its tables is checked separately.
+std::size_t check_key_counts(const toml::node& node, ErrorSink& errors) {
+  if (const toml::array* array = node.as_array()) {
+    for (const toml::node& element : *array) check_key_counts(element, errors);
+  }
+  if (!node.is_table()) return 1;
+  std::size_t keys = 0;
+  for (const auto& [key, child] : *node.as_table()) keys += check_key_counts(child, errors);
+  if (keys <= limits::table_keys) return std::max<std::size_t>(keys, 1);
+  errors.report(place_of(node), "", fmt::format("the table exceeds the limit of {} keys; remove some", limits::table_keys));
+  return 1;
+}
+
+void check_table_counts(const toml::table& document, ErrorSink& errors) {
+  for (const auto& [key, limit] :
+       {std::pair{"topic", limits::topics}, std::pair{"workload", limits::workloads}, std::pair{"fault", limits::faults}}) {
+    const toml::array* array = document[key].as_array();
+    if (array == nullptr || array->size() <= limit) continue;
+    errors.report(place_of((*array)[limit]), key,
+                  fmt::format("the scenario exceeds the limit of {} {}s; use fewer", limit, key));
+  }
+  check_key_counts(document, errors);
+}
+
+// Returns the remedy for a syntax error on line `number`, if the cause is a common one.
+std::string syntax_remedy(std::string_view what, std::string_view text, std::uint32_t number) {
+  if (what.contains("utf-8")) return "; save the file as UTF-8";
+  if (text.contains('\r') && !text.contains('\n')) return "; save the file with LF or CRLF line ends";
+  for (; number > 1; --number) text.remove_prefix(text.find('\n') + 1);
+  const std::string_view line = text.substr(0, text.find('\n'));
+  if (what.contains("\\u00A0")) return "; replace the no-break space with a plain space";
+  if (line.starts_with("```")) return "; remove the Markdown fence";
+  if (line.contains("\u201C") || line.contains("\u2018")) return "; use straight quotes";
+  if (what.contains("escape sequence")) return "; put text with backslashes in single quotes";
+  if (what.starts_with("Error while parsing inline table")) {
+    const bool unclosed = std::ranges::count(line, '{') > std::ranges::count(line, '}');
+    if (unclosed) return "; close the inline table with } on the same line";
+    if (what.contains("expected comma")) return "; separate keys with commas, and quote values that contain spaces";
+  }
+  if (!line.contains('=') || what.contains("redefine") || what.contains("parsing string")) return "";
+  return "; words and values with units need quotes, as in duration = \"30s\"";
+}
+
+// What the parser of TOML says, and what a newcomer to TOML has most likely done.
+std::string explained(std::string_view what) {
+  for (const std::string_view key : {"topic", "workload", "fault"}) {
+    if (what.ends_with(fmt::format("cannot redefine existing table '{}'", key))) {
+      return fmt::format("{}; write each one as its own table: [[{}]]", what, key);
+    }
+  }
+  const bool open_string = what.starts_with("Error while parsing string: unescaped control characters");
+  return std::string{what} + (open_string ? "; is the closing quote missing?" : "");
+}
+
+}  // namespace
+
+std::span<const std::string_view> hardware_profile_names() {
+  static const std::vector<std::string_view> names = [] {
+    std::vector<std::string_view> list;
+    for (const sim::HardwareProfile& profile : sim::all_profiles()) list.push_back(profile.name);
+    return list;
+  }();
+  return names;
+}
+
+std::expected<toml::table, LanguageError> parse_toml(std::string_view text, const std::string& file) {
+  ErrorSink errors{file};
+  check_text_limits(text, errors);
+  if (errors.first()) return std::unexpected(*errors.first());
+  try {
+    toml::table document = toml::parse(text, file);
+    check_table_counts(document, errors);
+    if (errors.first()) return std::unexpected(*errors.first());
+    return document;
+  } catch (const toml::parse_error& error) {
+    const Place place{error.source().begin.line, error.source().begin.column};
+    const std::string_view what = error.description();
+    return std::unexpected(LanguageError{file, place, "", explained(what) + syntax_remedy(what, text, place.line)});
+  }
+}
+
+KnownKeys known_keys(const toml::table& document) {
+  KnownKeys keys;
+  ErrorSink ignored{"", &keys};
+  Scenario scenario;
+  parse_document(document, scenario, ignored);
+  return keys;
+}
+
+std::expected<Scenario, LanguageError> parse_scenario(std::string_view text, std::string file, std::string name,
+                                                      Clients clients) {
+  auto document = parse_toml(text, file);
+  if (!document) return std::unexpected(document.error());
+  ErrorSink errors{file};
+  Scenario scenario;
+  scenario.file = file;
+  scenario.text = text;
+  scenario.clients = clients;
+  scenario.name = std::move(name);
+  scenario.digest = fmt::format("{:08x}", XXH3_64bits(text.data(), text.size()) >> 32);
+  errors.collect([&] {
+    convert_setting_units(*document, errors);
+    parse_document(*document, scenario, errors);
+    // Checking references takes more than linear time, so a scenario past the limits skips it.
+    ErrorSink exceeded{file};
+    check_scenario_limits(scenario, exceeded);
+    const auto& limit = exceeded.first();
+    if (!limit) check_references(scenario, errors);
+    if (!limit) check_security_references(scenario, errors);
+    if (limit && !errors.first()) errors.report(limit->place, limit->key, limit->message);
+  });
+  if (errors.first()) return std::unexpected(*errors.first());
+  return scenario;
+}
+
+}  // namespace squall::scenarios

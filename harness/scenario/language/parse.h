@@ -1,0 +1,22 @@
+// Steps of `parse_scenario`, for code that edits a scenario's TOML.
+#pragma once
+
+#include <expected>
+#include <string>
+#include <string_view>
+
+#include "harness/scenario/language/document.h"
+#include "harness/scenario/language/scenario.h"
+
+namespace squall::scenarios {
+
+// Parses TOML within the limits of size and nesting.
+[[nodiscard]] std::expected<toml::table, LanguageError> parse_toml(std::string_view text, const std::string& file);
+
+// Returns every key that the parser looks up in `document`, whether or not it is set.
+[[nodiscard]] KnownKeys known_keys(const toml::table& document);
+
+// Whether only a consumer with a `group` may have this key.
+[[nodiscard]] bool needs_group(std::string_view key);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,162 @@
+// Parses [link], [destination] and [wan], and rejects faults and selectors that do not fit them.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "harness/scenario/language/parse_internal.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr std::string_view needs_link_table = "needs a [link] table; add one, which may be empty";
+
+void parse_link_topics(Section& section, LinkSpec& into) {
+  const toml::node* const node = section.node("topics");
+  if (node == nullptr) return;
+  into.topics_place = place_of(*node);
+  const toml::array* const names = node->as_array();
+  if (names == nullptr || names->empty() || !names->is_homogeneous(toml::node_type::string)) {
+    return section.fail("topics", R"(must list topics, such as ["orders"]; leave it out to mirror all of them)");
+  }
+  for (const toml::node& name : *names) into.topics.push_back(name.as_string()->get());
+}
+
+void parse_link_table(Section section, LinkSpec& into) {
+  constexpr auto own_keys =
+      std::to_array<std::string_view>({"bootstrap.servers", "topics", "topics.pattern", "groups.pattern", "security.protocol"});
+  into.place = section.place();
+  parse_link_topics(section, into);
+  KeyPlaces places;
+  into.config = parse_config(section, "config", &places);
+  for (const auto& [key, place] : places) {
+    if (std::ranges::count(own_keys, key) == 0) continue;
+    section.errors().report(place, section.path_of("config." + key), "is set by the simulator; remove it");
+  }
+  section.finish();
+}
+
+void parse_destination_table(Section section, DestinationSpec& into) {
+  into.brokers = section.integer("brokers", {1, 9}).value_or(into.brokers);
+  into.controllers = section.integer("controllers", {0, 5}).value_or(into.controllers);
+  into.config = parse_config(section, "config", &into.config_places);
+  refuse_own_keys(section, "config", into.config_places);
+  section.finish();
+}
+
+void parse_wan_table(Section section, WanSpec& into) {
+  constexpr std::int64_t latency_max = 10'000'000'000;
+  section.read("latency", Unit::duration, into.latency, {0, latency_max});
+  section.read("bandwidth", Unit::bytes, into.bandwidth, {0, INT64_MAX});
+  section.finish();
+}
+
+// Why a link cannot mirror the topic; nothing if it does.
+std::optional<std::string> unmirrored_topic(const Scenario& scenario, const std::string& topic) {
+  if (std::ranges::count(scenario.topics, topic, &TopicSpec::name) == 0) {
+    std::vector<std::string_view> names;
+    for (const TopicSpec& other : scenario.topics) names.emplace_back(other.name);
+    return fmt::format("there is no [[topic]] \"{}\"{}", topic, suggestion(topic, names));
+  }
+  const std::vector<std::string>& mirrored = scenario.link->topics;
+  if (mirrored.empty() || std::ranges::count(mirrored, topic) > 0) return std::nullopt;
+  return fmt::format("\"{}\" is not mirrored; add it to `topics` in [link]", topic);
+}
+
+std::optional<std::string> missing_destination_node(const Scenario& scenario, const Selector& selector) {
+  using enum Selector::Kind;
+  if (!scenario.link) return std::string{needs_link_table};
+  const DestinationSpec& destination = scenario.link->destination;
+  if (selector.kind == broker && selector.number > destination.brokers) {
+    return fmt::format("there is no {}; raise `brokers` in [destination]", selector.to_string());
+  }
+  if (selector.kind == controller && selector.number > destination.controller_count()) {
+    return fmt::format("there is no {}; raise `controllers` in [destination]", selector.to_string());
+  }
+  if (selector.kind == standby_controller && destination.controller_count() < 2) {
+    return "the destination has only one controller; raise `controllers` in [destination]";
+  }
+  if (!selector.is_replica()) return std::nullopt;
+  if (selector.kind != leader && destination.brokers < 2) return "a mirror has no followers; raise `brokers` in [destination]";
+  return unmirrored_topic(scenario, selector.topic);
+}
+
+// The step writes records that the history of the source's clients does not know.
+std::optional<std::string> unfit_step_topic(const Scenario& scenario, const std::string& topic) {
+  if (auto wrong = unmirrored_topic(scenario, topic)) return wrong;
+  const auto uses_it = [&](const WorkloadSpec& one) { return one.topic == topic || one.input == topic; };
+  if (std::ranges::none_of(scenario.workloads, uses_it)) return std::nullopt;
+  return fmt::format("a workload uses \"{}\"; declare another [[topic]], which this step writes to", topic);
+}
+
+std::optional<std::string> unfit_link_fault(const Scenario& scenario, const FaultSpec& fault) {
+  using enum FaultKind;
+  if (!scenario.link) return std::string{needs_link_table};
+  if (fault.kind == recreate_topic || fault.kind == add_partitions) return unfit_step_topic(scenario, fault.step.topic);
+  if (fault.kind == pause_link || fault.kind == resume_link) return std::nullopt;
+  if (fault.every || fault.times || std::ranges::count(scenario.faults, fault.kind, &FaultSpec::kind) > 1) {
+    return "can happen only once in a run";
+  }
+  return std::nullopt;
+}
+
+void check_link_fault(const Scenario& scenario, const FaultSpec& fault, ErrorSink& errors) {
+  const std::string_view action = fault_info(fault.kind).name;
+  const auto fail = [&](Place place, std::string_view key, std::string message) {
+    errors.report(place, fmt::format("fault \"{}\".{}", fault.name, key), std::move(message));
+  };
+  if (is_link_step(fault.kind) || fault.kind == FaultKind::lose_region) {
+    if (auto wrong = unfit_link_fault(scenario, fault)) fail(fault.place, action, std::move(*wrong));
+  }
+  for (const auto& [key, place] : fault.selector_places) {
+    const std::optional<Selector>& selector = key == "from" ? fault.from : key == "to" ? fault.to : fault.node;
+    if (!selector || !selector->in_destination) continue;
+    if (auto wrong = missing_destination_node(scenario, *selector)) fail(place, key, std::move(*wrong));
+    if (applies_to_destination(fault.kind)) continue;
+    fail(place, key,
+         fmt::format("{} cannot target the destination; use a fault that loses no data, such as crash, restart, pause or "
+                     "partition",
+                     action));
+  }
+}
+
+void check_link_table(const Scenario& scenario, ErrorSink& errors) {
+  const LinkSpec& link = *scenario.link;
+  const auto fail = [&](std::string message) { errors.report(link.place, "link", std::move(message)); };
+  if (scenario.clients == Clients::outside) fail("cannot be served to outside clients; remove the table");
+  if (scenario.migration) fail("cannot be combined with [migration]; remove one of them");
+  if (scenario.security) fail("cannot be combined with [security]; remove one of them");
+  if (scenario.topics.empty()) fail("has nothing to mirror; add a [[topic]]");
+  for (const std::string& topic : link.topics) {
+    if (auto wrong = unmirrored_topic(scenario, topic)) errors.report(link.topics_place, "link.topics", std::move(*wrong));
+    if (std::ranges::count(link.topics, topic) == 1) continue;
+    errors.report(link.topics_place, "link.topics", fmt::format("lists \"{}\" twice; remove one", topic));
+  }
+}
+
+}  // namespace
+
+std::optional<LinkSpec> parse_link(Section& document) {
+  LinkSpec link;
+  const toml::table* const table = document.table("link");
+  if (table != nullptr) parse_link_table(Section{*table, "link", document.errors()}, link);
+  if (const toml::table* destination = document.table("destination")) {
+    parse_destination_table(Section{*destination, "destination", document.errors()}, link.destination);
+    if (table == nullptr) document.fail("destination", std::string{needs_link_table});
+  }
+  if (const toml::table* wan = document.table("wan")) {
+    parse_wan_table(Section{*wan, "wan", document.errors()}, link.wan);
+    if (table == nullptr) document.fail("wan", std::string{needs_link_table});
+  }
+  return table == nullptr ? std::nullopt : std::optional{std::move(link)};
+}
+
+void check_link_references(const Scenario& scenario, ErrorSink& errors) {
+  if (scenario.link) check_link_table(scenario, errors);
+  for (const FaultSpec& fault : scenario.faults) check_link_fault(scenario, fault, errors);
+  if (scenario.swarm && std::ranges::count(scenario.swarm->kinds, FaultKind::lose_region) > 0) {
+    errors.report({}, "swarm.faults", "\"lose_region\" can happen only once in a run; write it as a [[fault]]");
+  }
+}
+
+}  // namespace squall::scenarios

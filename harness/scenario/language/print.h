@@ -1,0 +1,13 @@
+// A scenario as the text of a file: short, and always the same for the same scenario. What has its default is left out.
+#pragma once
+
+#include <string>
+
+#include "harness/scenario/language/scenario.h"
+
+namespace squall::scenarios {
+
+// `parse_scenario` makes an equal scenario of it, with the same runs.
+[[nodiscard]] std::string print_scenario(const Scenario& scenario);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,3 @@
+subdir('language')
+subdir('overrides')
+subdir('plan')

@@ -1,0 +1,5 @@
+harness_cold_sources += files(
+  'override.cc',
+  'override_config.cc',
+  'override_keys.cc',
+)

@@ -1,0 +1,173 @@
+#include "harness/scenario/plan/freeze.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/random.h"
+#include "harness/scenario/language/settings.h"
+
+namespace squall::scenarios {
+namespace {
+
+// Makes `value` what one draw gives, from the stream of its own that `name` names.
+void fix(Value& value, const Random& parent, std::string_view name) {
+  if (value.is_fixed()) return;
+  Random stream = parent.fork(name);
+  value = value.unit() == Unit::word ? Value::word(value.draw_word(stream)) : Value::fixed(value.draw(stream), value.unit());
+}
+
+void fix(std::optional<Value>& value, const Random& parent, std::string_view name) {
+  if (value) fix(*value, parent, name);
+}
+
+void fix(ConfigEntries& entries, const Random& parent) {
+  for (auto& [key, value] : entries) fix(value, parent, key);
+}
+
+bool comes_true(const Value& probability, Random stream) {
+  const std::int64_t chance = probability.draw(stream);
+  return stream.chance(static_cast<std::uint64_t>(chance), probability_certain);
+}
+
+void fix_node_count(std::int64_t& count, std::optional<Value>& drawn, const Random& parent, std::string_view name) {
+  fix(drawn, parent, name);
+  if (drawn) count = std::exchange(drawn, std::nullopt)->least();
+}
+
+// Members of the protocol that was drawn have neither the settings of the others nor their assignors, nor may a scenario give
+// them any.
+void drop_settings_of_others(WorkloadSpec& workload) {
+  const WorkloadSpec defaults;
+  const bool consumer = workload.protocol == Value::word("consumer");
+  if (consumer) {
+    workload.session_timeout = defaults.session_timeout;
+    workload.heartbeat_interval = defaults.heartbeat_interval;
+  }
+  const bool both_have_it = consumer && workload.assignor == Value::word("range");
+  if (workload.protocol != Value::word("eager") && !both_have_it) workload.assignor = defaults.assignor;
+}
+
+void fix_workload(WorkloadSpec& workload, const Random& stream) {
+  const bool protocol_is_drawn = !workload.protocol.is_fixed();
+  fix(workload.rate, stream, "rate");
+  fix(workload.churn, stream, "churn");
+  fix(workload.stop, stream, "stop");
+  for (const WorkloadSetting& setting : workload_settings()) {
+    if (!setting.drawn_later) fix(workload.*setting.member, stream, setting.key);
+  }
+  if (protocol_is_drawn) drop_settings_of_others(workload);
+  // The sampled settings may rule out idempotence, and a frozen scenario must still parse.
+  if (workload.idempotence == Value::word("false") || workload.acks != Value::word("all") || workload.in_flight.least() > 5) {
+    workload.churn.reset();
+    if (workload.client == ClientProfile::librdkafka) workload.idempotence = Value::word("false");
+  }
+}
+
+// What a parameter of a drawn fault names; in a cluster every server may be struck, and every link.
+std::string_view drawn_target(const ParameterInfo& parameter, bool cluster) {
+  if (!cluster || parameter.kind == ParameterKind::client || parameter.fallback.contains("controller") ||
+      parameter.fallback.starts_with("all."))
+    return parameter.fallback;
+  return parameter.name == "from" ? "any.node" : "any.server";
+}
+
+FaultSpec default_fault(FaultKind kind, std::string name, Duration at, bool cluster) {
+  FaultSpec fault;
+  fault.name = std::move(name);
+  fault.at = Value::fixed(at.count(), Unit::duration);
+  fault.kind = kind;
+  fault.of_swarm = true;
+  for (const ParameterInfo& parameter : fault_info(kind).parameters) {
+    if (parameter.kind == ParameterKind::value || parameter.kind == ParameterKind::flag) {
+      fault.values.emplace_back(parameter.name, fallback_of(parameter));
+      continue;
+    }
+    auto& selector = parameter.name == "from" ? fault.from : parameter.name == "to" ? fault.to : fault.node;
+    selector = *Selector::parse(drawn_target(parameter, cluster));
+  }
+  return fault;
+}
+
+std::vector<FaultKind> kinds_that_are_on(const SwarmSpec& swarm, Random stream) {
+  std::vector<FaultKind> kinds = swarm.kinds;
+  const std::int64_t wanted = swarm.kinds_on ? std::max<std::int64_t>(1, swarm.kinds_on->draw(stream)) : std::ssize(kinds);
+  while (std::ssize(kinds) > wanted) kinds.erase(kinds.begin() + static_cast<std::ptrdiff_t>(stream.below(kinds.size())));
+  return kinds;
+}
+
+void draw_swarm(const SwarmSpec& swarm, Duration duration, Random stream, const ClusterSpec& cluster,
+                std::vector<FaultSpec>& into) {
+  const bool is_cluster = cluster.brokers > 1 || cluster.dedicated_controllers() || cluster.ensemble > 0;
+  const std::vector<FaultKind> kinds = kinds_that_are_on(swarm, stream.fork("kinds"));
+  const std::int64_t count = swarm.count.draw(stream);
+  Duration at{};
+  for (std::int64_t one = 0; one < count; ++one) {
+    at += swarm.between.draw_duration(stream);
+    const FaultKind kind = kinds[stream.below(kinds.size())];
+    if (at >= duration) return;
+    into.push_back(default_fault(kind, fmt::format("swarm#{} {}", one + 1, fault_info(kind).name), at, is_cluster));
+    into.back().spare_last_copy = swarm.spare_last_copy && fault_info(kind).harm != Harm::none;
+    for (auto& [parameter, value] : into.back().values) {
+      if (parameter == "for" && swarm.lasts) value = *swarm.lasts;
+    }
+  }
+}
+
+}  // namespace
+
+Scenario freeze(const Scenario& scenario, std::uint64_t seed) {
+  const Random root = Random{seed}.fork("plan");
+  Scenario fixed = scenario;
+  const Random cluster = root.fork("cluster");
+  fix_node_count(fixed.cluster.brokers, fixed.cluster.drawn_brokers, cluster, "brokers");
+  fix_node_count(fixed.cluster.controllers, fixed.cluster.drawn_controllers, cluster, "controllers");
+  fix_node_count(fixed.cluster.ensemble, fixed.cluster.drawn_ensemble, cluster, "ensemble");
+  fix(fixed.cluster.config, cluster.fork("config"));
+  fix(fixed.cluster.broker_config, cluster.fork("broker_config"));
+  fix(fixed.cluster.controller_config, cluster.fork("controller_config"));
+  fix(fixed.cluster.ensemble_config, cluster.fork("ensemble_config"));
+  fix(fixed.cluster.disks, cluster, "disks");
+  fix(fixed.cluster.disk_size, cluster, "disk_size");
+  fix(fixed.cluster.transaction_version, cluster, "transaction_version");
+  fix(fixed.cluster.page_cache, cluster, "page_cache");
+  fix(fixed.cluster.clock_skew, cluster, "clock_skew");
+  for (TopicSpec& topic : fixed.topics) {
+    const Random stream = root.fork("topic " + topic.name);
+    fix(topic.partitions, stream, "partitions");
+    fix(topic.config, stream.fork("config"));
+  }
+  for (std::size_t at = 0; at < fixed.workloads.size(); ++at) {
+    fix_workload(fixed.workloads[at], root.fork(fmt::format("workload {}", at + 1)));
+  }
+  if (fixed.link) {
+    const Random stream = root.fork("link");
+    fix(fixed.link->config, stream.fork("config"));
+    fix(fixed.link->destination.config, stream.fork("destination"));
+    fix(fixed.link->wan.latency, stream, "latency");
+    fix(fixed.link->wan.bandwidth, stream, "bandwidth");
+  }
+  if (fixed.migration) {
+    const Random stream = root.fork("migration");
+    fix(fixed.migration->at, stream, "at");
+    fix(fixed.migration->back_at, stream, "back_at");
+  }
+  if (fixed.store) {
+    fix(fixed.store->bandwidth, root.fork("store"), "bandwidth");
+    fix(fixed.store->page_size, root.fork("store"), "page_size");
+  }
+  fixed.run.core = Value::fixed(comes_true(fixed.run.core, root.fork("core")) ? probability_certain : 0, Unit::probability);
+  fixed.faults.clear();
+  for (const FaultSpec& fault : scenario.faults) {
+    if (!comes_true(fault.chance, root.fork("chance " + fault.name))) continue;
+    fixed.faults.push_back(fault);
+    fix(fixed.faults.back().step.config, root.fork("config of " + fault.name));
+    fixed.faults.back().chance = FaultSpec{}.chance;
+  }
+  if (fixed.swarm) draw_swarm(*fixed.swarm, fixed.run.duration, root.fork("swarm"), fixed.cluster, fixed.faults);
+  fixed.swarm.reset();
+  return fixed;
+}
+
+}  // namespace squall::scenarios

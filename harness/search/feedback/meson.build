@@ -1,0 +1,4 @@
+harness_cold_sources += files(
+  'corpus.cc',
+  'feedback.cc',
+)

@@ -1,0 +1,26 @@
+// Generates the scenarios of `squall fuzz` (docs/reference/fuzz.md).
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/search/generator/choices.h"
+
+namespace squall::generator {
+
+struct GeneratedScenario {
+  std::string name;  // one of scenario_names()
+  std::string text;  // an ordinary scenario file
+};
+
+// The same recipe gives the same text on every machine.
+[[nodiscard]] GeneratedScenario generate(const Recipe& recipe);
+
+// One name per metadata mode, in alphabetical order.
+[[nodiscard]] std::vector<std::string> scenario_names();
+
+// A small random change of `parent`, whose run reached a rare state `rare_at` after the start of its workloads, if it did.
+[[nodiscard]] Recipe mutate(const Recipe& parent, std::optional<Duration> rare_at, Random& random);
+
+}  // namespace squall::generator

@@ -1,0 +1,3 @@
+subdir('feedback')
+subdir('generator')
+subdir('shrink')

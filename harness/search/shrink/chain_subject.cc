@@ -1,0 +1,209 @@
+#include "harness/search/shrink/chain_subject.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <initializer_list>
+
+#include "harness/scenario/plan/plan.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+namespace {
+
+using SubjectKind = ChainSubject::Kind;
+constexpr std::string_view metadata_partition = "__cluster_metadata/0";
+
+// For a violation that names no partition, group or topic. The message of an assertion has the path of its source file.
+SubjectKind kind_by_keywords(std::string text, const Plan& plan) {
+  std::ranges::transform(text, text.begin(), [](unsigned char letter) { return static_cast<char>(std::tolower(letter)); });
+  const auto has = [&](std::initializer_list<std::string_view> words) {
+    return std::ranges::any_of(words, [&](std::string_view word) { return text.contains(word); });
+  };
+  if (has({"zookeeper/controller/", "zk_mode/", "migration"})) return SubjectKind::quorum;
+  if (plan.ensemble > 0 && has({"zookeeper", "znode", "ensemble", "zxid", "zab"})) return SubjectKind::ensemble;
+  if (has({"group", "coordinator"})) return SubjectKind::group;
+  if (has({"quorum", "metadata", "raft/", "voter", "controller", "fenced", "registered"})) return SubjectKind::quorum;
+  return SubjectKind::cluster;
+}
+
+std::string storage_of_group(std::string_view group, const Plan& plan) {
+  return fmt::format("{}/{}", offsets_topic, plan.offsets_partition_of(group));
+}
+
+std::set<std::string, std::less<>> topics_of_group(std::string_view group, const Plan& plan) {
+  std::set<std::string, std::less<>> topics;
+  for (const WorkloadPlan& workload : plan.workloads) {
+    if (!workload.group || workload.group->name != group) continue;
+    topics.insert(workload.topic);
+    topics.insert(workload.more_topics.begin(), workload.more_topics.end());
+  }
+  return topics;
+}
+
+void find_named_things(std::string_view message, const ChainEvents& events, ChainSubject& subject) {
+  for (const ChainEvent& event : events.all()) {
+    if (subject.partition.empty() && event.partition != metadata_partition && names_word(message, event.partition)) {
+      subject.partition = event.partition;
+    }
+    if (is_record_event(event.name)) continue;
+    const std::string_view group = event.text("group");
+    const std::string_view topic = event.text("topic");
+    std::string with_space = event.node;  // "broker 2"
+    std::ranges::replace(with_space, '-', ' ');
+    if (names_word(message, event.node) || names_word(message, with_space)) subject.named_nodes.insert(event.node);
+    if (subject.kind == SubjectKind::group) continue;
+    if (!group.empty() &&
+        (message.contains(fmt::format("\"{}\"", group)) || names_word(message, fmt::format("group {}", group)))) {
+      subject.kind = SubjectKind::group;
+      subject.name = group;
+    } else if (!topic.empty() && names_word(message, fmt::format("topic {}", topic))) {
+      subject.kind = SubjectKind::topic;
+      subject.name = topic;
+    }
+  }
+  if (subject.kind != SubjectKind::group && !subject.partition.empty()) subject.kind = SubjectKind::partition;
+}
+
+Relevance relevance_to_partition(const ChainEvent& event) {
+  using enum runtime::EventName;
+  switch (event.name) {
+    case leader_elected:
+    case isr_shrunk:
+    case isr_expanded:
+    case log_truncated:
+    case log_recovered:
+    case log_removed:
+    case log_quarantined:
+    case log_damaged:
+    case log_repaired:
+    case log_moved:
+    case coordinator_loaded:
+    case coordinator_unloaded: return Relevance::important;
+    default: return event.text("group").empty() ? Relevance::context : Relevance::none;
+  }
+}
+
+Relevance relevance_to_group(const ChainEvent& event, const ChainSubject& subject) {
+  using enum runtime::EventName;
+  if (event.text("group") == subject.name) {
+    const bool lists_partitions = event.name == partitions_assigned || event.name == partitions_revoked;
+    if (lists_partitions && !subject.partition.empty() && !names_word(event.text("partitions"), subject.partition))
+      return Relevance::none;
+    return lists_partitions || event.name == group_rebalancing || event.name == group_stable ? Relevance::important
+                                                                                             : Relevance::context;
+  }
+  // Each change of a topic's partitions needs a new assignment.
+  if (event.name == partitions_added || event.name == topic_deleted) {
+    return subject.topics.contains(event.text("topic")) ? Relevance::important : Relevance::none;
+  }
+  const bool loses_data = event.name == log_truncated || event.name == log_quarantined || event.number("unclean") == 1;
+  if (event.partition == subject.storage) {
+    const bool moves = event.name == coordinator_loaded || event.name == coordinator_unloaded;
+    return moves || loses_data ? Relevance::important : std::max(Relevance::context, relevance_to_partition(event));
+  }
+  const bool changes_data = loses_data || event.name == log_start_moved || event.name == log_cleaned;
+  return changes_data && event.partition == subject.partition ? Relevance::context : Relevance::none;
+}
+
+Relevance relevance_to_quorum(const ChainEvent& event, const ChainSubject& subject) {
+  using enum runtime::EventName;
+  const Relevance if_named = subject.named_nodes.contains(event.node) ? Relevance::important : Relevance::context;
+  if (event.partition == metadata_partition) return event.name == log_truncated ? Relevance::important : if_named;
+  switch (event.name) {
+    case quorum_role_changed:
+      if (event.text("role") == "prospective") return Relevance::none;
+      return event.text("role") == "leader" ? Relevance::important : if_named;
+    case controller_elected:
+    case registration_refused:
+    case session_expired: return Relevance::important;
+    case controller_phase:
+    case metadata_loaded: return if_named;
+    case controller_missing:
+    case voter_unreachable: return Relevance::context;
+    default: return Relevance::none;
+  }
+}
+
+Relevance relevance_to_ensemble(const ChainEvent& event, const ChainSubject& subject) {
+  if (!event.node.starts_with("zookeeper-")) return Relevance::none;
+  const bool leads = event.text("role") == "leading" && event.number("serves") == 1;
+  const bool is_minor = event.name == runtime::EventName::zab_role_changed && !leads;
+  return is_minor && !subject.named_nodes.contains(event.node) ? Relevance::context : Relevance::important;
+}
+
+bool is_process_event(runtime::EventName name) {
+  using enum runtime::EventName;
+  return name == node_started || name == node_stopped || name == log_dir_failed;
+}
+
+Relevance relevance_to_subject(const ChainEvent& event, const ChainSubject& subject) {
+  switch (subject.kind) {
+    case SubjectKind::partition: return event.partition == subject.partition ? relevance_to_partition(event) : Relevance::none;
+    case SubjectKind::group: return relevance_to_group(event, subject);
+    case SubjectKind::topic:
+      if (event.partition.empty() && (event.text("topic") == subject.name || event.text("name") == subject.name))
+        return Relevance::important;
+      return relevance_to_quorum(event, subject);
+    case SubjectKind::quorum: return relevance_to_quorum(event, subject);
+    case SubjectKind::ensemble: return relevance_to_ensemble(event, subject);
+    case SubjectKind::cluster: break;
+  }
+  if (!subject.named_nodes.empty() && !subject.named_nodes.contains(event.node)) return Relevance::none;
+  if (!event.partition.empty()) return std::max(Relevance::context, relevance_to_partition(event));
+  return event.text("group").empty() ? relevance_to_quorum(event, subject) : Relevance::context;
+}
+
+}  // namespace
+
+ChainSubject find_subject(std::string_view message, std::string_view hints, const ChainEvents& events, const Plan& plan) {
+  ChainSubject subject;
+  find_named_things(message, events, subject);
+  if (subject.kind == SubjectKind::cluster) subject.kind = kind_by_keywords(std::string{message}, plan);
+  if (subject.kind == SubjectKind::cluster) subject.kind = kind_by_keywords(std::string{hints}, plan);
+  // A group check may name only the partition that stores the group.
+  if (subject.kind == SubjectKind::partition && subject.partition.starts_with(offsets_topic) && hints.contains("group")) {
+    for (const WorkloadPlan& workload : plan.workloads) {
+      if (!workload.group || storage_of_group(workload.group->name, plan) != subject.partition) continue;
+      subject.kind = SubjectKind::group;
+      subject.name = workload.group->name;
+      subject.partition.clear();
+    }
+  }
+  if (subject.kind == SubjectKind::group && subject.name.empty()) {
+    for (const ChainEvent& event : events.all()) {
+      if (!event.text("group").empty()) subject.name = event.text("group");  // the one that was active last
+    }
+    if (subject.name.empty()) subject.kind = SubjectKind::cluster;
+  }
+  switch (subject.kind) {
+    case SubjectKind::partition: subject.title = subject.storage = subject.partition; break;
+    case SubjectKind::group:
+      subject.title = fmt::format("group \"{}\"", subject.name);
+      subject.storage = storage_of_group(subject.name, plan);
+      subject.topics = topics_of_group(subject.name, plan);
+      break;
+    case SubjectKind::topic: subject.title = "topic " + subject.name; break;
+    case SubjectKind::quorum: subject.title = plan.controller_count() > 0 ? "quorum" : "controller"; break;
+    case SubjectKind::ensemble: subject.title = "ensemble"; break;
+    case SubjectKind::cluster: subject.title = "cluster"; break;
+  }
+  subject.nodes = subject.named_nodes;
+  for (const ChainEvent& event : events.all()) {
+    if (relevance_to_subject(event, subject) != Relevance::none) subject.nodes.insert(event.node);
+  }
+  return subject;
+}
+
+Relevance relevance_of(const ChainEvent& event, const ChainSubject& subject) {
+  using enum runtime::EventName;
+  if (is_record_event(event.name) || event.name == offset_committed) return Relevance::none;
+  if (is_process_event(event.name)) return subject.nodes.contains(event.node) ? Relevance::important : Relevance::none;
+  const Relevance relevance = relevance_to_subject(event, subject);
+  // A new controller decides on the leaders of partitions.
+  const bool decides = event.name == controller_elected && subject.kind == SubjectKind::partition;
+  return decides ? Relevance::context : relevance;
+}
+
+}  // namespace squall::scenarios

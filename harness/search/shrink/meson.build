@@ -1,0 +1,16 @@
+harness_cold_sources += files(
+  'chain.cc',
+  'chain_events.cc',
+  'chain_subject.cc',
+  'chain_text.cc',
+  'edits.cc',
+  'edits_of_cluster.cc',
+  'edits_of_faults.cc',
+  'edits_of_settings.cc',
+  'failure.cc',
+  'necessity.cc',
+  'renumber.cc',
+  'retry.cc',
+  'shrink.cc',
+  'slippage.cc',
+)

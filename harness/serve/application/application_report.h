@@ -1,0 +1,67 @@
+// What the traffic of outside clients shows about them. Client ids, group ids and topic names are users' text, and not escaped.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "harness/scenario/language/application_findings.h"
+#include "harness/scenario/language/impact_bounds.h"
+#include "harness/verdict/check.h"
+#include "harness/verdict/impact/impact.h"
+
+namespace squall::scenarios {
+
+struct ApplicationFinding {
+  static constexpr std::size_t evidence_max = 3;
+
+  FindingKind kind{};
+  std::string client_id;
+  std::int64_t count = 0;  // see `describe`
+  std::int64_t occurrences = 0;
+  Instant first_at{};
+  std::string_view setting;           // what to look at; a literal
+  std::vector<std::string> evidence;  // of the first occurrences
+};
+
+// "12 acknowledged records lost"
+[[nodiscard]] std::string describe(const ApplicationFinding& finding);
+
+// Keeps one finding per kind and client.id.
+class FindingLog {
+ public:
+  void add(FindingKind kind, const std::string& client_id, std::int64_t count, Instant at, std::string evidence,
+           std::string_view setting);
+  // Errors first.
+  [[nodiscard]] std::vector<ApplicationFinding> list() const;
+
+ private:
+  std::map<std::pair<FindingKind, std::string>, ApplicationFinding> findings_;
+};
+
+// The totals of all connections with one client.id.
+struct ClientTotals {
+  std::string client_id;
+  std::int64_t requests = 0;
+  std::int64_t records_acked = 0;
+  std::int64_t records_fetched = 0;
+};
+
+struct ApplicationReport {
+  std::vector<ApplicationFinding> findings;
+  std::vector<ClientTotals> clients;
+  Impact impact;  // of the outside clients alone
+};
+
+// Adds the impact on outside clients to that on the workloads. Of two latency percentiles it keeps the higher.
+void merge_impact(const Impact& outside, Impact& total);
+
+// Whether findings of this kind fail a run. `lost_max` and `duplicates_max` take the place of the finding that they bound.
+[[nodiscard]] bool fails_run(FindingKind kind, const ImpactBounds& bounds);
+// The findings that fail the run, and the bounds that `total` breaches.
+[[nodiscard]] std::vector<Finding> application_failures(const ApplicationReport& report, const Impact& total,
+                                                        const ImpactBounds& bounds, Instant now);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,164 @@
+// Derives findings and impact from the Kafka traffic of outside clients. It only observes, and does no I/O.
+//
+// Frames lack their 4-byte size. They may be malformed: a frame that cannot be decoded is ignored. Time must not go back.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/uuid.h"
+#include "harness/serve/application/group_members.h"
+#include "harness/serve/application/group_offsets.h"
+#include "harness/serve/application/open_transactions.h"
+#include "harness/serve/application/write_ledger.h"
+#include "protocol/compression.h"
+#include "protocol/message.h"
+#include "protocol/reader.h"
+
+namespace squall::protocol {
+struct AddOffsetsToTxnRequest;
+struct AddPartitionsToTxnRequest;
+struct ConsumerGroupHeartbeatRequest;
+struct DeleteTopicsRequest;
+struct EndTxnRequest;
+struct FetchRequest;
+struct FetchResponse;
+struct HeartbeatRequest;
+struct InitProducerIdRequest;
+struct JoinGroupRequest;
+struct LeaveGroupRequest;
+struct ListOffsetsRequest;
+struct MetadataRequest;
+struct OffsetCommitRequest;
+struct ProduceRequest;
+struct SyncGroupRequest;
+struct TxnOffsetCommitRequest;
+}  // namespace squall::protocol
+
+namespace squall::scenarios {
+
+// Empty if the log cannot be read.
+using FinalLogReader = std::function<std::optional<FinalLog>(const NamedPartition&)>;
+
+class TrafficMonitor {
+ public:
+  TrafficMonitor() = default;
+  TrafficMonitor(const TrafficMonitor&) = delete;
+  TrafficMonitor& operator=(const TrafficMonitor&) = delete;
+
+  // The client has sent the request, which may never reach the broker.
+  void request(TrafficConnectionId connection, NodeId broker, ByteView frame, Instant now);
+  // The client has received the response.
+  void response(TrafficConnectionId connection, ByteView frame, Instant now);
+  void closed(TrafficConnectionId connection, Instant now);
+
+  // May be called at any time. Without `logs`, loss and duplicates are lower bounds.
+  [[nodiscard]] ApplicationReport report(const FinalLogReader& logs, Instant now) const;
+
+ private:
+  // A request that waits for its response.
+  struct Call {
+    TrafficConnectionId connection = 0;
+    NodeId broker = no_node;
+    ClientActivity* client = nullptr;
+    std::int16_t api = 0;
+    std::int16_t version = 0;
+    std::int32_t correlation_id = 0;
+    Instant sent{};
+    Instant deadline{};  // a later response is slow
+    bool has_response = true;
+    // Called once. The reader is at the response's body, or null if no response arrived.
+    std::function<void(const Call&, protocol::Reader*, Instant)> finish{};
+  };
+
+  struct Link {
+    ClientActivity* client = nullptr;
+    std::deque<Call> calls;
+    std::map<NamedPartition, std::int64_t> fetch_offsets;  // of the fetch session (KIP-227)
+    bool has_produced = false;
+    bool joined_as_consumer = true;  // Kafka Connect's assignments have another format
+  };
+
+  // Passes the response to `handle(call, response, now)`, unless it is missing or malformed.
+  template <class Request, class Handler>
+  static void on_response(Call& call, Handler handle) {
+    call.finish = [handle = std::move(handle)](const Call& finished, protocol::Reader* reader, Instant now) {
+      typename Request::Response response;
+      if (reader != nullptr && decode(*reader, finished.version, response)) handle(finished, response, now);
+    };
+  }
+
+  template <class Request>
+  void read(Call& call, protocol::Reader& reader) {
+    Request request;
+    const bool is_known = call.version >= Request::version_min && call.version <= Request::version_max;
+    if (is_known && decode(reader, call.version, request)) observe(call, request);
+  }
+
+  // traffic_monitor.cc
+  void observe(Call& call, const protocol::MetadataRequest& request);
+  void observe(Call& call, const protocol::DeleteTopicsRequest& request);
+  void topic_deleted(const std::string& topic);
+  // Empty for a topic id that no Metadata response has named.
+  [[nodiscard]] std::optional<NamedPartition> partition_of(const std::string& name, Uuid id, std::int32_t index) const;
+  void disturb(ClientActivity& client, Instant now);
+  // Counts an error, and returns true if `code` is none. `role` is "producer" or "consumer".
+  bool succeeded(const Call& call, std::string_view role, std::int16_t code, Instant now);
+  void finish_call(const Call& call, protocol::Reader* reader, Instant now);
+  void add_latencies(Impact& impact) const;
+
+  // traffic_producers.cc
+  [[nodiscard]] bool read_producer_request(Call& call, protocol::Reader& reader);
+  void observe(Call& call, const protocol::ProduceRequest& request);
+  void observe(Call& call, const protocol::InitProducerIdRequest& request);
+  void observe(Call& call, const protocol::AddPartitionsToTxnRequest& request);
+  void observe(Call& call, const protocol::AddOffsetsToTxnRequest& request);
+  void observe(Call& call, const protocol::EndTxnRequest& request);
+  [[nodiscard]] bool read_records(ByteView records, SentBatch& into);
+  void count_acknowledged(const Call& call, std::int16_t acks, const WriteLedger::Acknowledged& acknowledged);
+
+  // traffic_consumers.cc
+  [[nodiscard]] bool read_consumer_request(Call& call, protocol::Reader& reader);
+  void observe(Call& call, const protocol::FetchRequest& request);
+  void observe(Call& call, const protocol::ListOffsetsRequest& request);
+  void observe(Call& call, const protocol::OffsetCommitRequest& request);
+  void observe(Call& call, const protocol::TxnOffsetCommitRequest& request);
+  void observe(Call& call, const protocol::JoinGroupRequest& request);
+  void observe(Call& call, const protocol::SyncGroupRequest& request);
+  void observe(Call& call, const protocol::HeartbeatRequest& request);
+  void observe(Call& call, const protocol::LeaveGroupRequest& request);
+  void observe(Call& call, const protocol::ConsumerGroupHeartbeatRequest& request);
+  template <class Request>
+  void observe_commit(Call& call, const Request& request, bool is_transactional);
+  void fetched(const Call& call, const protocol::FetchResponse& response, Instant now);
+  void assign_known_topics();
+
+  // An assignment of the consumer protocol may name a topic id before any Metadata response has.
+  struct UnnamedAssignment {
+    GroupMemberName name;
+    const ClientActivity* client = nullptr;
+    Instant at{};
+  };
+
+  FindingLog findings_;
+  GroupOffsets offsets_{findings_};
+  GroupMembers members_{findings_};
+  OpenTransactions transactions_{findings_};
+  std::map<NamedPartition, WriteLedger> ledgers_;
+  std::map<std::string, ClientActivity> clients_;
+  std::map<TrafficConnectionId, Link> links_;
+  std::map<Uuid, std::string> topic_names_;
+  std::map<std::string, Uuid> topic_ids_;
+  std::map<std::tuple<Uuid, std::int32_t, std::string>, UnnamedAssignment> unnamed_;  // by topic id, partition and group
+  std::map<std::pair<std::string_view, std::string_view>, std::int64_t> errors_;      // by role and name
+  std::map<bool, std::map<Duration, std::int64_t>> latencies_;  // records by whether acks is "all", and by rounded latency
+  std::map<NodeId, Load> broker_load_;
+  protocol::Compressor compressor_;
+  ByteBuffer scratch_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,69 @@
+// Compares the in-memory state of a replica with its files.
+#include <algorithm>
+#include <utility>
+
+#include "broker/partition/partition.h"
+#include "harness/features/storage/nodes/producer_state_rules.h"
+#include "harness/features/tiered/nodes/tier_monitor.h"
+#include "harness/targets/sim/observers/server_observer.h"
+#include "log/damage/repair.h"
+#include "sim/simulation.h"
+
+namespace squall::scenarios {
+
+void ServerObserver::check_epoch_cache(Replica& replica) {
+  // A truncation drops the epochs before the records. The cache is checked when it completes.
+  if (replica.is_truncating) return;
+  const log::Log& cache = replica.partition.log();
+  const LogShape& log = replica.monitor.log(id_);
+  const Offset start = std::max(log.start, cache.log_start_offset());
+  for (std::size_t i = 0; i < log.runs.size(); ++i) {
+    const Offset first = std::max(log.runs[i].base, start);
+    const Offset last = (i + 1 < log.runs.size() ? log.runs[i + 1].base : log.end) - 1;
+    const LeaderEpoch epoch = log.runs[i].epoch;
+    if (first > last || epoch == no_epoch) continue;
+    cluster_.checks.divergence->require(
+        cache.epoch_at(first) == epoch && cache.epoch_at(last) == epoch,
+        "{} has records of epoch {} from {} to {} in {}, but its leader-epoch cache has the epochs {} and {} there",
+        machine_.name(), epoch, first, last, replica.files.path(), cache.epoch_at(first), cache.epoch_at(last));
+  }
+}
+
+// The state is rebuilt from a snapshot and the later batches when a log is loaded or truncated.
+void ServerObserver::check_producers(const Replica& replica) const {
+  const log::Log& log = replica.partition.log();
+  if (log::rejects_appends(log)) return;  // the broker has reported damage, and uses no state until the repair
+  const auto is_compacted_away = [&](Offset offset) {
+    return replica.monitor.is_compacted() && offset < log.log_end_offset() && replica.files.lacks_original_at(offset);
+  };
+  LastBatches last = replica.files.last_batches();
+  Offset start = log.local_log_start_offset();
+  if (cluster_.tiers != nullptr && log.log_start_offset() < start) {
+    start = std::max(log.log_start_offset(), cluster_.tiers->add_remote_producers(tiered_view(replica), last));
+  }
+  check_producer_state(*cluster_.checks.producer_state,
+                       {machine_.name(), log.path(), start, std::move(last), producers_may_expire(), is_compacted_away},
+                       log.producers());
+}
+
+void ServerObserver::check_position(const Replica& replica) const {
+  const broker::Partition& partition = replica.partition;
+  const auto position = partition.position();
+  const LogShape& log = replica.monitor.log(id_);
+  if (!position) return;
+  cluster_.checks.divergence->require(
+      position->tag.leader_epoch == partition.leader_epoch() && position->tag.fetch_offset == log.end &&
+          position->last_fetched_epoch >= log.whole().epoch,
+      "{} fetches {} in leader epoch {} from offset {} after epoch {}, but follows epoch {} and its log ends at {} in epoch {}",
+      machine_.name(), replica.files.path(), position->tag.leader_epoch, position->tag.fetch_offset,
+      position->last_fetched_epoch, partition.leader_epoch(), log.end, log.whole().epoch);
+}
+
+// The replica vouches for the records below `end`.
+void ServerObserver::check_flush_policy(Replica& replica, Offset end) {
+  if (replica.flush_messages != replica.partition.log().config().flush_messages) replica.flush_messages = log::unlimited;
+  if (replica.flush_messages > end.value() || end <= replica.unobserved_end || replica.is_truncating) return;
+  claims_.flushed(replica.files, end - (replica.flush_messages - 1), "flush.messages");
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,94 @@
+// Impact on a target without server events. Leaders come from the polled view, and log positions from what clients receive.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "harness/engine/context.h"
+#include "harness/verdict/impact/meter.h"
+
+namespace squall::scenarios {
+namespace {
+
+std::vector<std::int32_t> sorted_isr(const PartitionView& view) {
+  std::vector<std::int32_t> isr;
+  isr.reserve(view.in_sync.size());
+  for (const NodeId one : view.in_sync) isr.push_back(one.value());
+  std::ranges::sort(isr);
+  return isr;
+}
+
+bool allows_unclean_election(const Plan& plan, std::string_view topic) {
+  constexpr std::string_view key = "unclean.leader.election.enable";
+  return plan.topic_value(topic, key, key) == "true";
+}
+
+}  // namespace
+
+void ImpactMeter::poll_leaders() {
+  const Offset version = run_.view().metadata_end();
+  if (std::exchange(polled_version_, version) == version && version != no_offset) return;
+  for (const auto& [directory, partition] : by_directory_) {
+    if (const auto view = run_.view().partition(partition->topic, partition->index)) poll_leader(directory, *partition, *view);
+  }
+  History& history = run_.checks.history();
+  for (PartitionId id = 0; id < history.size(); ++id) {
+    PartitionHistory& partition = history.partition(id);
+    const auto view = run_.view().partition(partition.topic(), partition.partition());
+    const std::int32_t epoch = view ? view->leader_epoch.value() : 0;
+    if (epoch > 0 && partition.superseded_at(epoch - 1) == end_of_time) partition.note_leader(run_.now(), epoch);
+  }
+}
+
+void ImpactMeter::poll_leader(const std::string& directory, MeteredPartition& partition, const PartitionView& view) {
+  const Instant now = run_.now();
+  const bool is_first = partition.leader_epoch < 0;
+  const std::vector<std::int32_t> isr_before = std::exchange(partition.isr, sorted_isr(view));
+  const NodeId leader_before = std::exchange(partition.polled_leader, view.leader);
+  partition.leader_epoch = std::max<std::int64_t>(0, view.leader_epoch.value());
+  if (is_first) return;
+  const std::string leader = view.leader == no_node ? "" : broker_name(view.leader);
+  const auto record = [&](const char* kind, const std::string& text) {
+    journal_.add(directory, {now, kind, leader, text});
+    if (++polled_timeline_entries_ > Timeline::events_kept) return;
+    run_.timeline.add(now, EntryKind::event, fmt::format("{}: {}", partition.name, text), leader);
+  };
+  if (view.leader != leader_before && view.leader != no_node) {
+    const bool unclean =
+        std::ranges::count(isr_before, view.leader.value()) == 0 && allows_unclean_election(run_.plan, partition.topic);
+    partition.polled_elections.push_back(
+        {.at = now, .leader = view.leader, .epoch = partition.leader_epoch, .unclean = unclean});
+    record("election",
+           fmt::format("elected leader in epoch {}{}", partition.leader_epoch, unclean ? " by an unclean election" : ""));
+  }
+  if (partition.isr != isr_before) {
+    record("isr", fmt::format("ISR becomes [{}], {} of {} replicas", fmt::join(partition.isr, ", "), partition.isr.size(),
+                              view.replicas.size()));
+  }
+}
+
+// Lag counts from the acknowledgement, since the time of the commit is unknown. A deposed leader's acks=1 records do not count.
+void ImpactMeter::commit_on_acknowledgement(const Stream& stream, const Acknowledgement& ack) {
+  MeteredPartition& partition = *stream.partition;
+  if (ack.offset < 0 || (stream.sender->acks != AcksMode::all && ack.broker != partition.polled_leader)) return;
+  const bool is_new_leadership = ack.broker == partition.polled_leader &&
+                                 std::exchange(partition.acked_in_epoch, partition.leader_epoch) != partition.leader_epoch;
+  if (is_new_leadership && ack.offset < partition.commits.end()) {
+    partition.commits.truncate(ack.offset);
+    partition.log_start = std::min(partition.log_start, ack.offset);
+    for (ConsumerMeter& one : consumers_) one.truncated({partition.topic, PartitionIndex{partition.index}}, ack.offset + 1);
+  }
+  partition.commits.advance(ack.offset + 1, ack.at);
+}
+
+void ImpactMeter::saw_log_start(PartitionId id, std::int64_t offset) {
+  if (run_.inspector != nullptr) return;
+  PartitionHistory& history = run_.checks.history().partition(id);
+  // Only a deletion that the scenario permits may explain anything.
+  if (!run_.plan.has_retention(history.topic())) offset = std::min(offset, history.deletable_below());
+  history.note_log_start(offset);
+  if (MeteredPartition* const partition = find(id)) partition->log_start = std::max(partition->log_start, offset);
+}
+
+}  // namespace squall::scenarios

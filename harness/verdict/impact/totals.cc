@@ -1,0 +1,271 @@
+// Turns the accounts of an ImpactMeter into the Impact of the run.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <set>
+
+#include "base/sort.h"
+#include "harness/engine/context.h"
+#include "harness/features/transactions/history/transaction_checks.h"
+#include "harness/verdict/impact/loss_cause.h"
+#include "harness/verdict/impact/meter.h"
+#include "harness/verdict/impact/timeout_notes.h"
+#include "harness/verdict/impact/waivers.h"
+#include "runtime/events.h"
+
+namespace squall::scenarios {
+namespace {
+
+// Several clients usually see the same outage. Of overlapping ones only the longest is listed, unless another reaches well
+// beyond it.
+void list_outages(const std::string& partition, OutageKind kind, OutageLog log, std::vector<Outage>& into) {
+  std::ranges::sort(log.listed);
+  const std::size_t first = into.size();
+  for (const auto& [begin, end] : log.listed) {
+    const Outage next{partition, kind, begin, end};
+    Outage* const last = into.size() > first && begin < into.back().end ? &into.back() : nullptr;
+    if (last != nullptr && next.length() <= last->length() && end < last->end + listed_outage_min) continue;
+    if (last != nullptr && next.length() > last->length() && begin < last->begin + listed_outage_min) into.pop_back();
+    into.push_back(next);
+  }
+}
+
+void add_scenario_notes(const Plan& plan, std::vector<std::string>& notes) {
+  for (const TopicPlan& topic : plan.topics) {
+    constexpr std::string_view key = "min.insync.replicas";
+    const std::int64_t min_isr = parse_quantity(plan.topic_value(topic.name, key, key).value_or("1"), Unit::count).value_or(1);
+    if (min_isr <= topic.replication) continue;
+    notes.push_back(fmt::format("{} of topic \"{}\" is {}, but is capped at its replication factor, {}", key, topic.name,
+                                min_isr, topic.replication));
+    break;
+  }
+  if (plan.core_first) notes.emplace_back("the figures include the time in which run.core isolated a server");
+  for (const WorkloadPlan& one : plan.workloads) {
+    if (one.kind == WorkloadKind::produce && one.acks == "0") {
+      notes.push_back(
+          fmt::format("workload \"{}\" uses acks=0: it sees no outage or latency while its socket accepts data", one.name));
+    }
+    if (one.kind != WorkloadKind::produce || one.partition == "key" || one.partition == "default" || one.keys.greatest() == 0)
+      continue;
+    notes.push_back(fmt::format(R"(keys of workload "{}" do not choose the partition ({}); set partition = "key" to hash them )"
+                                "as Kafka's producer does",
+                                one.name, one.partition));
+  }
+}
+
+// The settings that a short run needs before the cleaner works on the topic.
+std::string compaction_remedy(const Plan& plan, std::string_view topic, bool has_compact_policy) {
+  const auto number = [](const std::optional<std::string>& text, std::int64_t otherwise) {
+    return parse_quantity(text.value_or(""), Unit::count).value_or(otherwise);
+  };
+  std::vector<std::string_view> steps;
+  if (!has_compact_policy) steps.emplace_back(R"(set "cleanup.policy" = "compact" in its config)");
+  if (number(plan.topic_value(topic, "segment.bytes", "log.segment.bytes"), INT32_MAX) > 256 << 10) {
+    steps.emplace_back(R"(set a small "segment.bytes" in its config, such as 32768 (the active segment is never cleaned))");
+  }
+  if (plan.broker_value("log.cleaner.enable") == "false" || plan.broker_value("log.cleaner.threads") == "0") {
+    steps.emplace_back("enable the log cleaner");
+  }
+  if (!steps.empty()) return fmt::format("{}", fmt::join(steps, ", and "));
+  return "write more records, or lower segment.bytes, min.compaction.lag.ms or min.cleanable.dirty.ratio";
+}
+
+// Without compaction a table passes its checks, but tests nothing of the cleaner.
+void add_compaction_notes(const RunContext& run, std::vector<std::string>& notes) {
+  // Without server events a cleaning cannot be seen.
+  const bool has_cleaned = run.target.inspector() == nullptr || run.timeline.counts().contains(runtime::EventName::log_cleaned);
+  std::set<std::string_view> seen;
+  for (const WorkloadPlan& workload : run.plan.workloads) {
+    if (!workload.table || !seen.insert(workload.topic).second) continue;
+    const auto changes_policy = [&](const FaultSpec& fault) {
+      return fault.step.topic == workload.topic &&
+             std::ranges::any_of(fault.step.config, [](const auto& setting) { return setting.first == "cleanup.policy"; });
+    };
+    const bool has_compact_policy =
+        run.plan.topic_value(workload.topic, "cleanup.policy", "log.cleanup.policy").value_or("").contains("compact") ||
+        std::ranges::any_of(run.plan.faults, changes_policy);
+    if (has_cleaned && has_compact_policy) continue;
+    notes.push_back(fmt::format("topic \"{}\" was never compacted, so the compaction checks did not test it; {}",
+                                workload.topic, compaction_remedy(run.plan, workload.topic, has_compact_policy)));
+  }
+}
+
+std::optional<TableImpact> table_impact_of(RunContext& run) {
+  const TableChecks& tables = run.checks.tables();
+  std::optional<TableImpact> impact;
+  for (const PartitionId id : run.partitions) {
+    if (!tables.has_partition(id)) continue;
+    if (!impact) impact.emplace();
+    impact->keys += static_cast<std::int64_t>(tables.keys(id));
+    impact->keys_lost += tables.lost_keys(id).value_or(0);
+    impact->complete = impact->complete && tables.lost_keys(id).has_value();
+    if (tables.returned_keys().contains(id)) impact->keys_returned += std::ssize(tables.returned_keys().at(id));
+  }
+  return impact;
+}
+
+}  // namespace
+
+bool ImpactMeter::counts_for_run(Operation kind) const {
+  if (kind != Operation::admin_change && kind != Operation::admin_query && kind != Operation::znode_request) return true;
+  return !run_.plan.outside_clients && std::ranges::all_of(run_.plan.workloads, [](const WorkloadPlan& one) {
+    return one.kind == WorkloadKind::admin || one.kind == WorkloadKind::znodes;
+  });
+}
+
+LatencySummary ImpactMeter::produce_latency() const {
+  LatencyRecorder all;
+  for (const LatencyRecorder& one : produce_) all.merge(one);
+  if (!counts_for_run(Operation::admin_change)) return all.summary();
+  for (const auto& [key, meter] : operations_) all.merge(meter.latency());
+  return all.summary();
+}
+
+void ImpactMeter::add_latencies(Impact& impact) {
+  constexpr std::array names{"0", "1", "all"};
+  for (const auto& [key, meter] : operations_) {
+    if (meter.operation() == Operation::committed_read) end_to_end_[std::to_underlying(AcksMode::all)].merge(meter.latency());
+  }
+  LatencyRecorder end_to_end;
+  for (std::size_t mode = 0; mode < names.size(); ++mode) {
+    if (produce_[mode].count() == 0 && end_to_end_[mode].count() == 0) continue;
+    impact.latency_by_acks.push_back({names[mode], produce_[mode].summary(), end_to_end_[mode].summary()});
+    end_to_end.merge(end_to_end_[mode]);
+  }
+  const bool has_one_mode = impact.latency_by_acks.size() == 1;
+  impact.produce_latency = has_one_mode ? impact.latency_by_acks.front().produce : produce_latency();
+  impact.end_to_end_latency = has_one_mode ? impact.latency_by_acks.front().end_to_end : end_to_end.summary();
+}
+
+void ImpactMeter::add_operations(Impact& impact) const {
+  for (const auto& [key, meter] : operations_) {
+    const OperationImpact one = meter.impact();
+    if (one.latency.count == 0 && one.failed == 0 && one.outage == Duration{}) continue;
+    impact.operations.push_back(one);
+    if (!counts_for_run(one.operation)) continue;
+    const OutageKind kind = outage_kind_of(one.operation);
+    Duration& longest = kind == OutageKind::write ? impact.write_outage : impact.read_outage;
+    if (kind == OutageKind::write || one.outage >= listed_outage_min) longest = std::max(longest, one.outage);
+    const std::size_t first = impact.outages.size();
+    for (const auto& [subject, log] : meter.outages_by_subject()) list_outages(subject, kind, log, impact.outages);
+    for (Outage& outage : std::span{impact.outages}.subspan(first)) outage.workload = one.workload;
+  }
+}
+
+void ImpactMeter::add_partition(MeteredPartition& partition, Impact& impact) {
+  RecordLedger& ledger = partition.ledger;
+  OutageLog writes;
+  for (auto& [client, sender] : ledger.senders()) {
+    sender.outages.close(run_.now());
+    const OutageLog& log = sender.outages.log();
+    writes.longest = std::max(writes.longest, log.longest);
+    writes.listed.insert(writes.listed.end(), log.listed.begin(), log.listed.end());
+  }
+  list_outages(partition.name, OutageKind::write, writes, impact.outages);
+  list_outages(partition.name, OutageKind::read, partition.read_outages, impact.outages);
+  for (const LostRange& range : ledger.lost_ranges()) {
+    Loss& loss = impact.losses.emplace_back(range.loss);
+    loss.partition = partition.name;
+    loss.cause = cause_of(range, run_.target.fault_statistics().entries());
+    if (run_.inspector == nullptr)
+      explain_by_polled_elections(range, partition.polled_elections, run_.target.fault_statistics().entries(), loss);
+  }
+  impact.complete &= ledger.is_fully_read();
+  impact.records_acked += partition.load.records;
+  impact.records_lost += ledger.lost();
+  impact.records_duplicated += ledger.duplicated();
+  impact.write_outage = std::max(impact.write_outage, writes.longest);
+  impact.read_outage = std::max(impact.read_outage, partition.read_outages.longest);
+  impact.partitions.push_back({partition.name, partition.load, ledger.lost(), ledger.duplicated(), writes.longest,
+                               partition.read_outages.longest, partition.lag});
+}
+
+void ImpactMeter::add_brokers(Impact& impact) const {
+  for (const ServerPlan& server : run_.plan.servers) {
+    if (!server.is_broker) continue;
+    BrokerImpact broker{server.id.value()};
+    if (const auto load = broker_load_.find(server.id); load != broker_load_.end()) broker.load = load->second;
+    for (const ConsumerMeter& consumer : consumers_) {
+      const auto lag = consumer.max_lag_by_leader().find(server.id);
+      if (lag != consumer.max_lag_by_leader().end()) broker.lag.keep_max(lag->second);
+    }
+    impact.brokers.push_back(broker);
+  }
+}
+
+void ImpactMeter::note_backlogs() {
+  for (const ConsumerMeter& one : consumers_) {
+    if (one.lag().time < long_lag_min) continue;
+    add_note(
+        fmt::format("\"{}\" was still {} records and {} behind at the heal, and then read without `work` or `think`; "
+                    "raise run.duration to see whether it catches up",
+                    one.name(), one.lag().records * run_.plan.scale, show_long_time(one.lag().time)));
+  }
+}
+
+Impact ImpactMeter::so_far() const {
+  Impact impact;
+  impact.records_failed = failed_;
+  for (const MeteredPartition& partition : partitions_) {
+    impact.records_acked += partition.load.records;
+    impact.records_lost += partition.ledger.lost();
+    impact.records_duplicated += partition.ledger.duplicated();
+    impact.read_outage = std::max(impact.read_outage, partition.read_outages.longest);
+    for (const auto& [client, sender] : partition.ledger.senders()) {
+      impact.write_outage = std::max(impact.write_outage, sender.outages.longest(run_.now()));
+    }
+  }
+  for (const auto& [key, count] : errors_) impact.errors.push_back({std::string{key.second}, std::string{key.first}, count});
+  stable_sort_by(impact.errors, &ClientErrorCount::count, std::greater{});
+  add_operations(impact);
+  if (add_outside_clients_) add_outside_clients_(impact);
+  return impact;
+}
+
+Impact ImpactMeter::finish() {
+  Impact impact;
+  impact.complete = true;
+  impact.records_preloaded = preloaded_;
+  if (unsent_) impact.records_unsent = *unsent_ * run_.plan.scale;
+  impact.records_failed = failed_;
+  if (run_.plan.has_transactions()) impact.transactions = run_.checks.transactions().counts();
+  impact.tables = table_impact_of(run_);
+  for (ConsumerMeter& one : consumers_) one.finish(impact);
+  std::int64_t undecided = 0;
+  for (MeteredPartition& one : partitions_) {
+    add_partition(one, impact);
+    undecided += one.ledger.undecided();
+  }
+  for (auto& [workload, reads] : committed_reads_) reads.close(run_.now());
+  add_operations(impact);
+  if (measure_cluster_) impact.cluster = measure_cluster_();
+  add_latencies(impact);
+  add_brokers(impact);
+  for (const auto& [key, count] : errors_) impact.errors.push_back({std::string{key.second}, std::string{key.first}, count});
+  stable_sort_by(impact.errors, &ClientErrorCount::count, std::greater{});
+  stable_sort_by(impact.losses, &Loss::at);
+  stable_sort_by(impact.outages, &Outage::begin);
+  impact.rebalances = journal_.rebalances();
+  impact.waived = waivers_of(run_);
+  impact.waived.insert(impact.waived.end(), waivers_.begin(), waivers_.end());
+  if (impact.tables && impact.tables->complete && run_.inspector != nullptr) add_compaction_notes(run_, impact.notes);
+  impact.notes.insert(impact.notes.end(), notes_.begin(), notes_.end());
+  impact.full_disks = full_disks_;
+  if (!full_disks_.empty()) {
+    impact.notes.push_back(fmt::format(
+        "the disk of {} was full at {}; the heal doubles all disks, so an outage that ends then would otherwise continue",
+        full_disks_.front().node, show_long_time(full_disks_.front().at.time_since_epoch())));
+  }
+  add_scenario_notes(run_.plan, impact.notes);
+  add_timeout_notes(run_.plan, impact);
+  if (undecided > 0) {
+    impact.notes.push_back(
+        fmt::format("{} records sent with acks=0 were never read, and were either lost or removed by "
+                    "retention; they are not counted as lost",
+                    undecided));
+  }
+  if (add_outside_clients_) add_outside_clients_(impact);
+  return impact;
+}
+
+}  // namespace squall::scenarios

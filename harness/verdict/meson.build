@@ -1,0 +1,5 @@
+subdir('impact')
+harness_sources += files(
+  'series.cc',
+  'timeline.cc',
+)

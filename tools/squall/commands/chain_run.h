@@ -1,0 +1,14 @@
+// Runs a failing scenario once more to record its event chain.
+#pragma once
+
+#include "harness/scenario/language/scenario.h"
+#include "harness/search/shrink/chain.h"
+#include "harness/search/shrink/failure.h"
+
+namespace squall::tools {
+
+// `failure` is of a run of `scenario`. The run is made in a child process, because it may end in an assertion. The chain has no
+// steps if the child crashed.
+[[nodiscard]] scenarios::Chain chain_of_run(const scenarios::Scenario& scenario, const scenarios::Failure& failure);
+
+}  // namespace squall::tools

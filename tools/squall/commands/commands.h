@@ -1,0 +1,62 @@
+// The commands `run`, `replay`, `report`, `shrink` and `list`. Each returns an exit code (tools/squall/host/exit_codes.h).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/scenario/language/scenario.h"
+#include "harness/scenario/plan/run_id.h"
+#include "tools/squall/host/exit_codes.h"
+
+namespace squall::tools {
+
+struct ReplaySource;
+
+struct RunArguments {
+  std::string scenario;
+  std::optional<std::uint64_t> seed;
+  std::string seeds;    // "A..B"
+  std::string trace;    // a file for Perfetto
+  std::string bundle;   // a file for the replay bundle
+  std::string page;     // an HTML file
+  std::string metrics;  // an OpenMetrics file
+  std::string metrics_interval;
+  std::string target;  // the value of --target
+  std::string keep;    // a directory for the logs and data of a real target
+  std::string until;
+  std::string break_on;
+  std::string back;                             // stops so long before the run fails, or at the last such event before
+  const scenarios::Scenario* loaded = nullptr;  // if set, used instead of `scenario`
+  const ReplaySource* replayed = nullptr;       // set by `replay`
+  std::vector<scenarios::Branch> branches;
+  scenarios::OnReached on_reached;                                 // may branch the run off; empty: it does not
+  std::function<void(std::uint64_t state, Duration at)> on_state;  // as in RunnerOptions
+  std::function<void(std::uint64_t steps)> on_end;
+  bool verify = false;
+  bool json = false;
+  bool verbose = false;
+  bool brief = false;
+  std::string command = "squall";
+};
+
+struct ShrinkArguments {
+  std::string id;      // a run id or a bundle file
+  std::string bundle;  // a file for the bundle of the shrunk run
+  std::string out;     // a file; empty: standard output
+  double seconds = 60;
+  bool json = false;
+  std::string command = "squall";
+  unsigned jobs = 0;  // 0: one per core
+};
+
+[[nodiscard]] int run_command(const RunArguments& arguments);
+[[nodiscard]] int replay_command(const std::string& id_or_file, RunArguments arguments);
+// Merges databases of sweeps, and writes what they hold as one HTML page.
+[[nodiscard]] int report_command(const std::vector<std::string>& databases, const std::string& page);
+// Here 0 means that a smaller scenario fails the same check, 1 that none was found, 2 also that the run fails no check.
+[[nodiscard]] int shrink_command(const ShrinkArguments& arguments);
+[[nodiscard]] int list_command(const std::string& what, bool json);
+
+}  // namespace squall::tools

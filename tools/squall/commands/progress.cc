@@ -1,0 +1,101 @@
+#include "tools/squall/commands/progress.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <cstdio>
+
+#include "harness/runner/scale/estimate.h"
+#include "harness/scenario/plan/freeze.h"
+#include "tools/squall/host/freed_memory.h"
+
+namespace squall::tools {
+namespace {
+
+constexpr Duration long_run_min = std::chrono::seconds{10};
+
+// On the steady clock; 0: never.
+std::atomic<std::int64_t>& interrupted_at_ns() {
+  static constinit std::atomic<std::int64_t> time{0};
+  return time;
+}
+
+// `timeout` and some wrappers deliver one Ctrl-C twice.
+void defer_interrupt(int number) {
+  const Duration now = std::chrono::steady_clock::now().time_since_epoch();
+  if (interrupted_at_ns() == 0) interrupted_at_ns() = now.count();
+  if (now - Duration{interrupted_at_ns().load()} < std::chrono::seconds{1}) return;
+  (void)std::signal(number, SIG_DFL);
+  (void)std::raise(number);
+}
+
+// Does not throw: a closed standard error must not end the run.
+void write_progress(const std::string& text) { (void)std::fputs(text.c_str(), stderr); }
+
+}  // namespace
+
+ProgressLine::ProgressLine(bool only_if_long)
+    : is_terminal_{isatty(STDERR_FILENO) == 1}, shown_{is_terminal_ && !only_if_long} {}
+
+void ProgressLine::announce(const scenarios::Scenario& scenario, std::uint64_t seed) {
+  const scenarios::Scenario real = scenarios::freeze(scenario, seed);
+  const std::int64_t factor = scenarios::scale_factor_of(real);
+  const scenarios::RunEstimate estimate = scenarios::estimate_run(real, factor);
+  factor_ = static_cast<std::uint64_t>(factor);
+  if (estimate.time < long_run_min) return;
+  use_huge_pages();
+  shown_ = true;
+  duration_ = real.run.duration;
+  last_ = std::chrono::steady_clock::now();
+  const std::int64_t seconds = estimate.time / std::chrono::seconds{1};
+  write_progress(fmt::format("estimate{}: about {} and {} of memory; Ctrl-C gives a partial report\n",
+                             factor > 1 ? fmt::format(" at scale {}", factor) : "",
+                             seconds < 180 ? fmt::format("{} s", seconds) : fmt::format("{} min", seconds / 60),
+                             scenarios::show_memory(estimate.memory_bytes)));
+  if (estimate.time < std::chrono::minutes{10}) return;
+  scenarios::Scenario automatic = real;
+  automatic.run.scale = 0;
+  const bool scaling_helps = scenarios::estimate_run(real, scenarios::scale_factor_of(automatic)).time < estimate.time / 2;
+  write_progress(scaling_helps ? "for a faster run, set `scale = \"auto\"` in [run]\n"
+                               : "for a faster run, lower run.duration; `preload` gives a topic its earlier data\n");
+}
+
+void ProgressLine::show(std::uint64_t seed, const scenarios::Progress& progress) {
+  if (!shown_) return;
+  const auto now = std::chrono::steady_clock::now();
+  if (now - last_ < (is_terminal_ ? Duration{std::chrono::milliseconds{50}} : long_run_min)) return;
+  last_ = now;
+  const Duration at = progress.at.time_since_epoch();
+  const std::string share = at < duration_ ? fmt::format(" ({}%)", at / (duration_ / 100 + Duration{1})) : "";
+  const std::string line =
+      fmt::format("seed {}: {} at {}{}, {} acknowledged, {} read", seed, progress.phase, scenarios::show_time(progress.at),
+                  share, progress.tally.records_acked * factor_, progress.tally.records_read * factor_);
+  write_progress(is_terminal_ ? "\r\x1b[K" + line : line + "\n");
+  dirty_ = is_terminal_;
+}
+
+void ProgressLine::clear() {
+  if (dirty_) write_progress("\r\x1b[K");
+  dirty_ = false;
+}
+
+DeferredInterrupt::DeferredInterrupt() {
+  interrupted_at_ns() = 0;
+  struct sigaction action{};
+  action.sa_handler = defer_interrupt;
+  action.sa_flags = SA_RESTART;
+  sigaction(SIGINT, nullptr, &previous_);
+  if (previous_.sa_handler != SIG_IGN) sigaction(SIGINT, &action, nullptr);
+}
+
+DeferredInterrupt::~DeferredInterrupt() {
+  sigaction(SIGINT, &previous_, nullptr);
+  if (!is_pending()) return;
+  (void)std::fflush(stdout);
+  (void)std::raise(SIGINT);
+}
+
+bool DeferredInterrupt::is_pending() { return interrupted_at_ns() != 0; }
+
+}  // namespace squall::tools

@@ -1,0 +1,325 @@
+#include <fmt/format.h>
+
+#include <chrono>
+#include <cstdio>
+#include <cstdlib>
+#include <sstream>
+
+#include "base/text.h"
+#include "harness/targets/process/target_choice.h"
+#include "harness/targets/scrape/simulated_endpoints.h"
+#include "reports/run/seeds_impact.h"
+#include "runtime/events.h"
+#include "tools/squall/commands/commands.h"
+#include "tools/squall/commands/progress.h"
+#include "tools/squall/commands/replay_source.h"
+#include "tools/squall/commands/run_output.h"
+#include "tools/squall/commands/serve.h"
+#include "tools/squall/commands/step_back.h"
+#include "tools/squall/commands/verify.h"
+#include "tools/squall/host/assert_report.h"
+#include "tools/squall/host/library.h"
+#include "tools/squall/host/memory_limit.h"
+#include "tools/squall/host/output_paths.h"
+
+namespace squall::tools {
+namespace {
+
+using scenarios::RunOptions;
+using scenarios::RunResult;
+using scenarios::Scenario;
+using scenarios::SeedRange;
+using scenarios::Verdict;
+
+std::expected<SeedRange, std::string> seeds_of(const RunArguments& arguments, const Scenario& scenario) {
+  if (arguments.seed) return SeedRange{*arguments.seed, *arguments.seed};
+  if (arguments.seeds.empty()) return SeedRange{scenario.run.first_seed, scenario.run.first_seed};
+  const auto range = scenarios::parse_seed_range(arguments.seeds);
+  if (!range) return std::unexpected(fmt::format("--seeds: \"{}\" is not a range such as 1..200", arguments.seeds));
+  return *range;
+}
+
+const Recording* recording_of(const RunArguments& arguments) {
+  const ReplaySource* source = arguments.replayed;
+  return source != nullptr && source->bundle && source->bundle->recording ? &*source->bundle->recording : nullptr;
+}
+
+class Session {
+ public:
+  Session(const RunArguments& arguments, const Scenario& scenario, const scenarios::TargetChoice& target)
+      : arguments_{arguments}, scenario_{scenario}, target_{target}, progress_{arguments.json} {}
+
+  int run_all(SeedRange seeds) {
+    const bool many = seeds.first != seeds.last;
+    const auto begun = std::chrono::steady_clock::now();
+    std::optional<DeferredInterrupt> interrupt;
+    if (is_top_level_simulation() && recording_of(arguments_) == nullptr) interrupt.emplace();
+    for (std::uint64_t seed = seeds.first;; ++seed) {
+      const int code = run_seed(seed, many);
+      if (DeferredInterrupt::is_pending()) return code;
+      if (code != exit_held || seed == seeds.last) {
+        if (many && code == exit_held) summary(seeds, begun);
+        return code;
+      }
+    }
+  }
+
+  void record_metrics(Duration interval) { recording_.emplace(interval); }
+  void stop_at(Duration until) { until_ = until; }
+  void break_on(runtime::EventName event, std::uint64_t count = 1) {
+    break_on_ = event;
+    break_count_ = count;
+  }
+
+ private:
+  // A sweep or a shrink checks its runs itself, and shows its own progress.
+  [[nodiscard]] bool is_top_level_simulation() const {
+    return !target_.is_real() && (arguments_.loaded == nullptr || arguments_.replayed != nullptr);
+  }
+
+  [[nodiscard]] RunOptions options_for(std::uint64_t seed) {
+    RunOptions options;
+    options.seed = seed;
+    options.keep_events = !arguments_.trace.empty();
+    options.until = until_;
+    options.break_on = break_on_;
+    options.break_count = break_count_;
+    options.branches = arguments_.branches;
+    options.on_state = arguments_.on_state;
+    return options;
+  }
+
+  // How long a run has taken itself, without the branches that went on from it meanwhile.
+  class Stopwatch {
+   public:
+    [[nodiscard]] double seconds() const { return std::chrono::duration<double>{Clock::now() - begun_}.count(); }
+    std::optional<std::uint64_t> around(const std::function<std::optional<std::uint64_t>()>& branching) {
+      const Clock::time_point left = Clock::now();
+      const auto branch = branching();
+      begun_ = branch ? Clock::now() : begun_ + (Clock::now() - left);
+      return branch;
+    }
+
+   private:
+    using Clock = std::chrono::steady_clock;
+    Clock::time_point begun_ = Clock::now();
+  };
+
+  // `scraper` must outlive the run.
+  void scrape_simulation(RunOptions& options, std::unique_ptr<scenarios::Scraper>& scraper) {
+    options.ready = [this, &scraper, seed = options.seed, watch = options.ready](sim::Simulation& simulation) {
+      scraper = scenarios::make_simulation_scraper(*recording_, simulation, scenarios::make_plan(scenario_, seed));
+      if (watch) watch(simulation);
+    };
+    options.progress = [&scraper, show = options.progress](const scenarios::Progress& progress) {
+      scraper->advance(progress);
+      show(progress);
+    };
+  }
+
+  // One run, watched by `watch`. Only the first run of a seed may branch off, and is scraped.
+  std::expected<TimedRun, std::string> run_once(RunOptions options, bool is_first,
+                                                const std::function<void(sim::Simulation&)>& watch) {
+    Stopwatch stopwatch;
+    std::optional<ServedReplay> served;
+    if (const Recording* recording = recording_of(arguments_)) served.emplace(*recording);
+    const auto timed = [this, &served](RunResult result, double wall) {
+      const auto output = served ? std::make_shared<const ServedOutput>(served->conclude(result)) : nullptr;
+      return TimedRun{std::move(result), wall, output, recording_ ? &recording_->samples : nullptr};
+    };
+    options.progress = [this, &options](const scenarios::Progress& progress) {
+      progress_.show(options.seed, progress);
+      if (DeferredInterrupt::is_pending()) options.until = progress.at.time_since_epoch();
+    };
+    options.ready = watch;
+    scenarios::TargetChoice target = target_;
+    std::unique_ptr<scenarios::Scraper> scraper;
+    if (recording_ && target.is_real()) target.recording = &*recording_;
+    if (recording_ && !target.is_real() && is_first) scrape_simulation(options, scraper);
+    options.on_assert = [&](std::function<RunResult(const std::string&)> end) {
+      watch_asserts([this, &stopwatch, &timed, end = std::move(end)](const std::string& what) {
+        progress_.clear();
+        std::_Exit(report(timed(end(what), stopwatch.seconds()), false));
+      });
+    };
+    if (is_first && arguments_.on_reached) {
+      options.on_reached = [&](std::uint64_t step, const std::vector<const ReachedPoint*>& points) {
+        return stopwatch.around([&] { return arguments_.on_reached(step, points); });
+      };
+    }
+    if (arguments_.verbose && !arguments_.json) options.on_event = print_server_event;
+    auto result = served ? served->run(scenario_, options) : scenarios::run_scenario_on(target, scenario_, options);
+    const double wall = stopwatch.seconds();
+    watch_asserts(nullptr);
+    progress_.clear();
+    if (!result && target_.is_real()) return std::unexpected(scenarios::target_error_text(result.error()));
+    if (!result) return std::unexpected(result.error().to_string());
+    return timed(std::move(*result), wall);
+  }
+
+  int run_seed(std::uint64_t seed, bool many) {
+    if (is_top_level_simulation()) {
+      Scenario part = scenario_;
+      part.run.duration = std::min(part.run.duration, until_.value_or(Duration::max()));
+      if (const auto fits = check_run_fits(part.run.scale == 1 ? part : scenario_, seed); !fits)
+        return report_error(fits.error());
+      if (!until_) progress_.announce(scenario_, seed);
+    }
+    TraceComparison comparison;
+    std::function<void(sim::Simulation&)> record;
+    if (arguments_.verify) record = [&](sim::Simulation& simulation) { comparison.record_first(simulation); };
+    RunOptions options = options_for(seed);
+    const auto first = run_once(options, true, record);
+    if (!first) return report_error(first.error());
+    if (DeferredInterrupt::is_pending()) return report(*first, false);
+    if (arguments_.verify) {
+      options.branches = scenarios::RunId::parse(first->result.id)->branches;
+      const auto second = run_once(options, false, [&](sim::Simulation& simulation) { comparison.compare_second(simulation); });
+      if (!second) return complain(second.error(), arguments_.json, exit_harness, first->result.id);
+      if (DeferredInterrupt::is_pending()) return report(*second, false);
+      if (first->result.trace != second->result.trace || !comparison.difference().empty()) {
+        return complain(fmt::format("not deterministic: {} has trace {} and then {}; {}", first->result.id, first->result.trace,
+                                    second->result.trace, comparison.difference()),
+                        arguments_.json, exit_harness, first->result.id);
+      }
+    }
+    if (arguments_.on_end) arguments_.on_end(first->result.events);
+    impact_.add(seed, first->result.impact);
+    return report(*first, many);
+  }
+
+  // The error of a real target may end with the lines of a server's log.
+  [[nodiscard]] int report_error(const std::string& what) const {
+    if (arguments_.json || !target_.is_real()) return complain(what, arguments_.json, exit_usage);
+    std::istringstream lines{what};
+    for (std::string line; std::getline(lines, line);) (void)complain(line, false, exit_usage);
+    return exit_usage;
+  }
+
+  int report(const TimedRun& run, bool many) {
+    const int code = output_run(arguments_, scenario_, run, many);
+    if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) return exit_usage;  // the caller tells
+    const bool missed = run.result.verdict != Verdict::interrupted && break_on_ && !run.result.broke_on_event;
+    if (!missed) return code;
+    return complain(fmt::format("--break-on: no {} event occurred in {}", arguments_.break_on, run.result.id), false,
+                    code == exit_held ? exit_usage : code);
+  }
+
+  void summary(SeedRange seeds, std::chrono::steady_clock::time_point begun) const {
+    const std::chrono::duration<double> wall = std::chrono::steady_clock::now() - begun;
+    if (arguments_.json) return;
+    fmt::print("{}: passed with every seed from {} to {} in {:.1f} s; {}\n", printable(scenario_.name), seeds.first, seeds.last,
+               wall.count(), impact_.summary());
+    for (const std::string& path : {arguments_.bundle, arguments_.page}) {
+      if (!path.empty()) fmt::print("{} was not written, because no seed failed; choose one with --seed\n", printable(path));
+    }
+  }
+
+  const RunArguments& arguments_;
+  const Scenario& scenario_;
+  const scenarios::TargetChoice& target_;
+  ProgressLine progress_;
+  std::optional<Duration> until_;
+  std::optional<runtime::EventName> break_on_;
+  std::uint64_t break_count_ = 1;
+  SeedsImpact impact_;
+  std::optional<scenarios::MetricsRecording> recording_;
+};
+
+std::string nearest_event(const std::string& name) {
+  std::vector<std::string_view> names;
+  for (const runtime::EventName event : runtime::all_events()) names.push_back(runtime::to_string(event));
+  return scenarios::suggestion(name, names);
+}
+
+std::expected<scenarios::TargetChoice, std::string> target_of(const RunArguments& arguments) {
+  auto target = scenarios::parse_target(arguments.target, arguments.keep);
+  if (!target || !target->is_real()) return target;
+  if (arguments.verify || !arguments.bundle.empty()) {
+    return std::unexpected(fmt::format("{} needs the simulator, because a run on real processes cannot be replayed",
+                                       arguments.verify ? "--verify" : "--bundle"));
+  }
+  if (!arguments.break_on.empty()) return std::unexpected("--break-on needs the simulator, which observes server events");
+  if (!arguments.metrics.empty() && target->is_apache_kafka()) {
+    return std::unexpected("--metrics needs the simulator or --target squall, because Apache Kafka has no Prometheus endpoint");
+  }
+  return target;
+}
+
+// By default, a long run has about 200 scrapes.
+std::expected<Duration, std::string> metrics_interval_of(const RunArguments& arguments, const Scenario& scenario) {
+  if (arguments.metrics_interval.empty()) {
+    return std::max(std::chrono::seconds{1}, std::chrono::duration_cast<std::chrono::seconds>(scenario.run.duration / 200));
+  }
+  const auto interval = scenarios::parse_quantity(arguments.metrics_interval, scenarios::Unit::duration);
+  if (!interval) return std::unexpected(interval.error());
+  if (Duration{*interval} < scenarios::MetricsRecording::interval_min || Duration{*interval} > std::chrono::days{365}) {
+    return std::unexpected("must be from 100ms to 365d");
+  }
+  return Duration{*interval};
+}
+
+}  // namespace
+
+int run_command(const RunArguments& arguments) {
+  const auto scenario = arguments.loaded != nullptr ? *arguments.loaded : load_scenario(arguments.scenario);
+  if (!scenario) return complain(scenario.error(), arguments.json, exit_usage);
+  const auto seeds = seeds_of(arguments, *scenario);
+  if (!seeds) return complain(seeds.error(), arguments.json, exit_usage);
+  const NamedPath input =
+      arguments.replayed != nullptr ? arguments.replayed->input() : NamedPath{"the scenario", scenario->file};
+  const auto writable = check_output_paths(input_paths(input, *scenario), {{"--trace", arguments.trace},
+                                                                           {"--bundle", arguments.bundle},
+                                                                           {"--page", arguments.page},
+                                                                           {"--metrics", arguments.metrics}});
+  if (!writable) return complain(writable.error(), arguments.json, exit_usage);
+  const auto target = target_of(arguments);
+  if (!target) return complain(target.error(), arguments.json, exit_usage);
+  Session session{arguments, *scenario, *target};
+  if (!arguments.metrics.empty()) {
+    const auto interval = metrics_interval_of(arguments, *scenario);
+    if (!interval) return complain("--metrics-interval: " + interval.error(), arguments.json, exit_usage);
+    session.record_metrics(*interval);
+  }
+  if (!arguments.back.empty()) {
+    if (recording_of(arguments) != nullptr) {
+      return complain("--back is not available for a bundle of `squall serve`; use --until", arguments.json, exit_usage);
+    }
+    RunOptions start;
+    start.seed = seeds->first;
+    start.branches = arguments.branches;
+    const auto stop = step_back(*scenario, start, arguments.back);
+    if (!stop) return complain("--back: " + stop.error(), arguments.json, exit_usage);
+    session.stop_at(stop->until);
+    if (stop->event) session.break_on(*stop->event, stop->count);
+  }
+  if (!arguments.until.empty()) {
+    const auto until = scenarios::parse_quantity(arguments.until, scenarios::Unit::duration);
+    if (!until) return complain("--until: " + until.error(), arguments.json, exit_usage);
+    if (*until < 0) return complain("--until: must be at least 0s", arguments.json, exit_usage);
+    session.stop_at(Duration{*until});
+  }
+  if (!arguments.break_on.empty()) {
+    const auto event = runtime::event_named(arguments.break_on);
+    if (!event) {
+      return complain(
+          fmt::format("--break-on: \"{}\" is not a server event{}", arguments.break_on, nearest_event(arguments.break_on)),
+          arguments.json, exit_usage);
+    }
+    session.break_on(*event);
+  }
+  return session.run_all(*seeds);
+}
+
+int replay_command(const std::string& id_or_file, RunArguments arguments) {
+  const auto source = load_replay_source(id_or_file);
+  if (!source) return complain(source.error(), arguments.json, exit_usage);
+  warn_of_different_build(*source);
+  arguments.replayed = &*source;
+  arguments.loaded = &source->scenario;
+  arguments.seed = source->id.seed;
+  arguments.branches = source->id.branches;
+  return run_command(arguments);
+}
+
+}  // namespace squall::tools

@@ -1,0 +1,154 @@
+#include "tools/squall/commands/run_output.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+
+#include "base/text.h"
+#include "harness/serve/served_run_id.h"
+#include "harness/serve/whole_file.h"
+#include "reports/run/report.h"
+#include "reports/run_page/run_page.h"
+#include "tools/squall/commands/progress.h"
+#include "tools/squall/commands/replay_source.h"
+#include "tools/squall/commands/serve.h"
+#include "tools/squall/host/output_paths.h"
+
+namespace squall::tools {
+namespace {
+
+class RunOutput {
+ public:
+  RunOutput(const RunArguments& arguments, const scenarios::Scenario& scenario, const TimedRun& run)
+      : arguments_{arguments}, scenario_{scenario}, run_{run} {
+    if (arguments.replayed != nullptr && arguments.replayed->bundle) {
+      check_ = check_trace(*arguments.replayed->bundle, this_build(), whole_trace());
+    }
+  }
+
+  [[nodiscard]] bool failed() const {
+    return run_.result.verdict != scenarios::Verdict::held && run_.result.verdict != scenarios::Verdict::interrupted;
+  }
+
+  void write_files() {
+    if (!arguments_.trace.empty()) write(arguments_.trace, scenarios::trace_report(run_.result));
+    wrote_metrics_ = run_.metrics != nullptr && write(arguments_.metrics, run_.metrics->text());
+    if (arguments_.bundle.empty() && arguments_.page.empty()) return;
+    const Recording* recording = run_.served ? run_.served->recording : nullptr;
+    if (run_.served && recording == nullptr) {
+      unwritten_ = arguments_.bundle.empty() ? arguments_.page : arguments_.bundle;
+      return;
+    }
+    const std::string bundle =
+        bundle_text(scenario_, scenarios::without_served_suffix(run_.result.id), whole_trace(), recording);
+    wrote_bundle_ = !arguments_.bundle.empty() && write(arguments_.bundle, bundle);
+    if (arguments_.page.empty()) return;
+    wrote_page_ =
+        write(arguments_.page, reports::run_page(scenarios::json_report(scenario_, run_.result, report_options()), bundle));
+  }
+
+  void print_text() const {
+    fmt::print("{}", scenarios::text_report(scenario_, run_.result, report_options()));
+    if (arguments_.verify && !failed() && !DeferredInterrupt::is_pending())
+      fmt::print("verified: a second run gave the same trace\n");
+    if (check_ && !check_->nondeterministic) fmt::print("{}\n", printable(check_->message));
+    if (wrote_bundle_) fmt::print("bundle: {}\n", printable(arguments_.bundle));
+    // The report has this line for every other verdict.
+    if (wrote_bundle_ && run_.result.verdict == scenarios::Verdict::held) {
+      fmt::print("replay: {}\n", pasteable_command(arguments_.command, "replay", replay_target()));
+    }
+    if (wrote_metrics_) fmt::print("metrics: {}\n", printable(arguments_.metrics));
+    if (wrote_page_) fmt::print("page: {}\n", printable(arguments_.page));
+    if (run_.served && !check_ && arguments_.bundle.empty() && arguments_.page.empty()) {
+      fmt::print("this run was not recorded; to replay a served run, pass --bundle FILE to `squall serve`\n");
+    }
+  }
+
+  // Prints the one JSON object, if requested, or any error. Returns the exit code.
+  [[nodiscard]] int finish() const {
+    if (check_ && check_->nondeterministic) return fail(check_->message, exit_harness);
+    if (!unwritten_.empty()) return fail(unwritten_ + " cannot be written", exit_usage);
+    if (wrote_metrics_ && run_.metrics->overflowed()) {
+      return fail(
+          arguments_.metrics + " has reached the limit of 1 GiB and lacks the end of the run; use a longer --metrics-interval",
+          exit_usage);
+    }
+    if (arguments_.json) {
+      scenarios::ReportOptions options = report_options();
+      if (wrote_bundle_) options.bundle_file = arguments_.bundle;
+      if (wrote_page_) options.page_file = arguments_.page;
+      fmt::print("{}", scenarios::json_report(scenario_, run_.result, options));
+    }
+    return failed() ? exit_failed : exit_held;
+  }
+
+ private:
+  [[nodiscard]] int fail(const std::string& what, int code) const {
+    std::fflush(stdout);
+    return complain(what, arguments_.json, code, run_.result.id);
+  }
+
+  bool write(const std::string& path, const std::string& text) {
+    const bool written = write_whole(path, text);
+    if (!written) unwritten_ = path;
+    return written;
+  }
+
+  // The hash of a run that was stopped early covers only a prefix of the run.
+  [[nodiscard]] std::string whole_trace() const {
+    return run_.result.verdict == scenarios::Verdict::interrupted ? std::string{} : run_.result.trace;
+  }
+
+  [[nodiscard]] std::string replay_target() const {
+    std::error_code ignored;
+    if (wrote_bundle_ && std::filesystem::is_regular_file(arguments_.bundle, ignored)) return arguments_.bundle;
+    return check_ ? arguments_.replayed->file : run_.result.id;
+  }
+
+  [[nodiscard]] scenarios::ReportOptions report_options() const {
+    scenarios::ReportOptions options{run_.wall_seconds, arguments_.verbose, arguments_.command, arguments_.brief,
+                                     path_as_operand(replay_target())};
+    if (run_.served) {
+      options.can_replay = replay_target() != run_.result.id;
+      options.can_shrink = false;
+      for (const scenarios::ExtensionReport& report : run_.served->reports) {
+        if (!report.text.empty()) options.more_text += report.text + "\n";
+        if (!report.json_key.empty()) options.more_json.emplace_back(report.json_key, report.json);
+      }
+    }
+    if (check_) {
+      const Bundle& bundle = *arguments_.replayed->bundle;
+      options.replay = {check_->result, check_->message, bundle.trace, bundle.build.commit, bundle.build == this_build()};
+    }
+    return options;
+  }
+
+  const RunArguments& arguments_;
+  const scenarios::Scenario& scenario_;
+  const TimedRun& run_;
+  std::optional<TraceCheck> check_;  // set when a bundle is replayed
+  bool wrote_bundle_ = false;
+  bool wrote_page_ = false;
+  bool wrote_metrics_ = false;
+  std::string unwritten_;
+};
+
+}  // namespace
+
+void print_server_event(const runtime::ProductEvent& event) {
+  // Without a throw, which would end the run: the end tells that it could not be written.
+  const std::string line = fmt::format("{:>14}  {}  {}\n", scenarios::show_time(event.at), printable(event.node_name),
+                                       printable(runtime::to_string(event)));
+  (void)std::fwrite(line.data(), 1, line.size(), stdout);
+}
+
+int output_run(const RunArguments& arguments, const scenarios::Scenario& scenario, const TimedRun& run, bool one_of_many) {
+  RunOutput output{arguments, scenario, run};
+  if (!one_of_many || output.failed()) {
+    output.write_files();
+    if (!arguments.json) output.print_text();
+  }
+  return output.finish();
+}
+
+}  // namespace squall::tools

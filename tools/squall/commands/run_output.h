@@ -1,0 +1,28 @@
+// The output of `run` and `replay` for one finished run: the report, and the trace, metrics, bundle and page files.
+#pragma once
+
+#include <memory>
+
+#include "harness/runner/runner.h"
+#include "harness/targets/scrape/open_metrics.h"
+#include "tools/squall/commands/commands.h"
+
+namespace squall::tools {
+
+struct ServedOutput;
+
+struct TimedRun {
+  scenarios::RunResult result;
+  double wall_seconds = 0;
+  std::shared_ptr<const ServedOutput> served{};           // null unless the run had outside clients
+  const scenarios::OpenMetricsWriter* metrics = nullptr;  // null without --metrics
+};
+
+// One line on standard output, for --verbose.
+void print_server_event(const runtime::ProductEvent& event);
+
+// Returns the exit code. If `one_of_many`, a run that passed prints only JSON and writes no file.
+[[nodiscard]] int output_run(const RunArguments& arguments, const scenarios::Scenario& scenario, const TimedRun& run,
+                             bool one_of_many);
+
+}  // namespace squall::tools

@@ -1,0 +1,189 @@
+#include "harness/search/shrink/shrink.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <bit>
+#include <chrono>
+#include <csignal>
+#include <cstdio>
+
+#include "base/json.h"
+#include "base/text.h"
+#include "harness/runner/runner.h"
+#include "harness/runner/scale/estimate.h"
+#include "harness/scenario/language/print.h"
+#include "harness/scenario/plan/freeze.h"
+#include "harness/serve/whole_file.h"
+#include "reports/commands/shrink_report.h"
+#include "tools/squall/commands/chain_run.h"
+#include "tools/squall/commands/commands.h"
+#include "tools/squall/commands/replay_source.h"
+#include "tools/squall/commands/trials.h"
+#include "tools/squall/host/child_runs.h"
+#include "tools/squall/host/freed_memory.h"
+#include "tools/squall/host/library.h"
+#include "tools/squall/host/memory_limit.h"
+
+namespace squall::tools {
+namespace {
+
+using scenarios::Failure;
+using scenarios::Scenario;
+using scenarios::Shrunk;
+using std::chrono::steady_clock;
+
+volatile std::sig_atomic_t shrink_stop_signal = 0;
+
+reports::ShrinkMeasure measure(const Scenario& scenario, const Failure& failure) {
+  return {scenarios::size_of(scenario, failure.seed), failure.firings.size(), failure.at};
+}
+
+// The scenario as it is written out: it says where it comes from, and has one seed.
+Scenario finished(const Shrunk& shrunk, const std::string& id) {
+  Scenario scenario = shrunk.scenario;
+  scenario.title = fmt::format("{} fails, as in {}", shrunk.failure.check, printable(id));
+  scenario.run.first_seed = scenario.run.last_seed = shrunk.failure.seed;
+  return scenario;
+}
+
+// TOML allows C1 controls and bidirectional overrides in strings, but a terminal would act on them. JSON's escapes are valid
+// TOML.
+std::string with_controls_escaped(std::string_view toml) {
+  std::string escaped;
+  while (!toml.empty()) {
+    const int length = std::max(1, std::countl_one(static_cast<unsigned char>(toml.front())));
+    const std::string_view character = toml.substr(0, static_cast<std::size_t>(length));
+    const bool is_control = length > 1 && printable(character) != character;
+    escaped += is_control ? Json{character}.dump({.ascii = true}).substr(1, 6) : std::string{character};
+    toml.remove_prefix(character.size());
+  }
+  return escaped;
+}
+
+void show_text(const reports::ShrinkOutcome& outcome, const ShrinkArguments& arguments) {
+  fmt::print(stderr, "{}", reports::shrink_text(outcome));
+  if (arguments.out.empty()) {
+    fmt::print(stderr, "run: {} run FILE (save standard output as FILE)\n", shell_quoted(arguments.command));
+  } else {
+    fmt::print(stderr, "run: {}\n", pasteable_command(arguments.command, "run", arguments.out));
+  }
+  if (!arguments.bundle.empty())
+    fmt::print(stderr, "replay: {}\n", pasteable_command(arguments.command, "replay", arguments.bundle));
+}
+
+// On a terminal one line that is written over; in a pipe nothing.
+void show_step(std::string_view step, const Shrunk& shrunk, std::size_t runs) {
+  if (isatty(STDERR_FILENO) != 1) return;
+  fmt::print(stderr, "\r\x1b[K{} runs: fails at {} with {} faults; next: {}", runs,
+             scenarios::show_time(Instant{shrunk.failure.at}), shrunk.failure.firings.size(), printable(step));
+  std::fflush(stderr);
+}
+
+// Runs in a child process, because the run may end in an assert. Empty if the child died.
+std::string trace_of_shrunk(const Scenario& scenario, std::uint64_t seed) {
+  ChildRuns child{run_limit, 1, [&](const ChildJob& job) {
+                    RunArguments run;
+                    run.loaded = &scenario;
+                    run.seed = job.seed;
+                    run.json = true;
+                    return run_command(run);
+                  }};
+  std::fflush(stdout);
+  if (!child.start({0, seed})) return {};
+  std::vector<EndedRun> ended;
+  while (ended.empty()) ended = child.wait(std::chrono::seconds{1});
+  const Json report = Json::parse(ended.front().output).value_or(Json{});
+  return std::string{report["trace"].string().value_or("")};
+}
+
+int write_shrunk_bundle(const reports::ShrinkOutcome& outcome, const ShrinkArguments& arguments) {
+  const std::string name = arguments.out.empty() ? "shrunk" : arguments.out;
+  const auto scenario = scenarios::parse_scenario(outcome.text, name, name);
+  if (!scenario) return complain("internal error: " + scenario.error().to_string(), arguments.json, exit_harness);
+  const scenarios::RunId id{name, outcome.shrunk.failure.seed, scenario->digest};
+  if (write_whole(arguments.bundle, bundle_text(*scenario, id.to_string(), trace_of_shrunk(*scenario, id.seed))))
+    return exit_held;
+  return complain(arguments.bundle + " cannot be written", arguments.json, exit_usage);
+}
+
+int write_out(const reports::ShrinkOutcome& outcome, const ShrinkArguments& arguments) {
+  if (!arguments.out.empty()) {
+    if (!write_whole(arguments.out, outcome.text)) {
+      return complain(arguments.out + " cannot be written", arguments.json, exit_usage);
+    }
+  } else if (!arguments.json) {
+    fmt::print("{}", outcome.text);
+  }
+  if (!arguments.bundle.empty()) {
+    if (const int code = write_shrunk_bundle(outcome, arguments); code != exit_held) return code;
+  }
+  arguments.json ? fmt::print("{}", reports::shrink_json(outcome, arguments.bundle)) : show_text(outcome, arguments);
+  return outcome.smaller() ? exit_held : exit_failed;
+}
+
+// A scenario file stands for the run that `squall run` makes of it.
+std::expected<ReplaySource, std::string> load_run_to_shrink(const std::string& argument) {
+  if (!argument.ends_with(".toml")) {
+    auto source = load_replay_source(argument);
+    if (!source || !source->bundle || !source->bundle->recording) return source;
+    return std::unexpected(
+        argument + " was written by `squall serve`; it cannot be shrunk, because its recorded requests fit only this run");
+  }
+  const auto scenario = load_scenario(argument);
+  if (!scenario) return std::unexpected(scenario.error());
+  return ReplaySource{*scenario, {scenario->name, scenario->run.first_seed, scenario->digest}, scenario->file, std::nullopt};
+}
+
+}  // namespace
+
+int shrink_command(const ShrinkArguments& arguments) {
+  const auto source = load_run_to_shrink(arguments.id);
+  if (!source) return complain(source.error(), arguments.json, exit_usage);
+  const auto writable = check_output_paths(input_paths(source->input(), source->scenario),
+                                           {{"--out", arguments.out}, {"--bundle", arguments.bundle}});
+  if (!writable) return complain(writable.error(), arguments.json, exit_usage);
+  warn_of_different_build(*source);
+  Scenario scenario = source->scenario;
+  const scenarios::RunId& run = source->id;
+  // "auto" would choose another factor for each smaller scenario.
+  scenario.run.scale = scenarios::scale_factor_of(scenarios::freeze(scenario, run.seed));
+  if (const auto fits = check_run_fits(scenario, run.seed); !fits) return complain(fits.error(), arguments.json, exit_usage);
+  keep_freed_memory();
+  const auto begun = steady_clock::now();
+  ProcessTrials trials{std::chrono::duration<double>{arguments.seconds}, arguments.jobs};
+  const std::optional<Failure> failure = trials.fail(scenario, run.seed, run.branches);
+  if (!failure) {
+    const std::string why = !trials.death().empty() ? trials.death() + ": only a failed check can be shrunk"
+                            : trials.over()         ? fmt::format("does not finish in {} s; raise --seconds", arguments.seconds)
+                                                    : "fails no check: there is nothing to shrink";
+    return complain(fmt::format("{} {}", arguments.id, why), arguments.json, exit_usage);
+  }
+  reports::ShrinkOutcome outcome;
+  outcome.id = run.to_string();
+  outcome.before = measure(scenario, *failure);
+  // Ctrl-C ends the search, and the smallest scenario so far is written.
+  trials.stop_when(shrink_stop_signal);
+  const auto previous_handler = std::signal(SIGINT, [](int signal) { shrink_stop_signal = signal; });
+  outcome.shrunk = shrink(scenario, *failure, trials, [&](std::string_view step, const Shrunk& shrunk) {
+    if (!arguments.json) show_step(step, shrunk, trials.runs());
+  });
+  std::signal(SIGINT, previous_handler);
+  if (!arguments.json && isatty(STDERR_FILENO) == 1) fmt::print(stderr, "\r\x1b[K");
+  // A scenario is run from its beginning, and so far only the branch has failed.
+  if (outcome.shrunk.failure.forked) {
+    return complain(fmt::format("{} fails only as a forked run (--explore); no scenario was found that fails without the fork",
+                                arguments.id),
+                    arguments.json, exit_failed);
+  }
+  const Scenario result = finished(outcome.shrunk, outcome.id);
+  outcome.text = with_controls_escaped(scenarios::print_scenario(result));
+  outcome.after = measure(result, outcome.shrunk.failure);
+  outcome.chain = chain_of_run(result, outcome.shrunk.failure);
+  outcome.runs = trials.runs();
+  outcome.wall = steady_clock::now() - begun;
+  const int code = write_out(outcome, arguments);
+  return shrink_stop_signal != 0 && (code == exit_held || code == exit_failed) ? 128 + shrink_stop_signal : code;
+}
+
+}  // namespace squall::tools

@@ -1,0 +1,57 @@
+// Runs the candidates of `squall shrink` in processes of their own, one a core.
+#pragma once
+
+#include <chrono>
+#include <csignal>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/scenario/plan/run_id.h"
+#include "harness/search/shrink/shrink.h"
+
+namespace squall::tools {
+
+class ProcessTrials final : public scenarios::Trials {
+ public:
+  // `budget` is for all runs together. `processes` is the number of parallel runs; 0 means one per core.
+  explicit ProcessTrials(std::chrono::duration<double> budget, std::size_t processes = 0);
+
+  // The budget counts as spent once `flag` is not 0. A signal handler may set it.
+  void stop_when(const volatile std::sig_atomic_t& flag) { stop_ = &flag; }
+
+  std::vector<std::optional<scenarios::Failure>> run(const std::vector<scenarios::Trial>& trials,
+                                                     const scenarios::Failure& like, Wanted wanted) override;
+  [[nodiscard]] std::size_t batch_size() const override;
+  [[nodiscard]] double spent() const override;
+  [[nodiscard]] bool over() const { return spent() >= 1; }
+
+  // The failure of one whole run, which may take long; nothing if it holds, or `death` says how its process ended instead.
+  [[nodiscard]] std::optional<scenarios::Failure> fail(const scenarios::Scenario& scenario, std::uint64_t seed,
+                                                       const std::vector<scenarios::Branch>& branches);
+  [[nodiscard]] const std::string& death() const { return death_; }  // of the last run that did not end by itself
+  [[nodiscard]] std::size_t runs() const { return runs_; }
+
+ private:
+  struct Job {
+    const scenarios::Scenario* scenario = nullptr;
+    std::uint64_t seed = 0;
+    std::optional<Duration> until;  // the virtual time at which it stops
+    std::vector<scenarios::Branch> branches{};
+  };
+  // Told of the end of one job; returns the first job that is not wanted any more.
+  using Ended = std::function<std::size_t(std::size_t job, std::optional<scenarios::Failure> failure)>;
+  // Each run times out after `limit` of CPU time.
+  void run_jobs(const std::vector<Job>& jobs, std::chrono::seconds limit, const Ended& ended);
+
+  std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
+  std::chrono::duration<double> budget_;
+  std::size_t processes_;
+  const volatile std::sig_atomic_t* stop_ = nullptr;
+  std::size_t runs_ = 0;
+  std::string death_;
+};
+
+}  // namespace squall::tools

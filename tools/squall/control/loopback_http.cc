@@ -1,0 +1,155 @@
+#include "tools/squall/control/loopback_http.h"
+
+#include <fmt/format.h>
+#include <httplib.h>
+#include <pthread.h>
+
+#include <atomic>
+#include <charconv>
+#include <csignal>
+#include <optional>
+#include <thread>
+#include <utility>
+
+#include "base/json.h"
+#include "harness/scenario/language/typed_text.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr const char* http_loopback = "127.0.0.1";
+constexpr const char* http_json_type = "application/json";
+
+void set_http_reply(httplib::Response& response, const HttpReply& reply) {
+  response.status = reply.status;
+  response.set_content(reply.body + "\n", http_json_type);
+}
+
+// The library applies no size limit to a chunked or compressed body.
+std::optional<HttpReply> unbounded_body_error(const httplib::Request& request) {
+  if (request.has_header("Transfer-Encoding")) return http_error(411, "a chunked body is not accepted; send Content-Length");
+  if (request.has_header("Content-Encoding")) return http_error(415, "a compressed body is not accepted; send plain JSON");
+  return std::nullopt;
+}
+
+// A foreign Host means DNS rebinding. A browser sends JSON to another origin only after a preflight, which this never allows.
+std::optional<HttpReply> web_page_error(const httplib::Request& request, int port) {
+  const std::string host = ascii_lower(request.get_header_value("Host"));
+  if (host != fmt::format("{}:{}", http_loopback, port) && host != fmt::format("localhost:{}", port)) {
+    return http_error(403, fmt::format("the Host header must be {0}:{1} or localhost:{1}", http_loopback, port));
+  }
+  const bool from_page = request.has_header("Sec-Fetch-Site") && request.get_header_value("Sec-Fetch-Site") != "none";
+  if (from_page || request.has_header("Origin")) {
+    return http_error(403, "requests from web pages are not accepted; send no Origin or Sec-Fetch-Site header");
+  }
+  const std::string type = ascii_lower(request.get_header_value("Content-Type"));
+  if (request.method == "POST" && type.substr(0, type.find_first_of("; ")) != http_json_type) {
+    return http_error(415, "a POST needs the header Content-Type: application/json");
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+HttpReply http_error(int status, std::string_view message) { return {status, Json::object({{"error", message}}).dump()}; }
+
+struct LoopbackHttpServer::State {
+  httplib::Server server;
+  Handler handler;
+  int port = 0;
+  std::thread thread;
+  std::atomic<bool> ended = false;
+
+  void respond(const httplib::Request& request, httplib::Response& response) const {
+    const auto rejected = web_page_error(request, port);
+    set_http_reply(response, rejected ? *rejected : handler({request.method, request.path, request.body}));
+  }
+
+  // Only a POST with a length has its body read. Without a length the library would wait for the end of the connection.
+  httplib::Server::HandlerResponse respond_without_body(const httplib::Request& request, httplib::Response& response) const {
+    if (const auto rejected = unbounded_body_error(request)) {
+      set_http_reply(response, *rejected);
+    } else if (request.method == "POST" && request.has_header("Content-Length")) {
+      return httplib::Server::HandlerResponse::Unhandled;
+    } else {
+      respond(request, response);
+    }
+    return httplib::Server::HandlerResponse::Handled;
+  }
+
+  void configure() {
+    server.new_task_queue = [] { return std::make_unique<httplib::ThreadPool>(4).release(); };
+    server.set_socket_options([](socket_t) {});  // the default, SO_REUSEPORT, would let another process share the port
+    server.set_tcp_nodelay(true);
+    server.set_keep_alive_max_count(1);  // an idle connection would occupy a thread
+    server.set_payload_max_length(body_bytes_max);
+    server.set_pre_routing_handler(std::bind_front(&State::respond_without_body, this));
+    server.Post(".*", [this](const httplib::Request& request, httplib::Response& response) { respond(request, response); });
+    server.set_error_handler([](const httplib::Request&, httplib::Response& response) {
+      if (!response.body.empty()) return;
+      const std::string too_large = fmt::format("the body is too large; send at most {} bytes of JSON", body_bytes_max);
+      set_http_reply(response,
+                     http_error(response.status, response.status == 413 ? too_large : "the HTTP request is not valid"));
+    });
+  }
+};
+
+LoopbackHttpServer::LoopbackHttpServer() : state_{std::make_unique<State>()} {}
+
+LoopbackHttpServer::~LoopbackHttpServer() {
+  if (!state_->thread.joinable()) return;
+  // `stop` does nothing before the thread has begun to listen.
+  while (!state_->server.is_running() && !state_->ended) std::this_thread::yield();
+  state_->server.stop();
+  state_->thread.join();
+}
+
+std::expected<std::string, std::string> LoopbackHttpServer::start(Handler handler) {
+  State& state = *state_;
+  state.handler = std::move(handler);
+  state.configure();
+  state.port = state.server.bind_to_any_port(http_loopback);
+  if (state.port <= 0) {
+    return std::unexpected(
+        "the control API cannot listen on 127.0.0.1; check that the loopback interface is up, and `ulimit -n`");
+  }
+  sigset_t all;
+  sigset_t before;
+  sigfillset(&all);
+  pthread_sigmask(SIG_SETMASK, &all, &before);
+  state.thread = std::thread{[&state] {
+    state.server.listen_after_bind();
+    state.ended = true;
+  }};
+  pthread_sigmask(SIG_SETMASK, &before, nullptr);
+  return fmt::format("http://{}:{}", http_loopback, state.port);
+}
+
+std::optional<int> loopback_port(std::string_view url) {
+  if (url.ends_with('/')) url.remove_suffix(1);
+  for (const std::string_view prefix : {"http://127.0.0.1:", "http://localhost:"}) {
+    if (!url.starts_with(prefix)) continue;
+    std::uint16_t port = 0;
+    const auto [end, error] = std::from_chars(url.begin() + prefix.size(), url.end(), port);
+    if (error == std::errc{} && end == url.end() && port > 0) return port;
+  }
+  return std::nullopt;
+}
+
+std::expected<HttpReply, std::string> call_loopback(int port, const HttpCall& call) {
+  const std::string url = fmt::format("http://{}:{}", http_loopback, port);
+  constexpr std::time_t timeout_s = 30;
+  static_cast<void>(std::signal(SIGPIPE, SIG_IGN));
+  httplib::Client client{http_loopback, port};
+  client.set_connection_timeout(timeout_s);
+  client.set_read_timeout(timeout_s);
+  const httplib::Result result =
+      call.method == "GET" ? client.Get(call.path) : client.Post(call.path, call.body, http_json_type);
+  if (result) return HttpReply{result->status, result->body};
+  if (result.error() == httplib::Error::Connection) {
+    return std::unexpected(fmt::format("nothing listens on {}; start `squall serve`, and use the URL that it prints", url));
+  }
+  return std::unexpected(fmt::format("{} did not respond; check that `squall serve` is running and has this URL", url));
+}
+
+}  // namespace squall::scenarios

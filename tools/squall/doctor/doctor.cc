@@ -1,0 +1,104 @@
+#include "tools/squall/doctor/doctor.h"
+
+#include <fmt/core.h>
+
+#include <charconv>
+#include <cstdio>
+#include <ctime>
+#include <thread>
+
+#include "reports/doctor/outlook_report.h"
+#include "tools/squall/doctor/command_config.h"
+#include "tools/squall/doctor/doctor_rounds.h"
+#include "tools/squall/host/exit_codes.h"
+#include "tools/squall/host/output_paths.h"
+
+namespace squall::tools {
+namespace {
+
+using DoctorResult = std::expected<doctor::Status, std::string>;
+
+int print_doctor_journal(const DoctorArguments& arguments) {
+  auto history = reports::HistoryDatabase::open(arguments.history, false);
+  if (!history) return complain(history.error(), arguments.json, exit_usage);
+  const auto entries = history->journal(INT64_MAX);
+  if (!entries) return complain(entries.error(), arguments.json, exit_usage);
+  if (arguments.json) {
+    fmt::print("{}\n", Json::object({{"journal", Json::array(*entries, reports::journal_entry_json)}}).dump());
+    return exit_held;
+  }
+  if (entries->empty()) fmt::print("The journal is empty.\n");
+  for (const doctor::JournalEntry& entry : *entries) fmt::print("{}", reports::journal_entry_text(entry));
+  return exit_held;
+}
+
+DoctorResult diagnose_once(const DoctorArguments& arguments) {
+  auto observation = doctor::observe(arguments.sources);
+  if (!observation) return std::unexpected{observation.error()};
+  return DoctorRounds{arguments}.run(*std::move(observation));
+}
+
+DoctorResult watch_cluster(const DoctorArguments& arguments) {
+  if (arguments.sources.metrics_file == "-") return std::unexpected{"--watch cannot read standard input again; name a file"};
+  auto sampler = doctor::Sampler::create(arguments.sources);
+  if (!sampler) return std::unexpected{sampler.error()};
+  // A wrong address should not cost a whole interval.
+  const bool is_live = !arguments.sources.bootstrap_servers.empty() || !arguments.sources.metrics_endpoints.empty();
+  if (is_live) {
+    sampler->sample_for(Duration::zero());
+    if (const auto first = sampler->observation(); !first) return std::unexpected{first.error()};
+  }
+  const Duration kept = std::max<Duration>(std::chrono::minutes{15}, arguments.watch_interval);
+  DoctorRounds rounds{arguments};
+  for (std::int64_t round = 1;; ++round) {
+    if (is_live) {
+      sampler->sample_for(arguments.watch_interval);
+      sampler->drop_before(doctor_host_time_ms() - to_ms(kept));
+    } else if (round > 1) {
+      std::this_thread::sleep_for(arguments.watch_interval);  // allowed: a watch follows the host's clock
+    }
+    auto observation = sampler->observation();
+    if (!observation && round == 1) return std::unexpected{observation.error()};
+    DoctorResult result = observation ? rounds.run(*std::move(observation)) : rounds.run_blind(observation.error());
+    if (!result || round == arguments.rounds || std::ferror(stdout) != 0) return result;
+  }
+}
+
+}  // namespace
+
+int doctor_command(const DoctorArguments& arguments) {
+  if (arguments.journal) return print_doctor_journal(arguments);
+  const std::string input = arguments.sources.metrics_file == "-" ? "/dev/stdin" : arguments.sources.metrics_file;
+  const auto paths = check_output_paths({{"--metrics", input}, {"--command-config", arguments.command_config}},
+                                        {{"--page", arguments.page},
+                                         {"--plan", arguments.plan},
+                                         {"--scenario", arguments.scenario},
+                                         {"--history", arguments.history}});
+  if (!paths) return complain(paths.error(), arguments.json, exit_usage);
+  DoctorArguments resolved = arguments;
+  if (!arguments.command_config.empty()) {
+    auto sources = with_command_config(arguments.sources, arguments.command_config);
+    if (!sources) return complain(sources.error(), arguments.json, exit_usage);
+    resolved.sources = *std::move(sources);
+  }
+  const DoctorResult result = resolved.watch ? watch_cluster(resolved) : diagnose_once(resolved);
+  if (!result) return complain(result.error(), arguments.json, exit_usage);
+  return *result == doctor::Status::healthy ? exit_held : exit_failed;
+}
+
+std::optional<doctor::TimeMs> parse_doctor_time(const std::string& text) {
+  const char* end = text.data() + text.size();
+  std::int64_t seconds = 0;
+  if (const auto [read_to, error] = std::from_chars(text.data(), end, seconds); error != std::errc{} || read_to != end) {
+    std::tm fields{};
+    if (strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S%z", &fields) != end) return std::nullopt;
+    const int day = fields.tm_mday;
+    const long offset = fields.tm_gmtoff;
+    seconds = timegm(&fields) - offset;
+    if (fields.tm_mday != day) return std::nullopt;  // such as February 30
+  }
+  if (seconds <= 0 || seconds >= 100'000'000'000) return std::nullopt;
+  return seconds * 1'000;
+}
+
+}  // namespace squall::tools

@@ -1,0 +1,193 @@
+#include "tools/squall/doctor/doctor_rounds.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <csignal>
+#include <cstdio>
+#include <utility>
+
+#include "base/plural.h"
+#include "base/text.h"
+#include "doctor/diagnosis/diagnose.h"
+#include "doctor/model/units.h"
+#include "doctor/outlook/look_ahead.h"
+#include "doctor/outlook/rebalance.h"
+#include "harness/serve/whole_file.h"
+#include "reports/doctor/doctor_report.h"
+#include "reports/doctor/outlook_report.h"
+#include "reports/doctor_page/doctor_page.h"
+#include "tools/squall/doctor/observed_scenario.h"
+#include "tools/squall/doctor/prometheus_history.h"
+
+namespace squall::tools {
+namespace {
+
+constexpr doctor::TimeMs doctor_hour_ms = 3'600'000;
+constexpr double unchanged_source_seconds_max = 300;
+constexpr std::int64_t reported_journal_entries_max = 200;
+
+// Delays Ctrl-C, so that it leaves no rollback journal or temporary file.
+class DeferredSignals {
+ public:
+  DeferredSignals() {
+    sigset_t deferred;
+    sigemptyset(&deferred);
+    for (const int number : {SIGINT, SIGTERM, SIGHUP}) sigaddset(&deferred, number);
+    pthread_sigmask(SIG_BLOCK, &deferred, &previous_);
+  }
+  ~DeferredSignals() { pthread_sigmask(SIG_SETMASK, &previous_, nullptr); }
+  DeferredSignals(const DeferredSignals&) = delete;
+  DeferredSignals& operator=(const DeferredSignals&) = delete;
+
+ private:
+  sigset_t previous_{};
+};
+
+// Completes the observation and returns its signals. Of a long file, it keeps only the end for the diagnosis.
+doctor::Signals split_off_signals(doctor::Observation& observation, bool is_file) {
+  const doctor::Window window = observation.metrics.window().value_or(doctor::Window{});
+  const bool is_long = is_file && window.to_ms - window.from_ms > 24 * doctor_hour_ms;
+  doctor::ClusterInfo described = is_long ? observation.cluster : doctor::ClusterInfo{};
+  doctor::complete_cluster(observation);
+  doctor::Signals signals = doctor::extract_signals(observation.metrics, observation.cluster, window.to_ms);
+  if (is_long) {
+    observation.metrics.drop_before(window.to_ms - 3 * doctor_hour_ms);
+    observation.cluster = std::move(described);
+    doctor::complete_cluster(observation);
+  }
+  return signals;
+}
+
+std::expected<void, std::string> write_doctor_file(const std::string& path, const std::string& text) {
+  if (write_whole(path, text)) return {};
+  return std::unexpected{path + ": cannot be written; check the directory and its free space"};
+}
+
+std::string round_summary(const doctor::Report& report) {
+  return fmt::format("{}  {}: {}{}{}\n", reports::journal_time_text(report.window.to_ms), name_of(report.status()),
+                     counted(report.findings.size(), "finding"),
+                     report.score ? fmt::format(", health {:.0f}/100", *report.score) : "",
+                     report.is_partial() ? " (incomplete data)" : "");
+}
+
+}  // namespace
+
+doctor::TimeMs doctor_host_time_ms() {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
+}
+
+std::expected<doctor::Status, std::string> DoctorRounds::run(doctor::Observation observation) {
+  const doctor::Signals observed = split_off_signals(observation, !arguments_.sources.metrics_file.empty());
+  doctor::Report report = doctor::diagnose(observation);
+  check_for_new_samples(report);
+  doctor::Signals signals = observed;
+  if (const Result opened = open_history(report); !opened) return std::unexpected{opened.error()};
+  if (const Result added = add_history(signals, report); !added) return std::unexpected{added.error()};
+  doctor::look_ahead(report, observation.metrics, signals, arguments_.network_capacity);
+  if (const Result written = write_plan_and_scenario(report); !written) return std::unexpected{written.error()};
+  return finish(observation, report, observed);
+}
+
+std::expected<doctor::Status, std::string> DoctorRounds::run_blind(const std::string& why) {
+  // A file has its own clock, and its next version must still count as newer.
+  const bool uses_host_time = arguments_.sources.metrics_file.empty() && !arguments_.sources.end_ms;
+  const doctor::TimeMs now_ms = uses_host_time ? doctor_host_time_ms() : last_round_ms_.value_or(0) + 1;
+  doctor::Report report;
+  report.window = {now_ms, now_ms};
+  report.blind_spots.push_back({"the cluster", why});
+  report.outlook.plan.withheld = "the cluster was not seen";
+  if (const Result written = write_plan_and_scenario(report); !written) return std::unexpected{written.error()};
+  return finish({}, report, {});
+}
+
+void DoctorRounds::check_for_new_samples(doctor::Report& report) {
+  const doctor::TimeMs now_ms = doctor_host_time_ms();
+  if (std::exchange(newest_sample_ms_, report.window.to_ms) != report.window.to_ms) newest_sample_read_ms_ = now_ms;
+  const double seconds = doctor::Window{newest_sample_read_ms_, now_ms}.seconds();
+  if (seconds <= std::min(report.window.seconds(), unchanged_source_seconds_max)) return;
+  report.blind_spots.push_back({"the present", "the source has had no new sample for " + doctor::duration_text(seconds)});
+}
+
+DoctorRounds::Result DoctorRounds::open_history(const doctor::Report& report) {
+  if (arguments_.history.empty()) return {};
+  if (report.window.to_ms > doctor_host_time_ms() + 24 * doctor_hour_ms) {
+    return std::unexpected{fmt::format("{}: not changed, because the samples are dated {}, in the future; check the clocks",
+                                       arguments_.history, reports::journal_time_text(report.window.to_ms))};
+  }
+  if (history_) return {};
+  const DeferredSignals deferred;
+  auto opened = reports::HistoryDatabase::open(arguments_.history, true);
+  if (!opened) return std::unexpected{opened.error()};
+  history_ = *std::move(opened);
+  return history_->check_cluster(report.cluster.id, true);
+}
+
+DoctorRounds::Result DoctorRounds::add_history(doctor::Signals& signals, doctor::Report& report) {
+  const doctor::TimeMs now_ms = report.window.to_ms;
+  if (!arguments_.sources.prometheus.empty() && (!prometheus_read_ms_ || now_ms - *prometheus_read_ms_ > doctor_hour_ms)) {
+    if (auto read = prometheus_history(arguments_.sources, report.cluster, signals, now_ms)) {
+      from_prometheus_ = *std::move(read);
+      prometheus_read_ms_ = now_ms;
+    } else {
+      report.blind_spots.push_back({"the history in Prometheus", read.error()});
+    }
+  }
+  doctor::prepend_history(signals, from_prometheus_);
+  if (!history_) return {};
+  // Only the first round must show the id. A later one may have lost the source that had it.
+  if (Result same = history_->check_cluster(report.cluster.id, false); !same) return same;
+  const auto stored = history_->signals();
+  if (!stored) return std::unexpected{stored.error()};
+  doctor::prepend_history(signals, *stored);
+  return {};
+}
+
+DoctorRounds::Result DoctorRounds::write_plan_and_scenario(const doctor::Report& report) const {
+  const DeferredSignals deferred;
+  if (!arguments_.plan.empty()) {
+    // An empty plan is written too, so that nobody executes an outdated one.
+    const doctor::RebalancePlan& plan = report.outlook.plan;
+    if (Result written = write_doctor_file(arguments_.plan, doctor::reassignment_json(plan)); !written) return written;
+    if (plan.moves.empty() && !last_round_ms_) {
+      fmt::print(stderr, "{} has no moves: {}\n", printable(arguments_.plan),
+                 plan.withheld.empty() ? "none would help" : printable(plan.withheld));
+    }
+  }
+  if (arguments_.scenario.empty()) return {};
+  const auto scenario = observed_scenario(report);
+  if (scenario) return write_doctor_file(arguments_.scenario, *scenario);
+  if (last_round_ms_) return {};  // a watch goes on, and keeps the last scenario
+  return std::unexpected{"--scenario: " + scenario.error()};
+}
+
+std::expected<doctor::Status, std::string> DoctorRounds::finish(const doctor::Observation& observation,
+                                                                const doctor::Report& report, const doctor::Signals& signals) {
+  const bool needs_json = arguments_.json || !arguments_.page.empty();
+  Json json = needs_json ? reports::doctor_json(report) : Json::object();
+  std::string text = last_round_ms_ ? round_summary(report) : reports::doctor_text(report, arguments_.verbose);
+  if (history_) {
+    const DeferredSignals deferred;
+    const auto changes = history_->record(report, signals, doctor::node_start_times(observation));
+    if (!changes) return std::unexpected{changes.error()};
+    const auto journal = history_->journal(reported_journal_entries_max);
+    if (!journal) return std::unexpected{journal.error()};
+    json.add("changes", Json::array(*changes, reports::journal_entry_json));
+    json.add("journal", Json::array(*journal, reports::journal_entry_json));
+    if (!last_round_ms_ && !changes->empty()) text += "\njournal\n";
+    for (const doctor::JournalEntry& entry : *changes) text += reports::journal_entry_text(entry);
+  }
+  const std::string json_text = json.dump();
+  if (!arguments_.page.empty()) {
+    const DeferredSignals deferred;
+    const Result written = write_doctor_file(arguments_.page, reports::doctor_page(observation, json_text));
+    if (!written) return std::unexpected{written.error()};
+  }
+  fmt::print("{}", arguments_.json ? json_text + "\n" : text);
+  (void)std::fflush(stdout);  // the caller checks the stream
+  last_round_ms_ = report.window.to_ms;
+  return report.status();
+}
+
+}  // namespace squall::tools

@@ -1,0 +1,22 @@
+// `squall fuzz`: a sweep of generated scenarios (docs/reference/fuzz.md).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "tools/squall/sweep/sweep.h"
+
+namespace squall::tools {
+
+struct FuzzArguments {
+  SweepArguments sweep;  // without scenarios, variants and `explore`
+  bool no_feedback = false;
+  std::string focus = "all";
+  std::optional<std::uint64_t> show;  // print the scenario of this seed, and run nothing
+};
+
+// Returns the exit codes of `sweep_command`.
+[[nodiscard]] int fuzz_command(const FuzzArguments& arguments);
+
+}  // namespace squall::tools

@@ -1,0 +1,46 @@
+// Replay bundles: one JSON file that holds everything needed to repeat a run elsewhere (docs/reference/formats/bundle.md).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/bytes.h"
+#include "base/version.h"
+#include "harness/scenario/language/scenario.h"
+#include "harness/scenario/plan/run_id.h"
+
+namespace squall::tools {
+
+inline constexpr std::size_t bundle_bytes_max = std::size_t{16} << 20U;
+inline constexpr std::size_t recording_bytes_max = std::size_t{256} << 20U;
+
+// The outside input of `squall serve`.
+struct Recording {
+  std::int64_t wall_start_ms = 0;  // the nodes' wall clocks at virtual time 0
+  ByteBuffer blocks;               // harness/serve/input.h
+};
+
+struct Bundle {
+  scenarios::RunId id;
+  std::string scenario_text;
+  BuildInfo build;
+  std::string trace;  // empty if the recorded run did not finish
+  std::optional<Recording> recording{};
+};
+
+// Returns the bundle of a run made by this build, as ASCII. `run_id` must be a valid id of a run of `scenario`. `trace` is
+// empty for a run that died or was stopped early.
+[[nodiscard]] std::string bundle_text(const scenarios::Scenario& scenario, std::string_view run_id, std::string_view trace,
+                                      const Recording* recording = nullptr);
+
+// The size limit of a bundle that starts with `head`. One with a recording may be larger.
+[[nodiscard]] std::size_t bundle_size_limit(std::string_view head);
+
+// Validates everything except the scenario text. The error is one line, without the file name.
+[[nodiscard]] std::expected<Bundle, std::string> parse_bundle(std::string_view text);
+
+}  // namespace squall::tools

@@ -1,0 +1,93 @@
+#include "tools/squall/sweep/sweep_findings.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <utility>
+
+#include "harness/serve/whole_file.h"
+#include "reports/sweep/impact_summary.h"
+#include "tools/squall/host/bundle.h"
+
+namespace squall::tools {
+
+FindingsCollector::FindingsCollector(SweepResults& results, const SweepSettings& settings, const SweepArguments& arguments)
+    : reader_{results.database()},
+      bundle_folder_{arguments.out.empty() ? std::filesystem::path{arguments.results}.parent_path() / "squall-bundles"
+                                           : std::filesystem::path{arguments.out}},
+      findings_{summarize(results.runs()), Json::array(), reports::group_failures(results.runs()), arguments.command, {}} {
+  findings_.real_target = settings.real_target;
+  findings_.target_option = arguments.target;
+  std::map<std::int64_t, std::string> worst_bundles;
+  for (const SweepScenario& one : settings.scenarios) {
+    const auto own = std::ranges::equal_range(results.runs(), one.scenario.name, {},
+                                              [](const reports::RunRow& run) { return run.key.scenario; });
+    Json summary = Json::object({{"scenario", one.scenario.name}});
+    if (one.variant) summary.add({{"base", one.variant->base}, {"variant", Json::parse(one.variant->settings).value()}});
+    const Json impact = summarize({own.begin(), own.end()});
+    for (const auto& [key, value] : impact.members()) summary.add(key, value);
+    const std::int64_t worst = reports::integer_of(summary["worst_run"], "run");
+    for (const reports::RunRow& run : own) {
+      if (settings.generated) {
+        if (!run.held()) write_generated_failure(run);
+        continue;
+      }
+      if (!settings.real_target.empty()) {
+        if (one.variant && !run.held()) write_scenario_file(run, one.scenario.text);
+        continue;
+      }
+      if (worst != 0 && run.number == worst) worst_bundles[worst] = bundle_of(one.scenario, run);
+      if (one.variant && !run.held()) write_bundle_file(run, bundle_of(one.scenario, run));
+    }
+    findings_.by_scenario.push_back(std::move(summary));
+  }
+  // Stored last, so that other sweeps do not wait for the write lock during the queries above.
+  for (const auto& [run, bundle] : worst_bundles) results.add_bundle(run, bundle);
+  results.commit();
+}
+
+Json FindingsCollector::summarize(std::span<const reports::RunRow> runs) {
+  std::vector<std::int64_t> numbers;
+  for (const reports::RunRow& run : runs) numbers.push_back(run.number);
+  return reports::impact_summary(reader_, numbers);
+}
+
+std::string FindingsCollector::bundle_of(const scenarios::Scenario& scenario, const reports::RunRow& run) {
+  const Json row = reader_.row("SELECT trace FROM run WHERE run = ?1", std::to_string(run.number));
+  return bundle_text(scenario, run.key.id, reports::text_of(row, "trace"));
+}
+
+void FindingsCollector::write_bundle_file(const reports::RunRow& run, const std::string& bundle) {
+  if (auto path = write_file(reports::bundle_file_name(run.key), bundle)) findings_.bundle_files[run.key.id] = std::move(*path);
+}
+
+void FindingsCollector::write_generated_failure(const reports::RunRow& run) {
+  const std::string stored = reports::stored_bundle(reader_, run.number);
+  const auto bundle = parse_bundle(stored);
+  if (!bundle) return;  // the run was lost, or the database failed; both are reported
+  write_bundle_file(run, stored);
+  write_scenario_file(run, bundle->scenario_text);
+}
+
+void FindingsCollector::write_scenario_file(const reports::RunRow& run, const std::string& text) {
+  const std::string name = std::filesystem::path{reports::bundle_file_name(run.key)}.replace_extension(".toml");
+  if (auto path = write_file(name, text)) findings_.scenario_files[run.key.id] = std::move(*path);
+}
+
+std::optional<std::string> FindingsCollector::write_file(const std::string& name, const std::string& text) {
+  if (!error_.empty()) return std::nullopt;
+  std::error_code ignored;
+  std::filesystem::create_directories(bundle_folder_, ignored);
+  if (!write_whole(bundle_folder_ / name, text)) {
+    // A sweep may run in a read-only directory.
+    std::string temporary = std::filesystem::temp_directory_path(ignored) / "squall-bundles-XXXXXX";
+    if (::mkdtemp(temporary.data()) == nullptr || !write_whole(temporary + "/" + name, text)) {
+      error_ = bundle_folder_.string() + ": replay bundles cannot be written; use --out with a writable folder";
+      return std::nullopt;
+    }
+    bundle_folder_ = temporary;
+  }
+  return (bundle_folder_ / name).string();
+}
+
+}  // namespace squall::tools

@@ -1,0 +1,359 @@
+#include "tools/squall/sweep/sweep_loop.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cmath>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <fstream>
+#include <map>
+#include <optional>
+#include <set>
+#include <thread>
+#include <tuple>
+
+#include "base/bytes.h"
+#include "base/crc32c.h"
+#include "base/text.h"
+#include "harness/runner/runner.h"
+#include "harness/scenario/plan/real_run_id.h"
+#include "harness/serve/whole_file.h"
+#include "reports/database/database.h"
+#include "reports/sweep/sweep_report.h"
+#include "sim/trace.h"
+#include "tools/squall/commands/commands.h"
+#include "tools/squall/host/child_runs.h"
+#include "tools/squall/host/freed_memory.h"
+#include "tools/squall/sweep/explorer.h"
+#include "tools/squall/sweep/fault_ledger.h"
+#include "tools/squall/sweep/sweep_findings.h"
+#include "tools/squall/sweep/sweep_jobs.h"
+#include "tools/squall/sweep/sweep_results.h"
+
+namespace squall::tools {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+using Seconds = std::chrono::duration<double>;
+
+constexpr std::chrono::seconds commit_every{1};
+
+volatile std::sig_atomic_t interrupted = 0;
+
+// A generated run takes a fraction of a second, so a hang is reported sooner.
+constexpr std::chrono::seconds generated_run_limit{30};
+
+std::expected<std::optional<Seconds>, std::string> parse_budget(std::string_view option, const std::string& text) {
+  if (text.empty()) return std::nullopt;
+  const auto budget = scenarios::parse_quantity(text, scenarios::Unit::duration);
+  if (!budget) return std::unexpected(fmt::format("{}: {}", option, budget.error()));
+  if (*budget <= 0) return std::unexpected(fmt::format("{}: must be more than 0s", option));
+  return std::chrono::nanoseconds{*budget};
+}
+
+// Tells the runs of one build from another's.
+std::string program_digest() {
+  std::ifstream file{"/proc/self/exe", std::ios::binary | std::ios::ate};
+  std::string bytes(static_cast<std::size_t>(std::max<std::streamoff>(0, file.tellg())), '\0');
+  file.seekg(0).read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
+  return fmt::format("{:08x}", crc32c(as_bytes(bytes)));
+}
+
+class Sweep {
+ public:
+  Sweep(const SweepArguments& arguments, const SweepSettings& settings, RunSource& source, reports::Database results)
+      : arguments_{arguments},
+        settings_{settings},
+        source_{source},
+        results_{std::move(results), arguments.timelines, settings.generated},
+        shows_progress_{!arguments.json && isatty(STDERR_FILENO) == 1} {
+    if (arguments.explore) explorer_.emplace();
+  }
+
+  int go() {
+    results_.add_variants(settings_.scenarios);
+    commit();
+    while (error().empty()) {
+      while (children_.running() < settings_.jobs && !is_over() && start_next()) {
+      }
+      if (children_.running() == 0) break;
+      for (EndedRun& ended : children_.wait(std::chrono::milliseconds{200})) take(std::move(ended));
+      if (Clock::now() - committed_ > commit_every) commit();
+      if (interrupted != 0) break;
+      progress();
+    }
+    if (shows_progress_) fmt::print(stderr, "\r\x1b[K");
+    shard_.state = final_state();
+    commit();
+    return report();
+  }
+
+ private:
+  struct Running {
+    PlannedRun run;
+    Clock::time_point begun;
+  };
+
+  [[nodiscard]] const std::string& error() const { return cannot_start_.empty() ? results_.error() : cannot_start_; }
+  [[nodiscard]] Seconds elapsed() const { return Clock::now() - begun_; }
+  [[nodiscard]] bool is_out_of_time() const {
+    return (settings_.budget && elapsed() >= *settings_.budget) ||
+           (settings_.cpu_budget && children_.cpu_time() >= *settings_.cpu_budget);
+  }
+  // Each variant has a limit of its own, so that one variant's failures leave the others' results complete.
+  [[nodiscard]] bool hit_failure_limit(const SweepScenario& one) const {
+    const std::uint64_t failed = one.variant ? results_.failed(one.scenario.name) : results_.failed();
+    return settings_.failures_max != 0 && failed >= settings_.failures_max;
+  }
+  [[nodiscard]] bool is_over() const {
+    return is_out_of_time() ||
+           std::ranges::all_of(settings_.scenarios, [this](const SweepScenario& one) { return hit_failure_limit(one); });
+  }
+  [[nodiscard]] std::string final_state() const {
+    if (results_.stored() == source_.total()) return "finished";
+    if (interrupted != 0) return "interrupted";
+    if (!error().empty() || results_.stored() < results_.ended()) return "error";
+    if (!source_.total() && (is_out_of_time() || !is_over())) return "finished";
+    return is_out_of_time() ? "budget" : "failures";
+  }
+
+  [[nodiscard]] const scenarios::Scenario& scenario_of(const PlannedRun& run) const {
+    return run.generated ? *run.generated : settings_.scenarios[run.scenario].scenario;
+  }
+  [[nodiscard]] reports::RunKey key_of(const PlannedRun& run) const {
+    const scenarios::Scenario& scenario = scenario_of(run);
+    const std::string id = scenarios::RunId{scenario.name, run.seed, scenario.digest}.to_string();
+    return {settings_.real_target.empty() ? id : scenarios::id_on_real_target(id, settings_.real_target), scenario.name,
+            run.seed};
+  }
+
+  // Every hundredth run with 1 %, whoever runs it.
+  [[nodiscard]] bool verifies(const ChildJob& job) const {
+    const std::uint64_t drawn =
+        sim::combine(job.seed, job.subject + 1) % static_cast<std::uint64_t>(scenarios::probability_certain);
+    return static_cast<std::int64_t>(drawn) < settings_.verify;
+  }
+
+  // False when there is no run left, or none can be started.
+  bool start_next() {
+    while (true) {
+      const auto next = source_.next(counts_);
+      if (!next) {
+        cannot_start_ = next.error();
+        source_failed_ = true;
+      }
+      if (!next || !*next) return false;
+      const PlannedRun& run = **next;
+      const reports::RunKey key = key_of(run);
+      // A mutation may repeat a scenario that this sweep has run.
+      const bool repeats = run.generated && !generated_ids_.insert(key.id).second;
+      const bool wanted = !repeats && !hit_failure_limit(settings_.scenarios[run.scenario]);
+      if (wanted && !results_.take_known(key)) return error().empty() && start(run);
+      source_.ended(run, {});
+      if (is_over() || interrupted != 0) return false;
+    }
+  }
+
+  bool start(const PlannedRun& run) {
+    ChildJob job{run.scenario, run.seed, run.generated ? run.generated->text : ""};
+    if (verifies(job)) ++verified_;
+    const bool begun = children_.start(job);
+    if (!begun) cannot_start_ = "cannot start a process; lower --jobs";
+    running_.emplace(std::tuple{job.subject, job.seed, std::move(job.input)}, Running{run, Clock::now()});
+    return begun;
+  }
+
+  void take(EndedRun ended) {
+    const Running running = std::move(running_.extract({ended.job.subject, ended.job.seed, ended.job.input}).mapped());
+    const RunCoverage coverage = take_coverage(ended.output);
+    const std::uint64_t not_passed = results_.failed() + results_.skipped();
+    results_.take(scenario_of(running.run), key_of(running.run), std::move(ended));
+    source_.ended(running.run, {.wall = Clock::now() - running.begun,
+                                .steps = coverage.steps,
+                                .passed = results_.failed() + results_.skipped() == not_passed,
+                                .new_items = counts_.add(coverage)});
+  }
+
+  // In the process of a run.
+  [[nodiscard]] int run_job(const ChildJob& job) {
+    const scenarios::Scenario& listed = settings_.scenarios[job.subject].scenario;
+    std::optional<scenarios::Scenario> generated;
+    if (!job.input.empty()) generated = scenarios::parse_scenario(job.input, listed.name, listed.name).value();
+    CoverageRecorder coverage;
+    RunArguments run;
+    run.loaded = generated ? &*generated : &listed;
+    run.seed = job.seed;
+    run.verify = verifies(job);
+    run.json = true;
+    run.target = arguments_.target;
+    run.keep = arguments_.keep;
+    run.on_state = [&coverage](std::uint64_t state, Duration at) { coverage.state(state, at); };
+    run.on_end = [&coverage](std::uint64_t steps) { coverage.ended(steps); };
+    if (explorer_) run.on_reached = explore({listed.name, job.seed, listed.digest});
+    const int code = run_command(run);
+    fmt::print("{}", coverage.line());
+    if (explorer_ && explorer_->is_branch()) {
+      std::fflush(stdout);
+      std::_Exit(code);
+    }
+    return code;
+  }
+
+  [[nodiscard]] scenarios::OnReached explore(scenarios::RunId root) {
+    explorer_->begin_run();
+    return [this, id = std::move(root)](std::uint64_t step, const std::vector<const ReachedPoint*>& points) mutable {
+      const auto branch_at = [&](std::uint64_t seed) {
+        scenarios::RunId branch = id;
+        branch.branches.push_back({step, seed});
+        return branch;
+      };
+      const auto seed = explorer_->at(points, [&](std::uint64_t one, int status) {
+        if (const std::string death = death_of(status); !death.empty()) {
+          fmt::print("{}\n", death_report(death, branch_at(one).to_string()));
+        }
+      });
+      if (seed) id = branch_at(*seed);
+      return seed;
+    };
+  }
+
+  void commit() {
+    shard_.done = results_.stored();
+    shard_.planned = source_.total().value_or(shard_.done);
+    results_.record_progress(shard_);
+    results_.commit();
+    committed_ = Clock::now();
+  }
+
+  [[nodiscard]] std::uint64_t left() const { return source_.total().value_or(results_.ended()) - results_.ended(); }
+  [[nodiscard]] double runs_a_second() const {
+    return static_cast<double>(results_.ended() - results_.known()) / std::max(elapsed().count(), 0.001);
+  }
+
+  void progress() {
+    if (!shows_progress_) return;
+    const std::optional<std::uint64_t> total = source_.total();
+    double more = total ? static_cast<double>(left()) / std::max(runs_a_second(), 0.001) : HUGE_VAL;
+    if (settings_.budget) more = std::min(more, (*settings_.budget - elapsed()).count());
+    if (settings_.cpu_budget) {
+      more = std::min(more, (*settings_.cpu_budget - children_.cpu_time()).count() / static_cast<double>(settings_.jobs));
+    }
+    fmt::print(stderr, "\r\x1b[K{}{} runs, {} failed, {:.1f} runs/s, {:.0f} x real time, {:.0f} s left", results_.ended(),
+               total ? fmt::format(" of {}", *total) : "", results_.failed(), runs_a_second(),
+               results_.virtual_s() / std::max(elapsed().count(), 0.001), std::max(more, 0.0));
+    std::fflush(stderr);
+  }
+
+  // What was found is told whatever else went wrong.
+  int report() {
+    std::ranges::sort(results_.runs(), {},
+                      [](const reports::RunRow& one) { return std::tie(one.key.scenario, one.key.seed, one.key.id); });
+    const reports::SweepOutcome outcome{.runs = results_.runs(),
+                                        .scenarios = settings_.scenarios.size(),
+                                        .branches = results_.runs().size() + results_.skipped() - results_.ended(),
+                                        .known = results_.known(),
+                                        .verified = verified_,
+                                        .left = left(),
+                                        .reached = reports::reached_of(results_.database()),
+                                        .reach_wanted = settings_.reach,
+                                        .faults = ledger_of(results_.database(), settings_.scenarios),
+                                        .wall = elapsed(),
+                                        .runs_a_second = runs_a_second(),
+                                        .interrupted = interrupted != 0,
+                                        .generated = settings_.generated,
+                                        .inconclusive = results_.skipped(),
+                                        .states = counts_.states(),
+                                        .cpu = children_.cpu_time(),
+                                        .aborted = source_failed_};
+    FindingsCollector collector{results_, settings_, arguments_};
+    const reports::SweepFindings& findings = collector.findings();
+    const reports::SweepTextOptions options{.varied = !arguments_.vary.empty(),
+                                            .fault_statistics = arguments_.faults,
+                                            .github_annotations = std::getenv("GITHUB_ACTIONS") != nullptr,
+                                            .explored = arguments_.explore};
+    fmt::print("{}", arguments_.json ? reports::sweep_json(outcome, findings, collector.reader())
+                                     : reports::sweep_text(outcome, findings, collector.reader(), options));
+    const bool written =
+        arguments_.junit.empty() || write_whole(arguments_.junit, reports::sweep_junit(outcome, findings, collector.reader()));
+    const std::string& problem = error().empty() ? collector.error() : error();
+    if (!written) complain(printable(arguments_.junit) + " cannot be written", false, exit_usage);
+    if (!problem.empty()) complain(printable(problem), false, exit_usage);
+    if (source_failed_) return exit_harness;
+    if (!written || !problem.empty()) return exit_usage;
+    if (interrupted != 0) return 128 + interrupted;
+    if (results_.harness_failed()) return exit_harness;
+    return outcome.good() ? exit_held : exit_failed;
+  }
+
+  const SweepArguments& arguments_;
+  const SweepSettings& settings_;
+  RunSource& source_;
+  SweepResults results_;
+  reports::ShardProgress shard_{fmt::format("{:08x}", crc32c(as_bytes(settings_.identity))),
+                                settings_.description,
+                                settings_.shard.index,
+                                settings_.shard.count,
+                                0,
+                                0,
+                                "running"};
+  std::optional<Explorer> explorer_;
+  ChildRuns children_{settings_.generated ? generated_run_limit : run_limit, small_runs,
+                      [this](const ChildJob& job) { return run_job(job); }};
+  std::map<std::tuple<std::size_t, std::uint64_t, std::string>, Running> running_;  // by the members of ChildJob
+  std::set<std::string> generated_ids_;
+  CoverageCounts counts_;
+  bool source_failed_ = false;
+  std::uint64_t verified_ = 0;
+  bool shows_progress_;
+  std::string cannot_start_;
+  Clock::time_point begun_ = Clock::now();
+  Clock::time_point committed_ = begun_;
+};
+
+}  // namespace
+
+std::expected<SweepSettings, std::string> common_sweep_settings(const SweepArguments& arguments) {
+  SweepSettings settings;
+  if (!arguments.shard.empty()) {
+    const auto shard = parse_shard(arguments.shard);
+    if (!shard) return std::unexpected(shard.error());
+    settings.shard = *shard;
+  }
+  const auto verify = scenarios::parse_quantity(arguments.verify, scenarios::Unit::probability);
+  if (!verify) return std::unexpected("--verify: " + verify.error());
+  settings.verify = *verify;
+  const auto reach = scenarios::parse_quantity(arguments.reach, scenarios::Unit::probability);
+  if (!reach) return std::unexpected("--reach: " + reach.error());
+  settings.reach = *reach;
+  const auto budget = parse_budget("--budget", arguments.budget);
+  if (!budget) return std::unexpected(budget.error());
+  settings.budget = *budget;
+  const auto cpu_budget = parse_budget("--cpu-budget", arguments.cpu_budget);
+  if (!cpu_budget) return std::unexpected(cpu_budget.error());
+  settings.cpu_budget = *cpu_budget;
+  settings.failures_max = arguments.failures.value_or(arguments.vary.empty() ? 1 : 0);
+  settings.jobs = arguments.jobs != 0 ? arguments.jobs : std::max(1U, std::thread::hardware_concurrency());
+  return settings;
+}
+
+int run_sweep(const SweepArguments& arguments, const SweepSettings& settings, RunSource& source) {
+  const auto reject = [&](const std::string& why) { return complain(printable(why), arguments.json, exit_usage); };
+  if (would_overwrite(arguments.junit, arguments.results)) return reject("--results and --junit name the same file");
+  if (!arguments.junit.empty() && !can_be_written(arguments.junit)) return reject(arguments.junit + " cannot be written");
+  // Opened last, because opening creates or upgrades the file.
+  // Each target counts as a build of its own, so that reports do not mix their figures.
+  const std::string program =
+      settings.real_target.empty() ? program_digest() : scenarios::id_on_real_target(program_digest(), settings.real_target);
+  auto results = reports::Database::open(arguments.results, program, arguments.label);
+  if (!results) return reject(results.error());
+  std::signal(SIGINT, [](int signal) { interrupted = signal; });
+  std::signal(SIGTERM, [](int signal) { interrupted = signal; });
+  keep_freed_memory();
+  return Sweep{arguments, settings, source, std::move(*results)}.go();
+}
+
+}  // namespace squall::tools

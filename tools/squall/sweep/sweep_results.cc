@@ -1,0 +1,108 @@
+#include "tools/squall/sweep/sweep_results.h"
+
+#include <sstream>
+#include <utility>
+
+#include "harness/scenario/plan/real_run_id.h"
+#include "harness/scenario/plan/run_id.h"
+#include "reports/database/reader.h"
+#include "reports/run/report.h"
+#include "tools/squall/host/bundle.h"
+
+namespace squall::tools {
+namespace {
+
+JsonView first_element(JsonView array) { return array.elements().empty() ? JsonView{} : array.elements().front(); }
+
+}  // namespace
+
+std::string death_report(const std::string& death, const std::string& id) {
+  const bool is_lost = death == killed || death == silent;
+  return scenarios::death_json(is_lost ? "lost" : "failed", id, "the run's process: " + death);
+}
+
+bool SweepResults::take_known(const reports::RunKey& run) {
+  const auto known = database_.find(run);
+  if (!works(known) || !*known) return false;
+  auto branches = database_.find_branches(run);
+  if (!works(branches)) return false;
+  ++known_;
+  ++stored_;
+  ++ended_;
+  note(**known);
+  for (reports::RunRow& branch : *branches) note(std::move(branch));
+  return true;
+}
+
+void SweepResults::take(const scenarios::Scenario& scenario, const reports::RunKey& run, EndedRun ended) {
+  ++ended_;
+  if (ended.output.empty() && ended.death.empty()) ended.death = silent;
+  if (!ended.death.empty()) {
+    ended.output.erase(ended.output.rfind('\n') + 1);  // what it was about to say
+    ended.output += death_report(ended.death, run.id);
+  }
+  std::istringstream lines{ended.output};
+  for (std::string line; std::getline(lines, line);) take_line(scenario, run, line);
+}
+
+void SweepResults::take_line(const scenarios::Scenario& scenario, const reports::RunKey& run, const std::string& said) {
+  reports::RunKey key = run;
+  // The members before "checks" are all that is needed here, and a small part of the line.
+  const Json head = Json::parse(said, {.replace_invalid_utf8 = true, .stop_at_key = "checks"}).value_or(Json{});
+  const std::string verdict = reports::text_of(head, "verdict");
+  const JsonView finding = first_element(head["findings"]);
+  const auto id = scenarios::RunId::parse(reports::text_of(head, "id"));
+  if (id && !id->branches.empty())
+    key.id = scenarios::RunId{scenario.name, run.seed, scenario.digest, id->branches}.to_string();
+  if (verdict == "lost") return note({key, "lost", 0, 0, "process_ends", reports::text_of(finding, "what")});
+  const bool needs_bundle = verdict != "held" && scenarios::real_target_of(key.id).empty();
+  const std::string bundle = !needs_bundle ? "" : bundle_text(scenario, key.id, reports::text_of(head, "trace"));
+  if (error_.empty() && works(database_.add(key, said, timelines_, bundle))) {
+    if (key.id == run.id) ++stored_;
+    if (auto row = database_.find(key); works(row)) return note(std::move(**row));
+  }
+  // What cannot be kept is told all the same.
+  if (finding.exists())
+    return note({key, verdict, 0, 0, reports::text_of(finding, "check"), reports::text_of(finding, "what")});
+  note({key, verdict, 0, 0, "gate", std::string{first_element(head["gates"]).string().value_or("")}});
+}
+
+void SweepResults::note(reports::RunRow row) {
+  if (skips_inconclusive_ && row.inconclusive()) {
+    ++skipped_;
+    return;
+  }
+  if (!row.held()) {
+    ++failed_;
+    ++failed_by_scenario_[row.key.scenario];
+  }
+  virtual_s_ += row.virtual_s;
+  if (row.verdict == "error" || row.verdict == "lost") harness_failed_ = true;
+  runs_.push_back(std::move(row));
+}
+
+std::uint64_t SweepResults::failed(const std::string& scenario) const {
+  const auto found = failed_by_scenario_.find(scenario);
+  return found == failed_by_scenario_.end() ? 0 : found->second;
+}
+
+void SweepResults::add_variants(const std::vector<SweepScenario>& scenarios) {
+  std::int64_t nth = 0;
+  for (const SweepScenario& one : scenarios) {
+    if (one.variant && !works(database_.add_variant(one.scenario.name, one.variant->base, nth++, one.variant->settings)))
+      return;
+  }
+}
+
+void SweepResults::add_bundle(std::int64_t run, std::string_view bundle) {
+  if (error_.empty()) (void)works(database_.add_bundle(run, bundle));
+}
+
+void SweepResults::record_progress(const reports::ShardProgress& shard) {
+  // After a write error SQLite may have rolled back runs that `shard` counts.
+  if (error_.empty()) (void)works(database_.record_progress(shard));
+}
+
+void SweepResults::commit() { (void)works(database_.commit()); }
+
+}  // namespace squall::tools

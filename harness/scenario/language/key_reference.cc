@@ -366,6 +366,9 @@ constexpr auto activity_key_help = std::to_array<KeyInfo>({
     {"produce_latency_min", "", R"(longest produce latency, such as "> 2s")"},
     {"unavailable_min", "", "longest time between two acknowledgements"},
     {"expired_min", "0", "records that retention removed before they were read"},
+    {"enforced", "false",
+     "true: faults must not wholly waive any safety check. A list of check names: each must enforce at least one comparison"},
+    {"waivers", "", "a list of waiver rule ids; each rule must be opened at least once"},
 });
 
 constexpr auto run_key_help = std::to_array<KeyInfo>({

@@ -311,6 +311,21 @@ void parse_expect(Section section, ExpectSpec& into) {
   into.uploads_min = section.integer("uploads_min", {0, INT64_MAX}).value_or(into.uploads_min);
   into.remote_reads_min = section.integer("remote_reads_min", {0, INT64_MAX}).value_or(into.remote_reads_min);
   into.operations_min = section.integer("operations_min", {0, INT64_MAX}).value_or(into.operations_min);
+  const auto names = [&](std::string_view key, std::vector<std::string>& list, std::string_view form) {
+    const toml::node* node = section.node(key);
+    if (node == nullptr) return;
+    if (const toml::array* array = node->as_array()) {
+      for (const toml::node& item : *array) list.push_back(item.value_or(std::string{}));
+    }
+    if (!node->is_array() || std::ranges::count(list, "") > 0) section.fail(key, fmt::format("must be {}", form));
+  };
+  if (section.raw()["enforced"].is_boolean()) {
+    into.enforces_all = section.flag("enforced").value_or(false);
+  } else {
+    names("enforced", into.enforced, "true, false, or a list of names from `squall list checks`");
+  }
+  names("waivers", into.waivers, "a list of waiver rule ids");
+  into.places = key_places(section);
   section.finish();
 }
 

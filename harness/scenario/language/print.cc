@@ -327,6 +327,9 @@ std::string expect_text(const ExpectSpec& expect) {
   lines.add("uploads_min", expect.uploads_min, defaults.uploads_min);
   lines.add("remote_reads_min", expect.remote_reads_min, defaults.remote_reads_min);
   lines.add("operations_min", expect.operations_min, defaults.operations_min);
+  if (expect.enforces_all) lines.add("enforced", "true");
+  findings("enforced", {expect.enforced.begin(), expect.enforced.end()});
+  findings("waivers", {expect.waivers.begin(), expect.waivers.end()});
   return lines.empty() ? "" : lines.table("[expect]");
 }
 

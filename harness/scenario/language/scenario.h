@@ -371,7 +371,11 @@ struct ExpectSpec {
   std::int64_t committed_min = 1;   // transactions
   std::int64_t uploads_min = 1;     // segments; this and the next apply only with a [store]
   std::int64_t remote_reads_min = 1;
+  bool enforces_all = false;          // no safety check may be wholly waived
+  std::vector<std::string> enforced;  // checks that must enforce a comparison
+  std::vector<std::string> waivers;   // ids of the waiver rules that must be opened
   ImpactBounds impact;
+  KeyPlaces places;
 };
 
 // `[migration]`: the brokers begin in ZooKeeper mode, and an operator moves them to the controllers while they serve

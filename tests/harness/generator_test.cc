@@ -1,4 +1,4 @@
-#include "harness/search/generator/generator.h"
+#include "harness/runner/generator/generator.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -27,9 +27,7 @@ const std::set<std::string, std::less<>>& generated_keys() {
   static const auto keys = [] {
     std::set<std::string, std::less<>> found;
     for (std::uint64_t seed = 1; seed <= 2800; ++seed) {
-      const RequiredFeature required = seed > 2600   ? RequiredFeature::tiered
-                                       : seed > 2500 ? RequiredFeature::link
-                                                     : RequiredFeature::none;
+      const std::string_view required = seed > 2600 ? "tiered" : seed > 2500 ? "link" : "all";
       const std::string text = generate({.seed = seed, .run_seed = seed, .required = required}).text;
       for (std::size_t end = text.find(" = "); end != std::string::npos; end = text.find(" = ", end + 1)) {
         const std::size_t last = text[end - 1] == '"' ? end - 1 : end;
@@ -153,7 +151,7 @@ TEST(Generator, ScenariosAndTheirMutationsAreValid) {
 
 TEST(Generator, StorageFocusDamagesDataInEveryScenario) {
   for (std::uint64_t seed = 1; seed <= 40; ++seed) {
-    const GeneratedScenario generated = generate({.seed = seed, .run_seed = seed, .required = RequiredFeature::storage});
+    const GeneratedScenario generated = generate({.seed = seed, .run_seed = seed, .required = "storage"});
     const auto scenario = scenarios::parse_scenario(generated.text, "generated", generated.name);
     ASSERT_TRUE(scenario) << scenario.error().to_string() << "\n" << generated.text;
     EXPECT_THAT(generated.text, HasSubstr("name = \"damage-1\""));
@@ -163,7 +161,7 @@ TEST(Generator, StorageFocusDamagesDataInEveryScenario) {
 TEST(Generator, StorageFaultsCombineWithTieringCompactionAndTransactions) {
   std::set<std::vector<bool>> combinations;
   for (std::uint64_t seed = 1; seed <= 400; ++seed) {
-    const std::string text = generate({.seed = seed, .run_seed = seed, .required = RequiredFeature::storage}).text;
+    const std::string text = generate({.seed = seed, .run_seed = seed, .required = "storage"}).text;
     combinations.insert({text.contains("\n[store]\n"), text.contains("\ntable = "), text.contains("\ntransactions = ")});
   }
   EXPECT_EQ(combinations.size(), 8U);
@@ -187,10 +185,10 @@ TEST(Generator, FollowersOnSlowDisksFetchSeveralBatchesPerSync) {
 }
 
 TEST(Generator, EachFocusHasItsFeatureInEveryScenario) {
-  for (const auto& [required, workload] : {std::pair{RequiredFeature::compaction, "\ntable = "},
-                                           {RequiredFeature::transactions, "\ntransactions = "},
-                                           {RequiredFeature::tiered, "\n[store]\n"},
-                                           {RequiredFeature::link, "\n[link]\n"}}) {
+  for (const auto& [required, workload] : {std::pair{"compaction", "\ntable = "},
+                                           {"transactions", "\ntransactions = "},
+                                           {"tiered", "\n[store]\n"},
+                                           {"link", "\n[link]\n"}}) {
     for (std::uint64_t seed = 1; seed <= 40; ++seed) {
       const GeneratedScenario generated = generate({.seed = seed, .run_seed = seed, .required = required});
       const auto scenario = scenarios::parse_scenario(generated.text, "generated", generated.name);

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "harness/search/generator/generator.h"
+#include "harness/runner/generator/generator.h"
 
 namespace squall::tools {
 

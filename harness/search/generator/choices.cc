@@ -58,4 +58,11 @@ std::size_t Choices::weighted_index(std::string_view name, std::span<const std::
   return index;
 }
 
+std::vector<std::string> Choices::some_of(const std::vector<std::string>& all, std::int64_t chance) const {
+  std::vector<std::string> some = all;
+  std::erase_if(some, [&](const std::string& one) { return !percent(one, chance); });
+  if (some.empty()) some.push_back(one_of("at least one", all));
+  return some;
+}
+
 }  // namespace squall::generator

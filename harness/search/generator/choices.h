@@ -2,7 +2,6 @@
 // its own. Part of a scenario can therefore be sampled again while the rest stays the same.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -16,12 +15,6 @@
 #include "base/time.h"
 
 namespace squall::generator {
-
-// The values of `squall fuzz --focus`. With one, every scenario has that feature; without, a share of them does.
-enum class RequiredFeature : std::uint8_t { none, storage, compaction, transactions, tiered, link };
-// By the value of RequiredFeature.
-inline constexpr auto required_feature_names =
-    std::to_array<std::string_view>({"all", "storage", "compaction", "transactions", "tiered", "link"});
 
 // Everything that determines a generated scenario.
 struct Recipe {
@@ -40,7 +33,7 @@ struct Recipe {
   std::uint64_t run_seed = 1;  // of the simulation
   std::vector<Resample> resamples{};
   std::vector<ExtraFault> extra_faults{};
-  RequiredFeature required = RequiredFeature::none;
+  std::string_view required = "all";  // a value of `squall fuzz --focus`: the feature that the scenario must have
 };
 
 template <class T>
@@ -65,6 +58,8 @@ class Choices {
   [[nodiscard]] std::int64_t scaled(std::string_view name, std::int64_t low, std::int64_t high) const;
   // Likewise, in steps of 1 us.
   [[nodiscard]] Duration scaled(std::string_view name, Duration low, Duration high) const;
+  // A subset that is not empty. Each value is in it with `chance` percent.
+  [[nodiscard]] std::vector<std::string> some_of(const std::vector<std::string>& all, std::int64_t chance) const;
   // At least one weight must be positive.
   [[nodiscard]] std::size_t weighted_index(std::string_view name, std::span<const std::int64_t> weights) const;
 

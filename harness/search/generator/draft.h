@@ -1,15 +1,21 @@
-// A generated scenario while the features (features.h) fill it in.
+// A generated scenario while the features fill it in. Each adds its settings and workloads, and registers the actions, roles,
+// state transitions and timeouts for the faults.
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "harness/scenario/language/table.h"
 #include "harness/search/generator/choices.h"
-#include "harness/search/generator/table.h"
 
 namespace squall::generator {
+
+using scenarios::Table;
+using scenarios::time_text;
 
 enum class Mode : std::uint8_t { single_node, kraft, zookeeper_mode, migration, ensemble };
 
@@ -32,8 +38,44 @@ struct Transition {
   std::string_view during{};          // a phase of the node's process; empty: any
 };
 
+enum class Range : std::uint8_t {
+  number,  // `low` to `high`
+  bytes,   // likewise, of batches
+  timer,   // `low` to `high` percent of the draft's time unit
+  flag,
+};
+
+// A setting that depends on no other.
+struct Setting {
+  std::string_view key;
+  std::int64_t percent;  // of scenarios that change it
+  Range range;
+  std::int64_t low = 0;
+  std::int64_t high = 0;
+};
+
+struct Draft;
+
+struct ActionContext {
+  const Draft& draft;
+  Choices choices;
+  std::string server;  // a selector of the server to aim at
+  Duration lasts;      // about one of the draft's timeouts, or much less
+};
+
+struct Action {
+  std::string_view name;                       // in the fault table
+  std::int64_t (*weight)(const Draft& draft);  // its relative frequency; 0 if it does not apply
+  Table (*parameters)(const ActionContext& context);
+};
+
+template <std::int64_t weight>
+std::int64_t always(const Draft& /*draft*/) {
+  return weight;
+}
+
 struct Draft {
-  RequiredFeature required = RequiredFeature::none;  // from the recipe
+  std::string_view required;  // from the recipe
   // Set by the topology.
   Mode mode = Mode::kraft;
   Focus focus = Focus::replication;
@@ -61,7 +103,6 @@ struct Draft {
   bool has_transactions = false;          // set by the table and the transactions
   bool offsets_age = false;               // the coordinator's clock jumps; set by the groups
   bool limits_group_records = false;      // to a few KB; set by the groups
-  bool has_store = false;                 // set by tiered storage
   // If not 0, every batch has one record of this size, and limits are multiples of the batch size, so they are met exactly.
   std::int64_t record_bytes = 0;
   std::int64_t produced_bytes = 0;  // per `unit`, to the first topic, roughly; set by the producers
@@ -75,12 +116,7 @@ struct Draft {
   Table cluster;
   Table config;
   Table ensemble_config;
-  Table link;
-  Table destination;
-  Table wan;
-  Table migration;
-  Table security;
-  Table store;
+  std::map<std::string_view, Table> tables;  // of the features, by name
   Table expect;
   Table run;
   std::vector<Topic> topics;
@@ -88,6 +124,8 @@ struct Draft {
   std::vector<Table> faults;
 
   // What features register for the faults.
+  std::vector<Action> actions;
+  std::int64_t wipe_weight = 2;
   std::vector<Weighted<std::string>> servers;  // selectors
   std::vector<Weighted<std::string>> clients;  // selectors
   std::vector<Weighted<Transition>> transitions;
@@ -114,6 +152,13 @@ struct Draft {
   }
   // The weight of a target or transition of this subsystem.
   [[nodiscard]] std::int64_t weight(Focus subsystem, std::int64_t base) const { return focus == subsystem ? 6 * base : base; }
+  [[nodiscard]] std::string rate(std::int64_t per_unit) const { return std::to_string(per_unit) + "/" + time_text(unit); }
+  void sample(std::span<const Setting> settings, const Choices& all, Table& into) const;
+  // Some workloads behave like a real client. Their timers still follow `unit`.
+  void sample_profile(Table& workload, const Choices& choices) const;
+  // Adds a workload whose clients are targets of faults.
+  void add_clients(Table workload, const std::string& name, const Choices& choices);
+  [[nodiscard]] Table document(std::string_view title) const;
 };
 
 }  // namespace squall::generator

@@ -1,15 +1,10 @@
-#include "harness/search/generator/fault_actions.h"
-
 #include <array>
 #include <utility>
 
+#include "harness/search/generator/faults.h"
+
 namespace squall::generator {
 namespace {
-
-template <std::int64_t weight>
-std::int64_t always(const Draft& /*draft*/) {
-  return weight;
-}
 
 // `focused` is the weight in scenarios with that focus.
 template <Focus focus, std::int64_t focused, std::int64_t other>
@@ -22,16 +17,11 @@ std::int64_t with_brokers(const Draft& draft) {
   return draft.has_brokers() ? weight : 0;
 }
 
-template <std::int64_t weight>
-std::int64_t with_store(const Draft& draft) {
-  return draft.has_store ? weight : 0;
-}
-
 // With several disks, a broker outlives the failure of one.
 std::int64_t disk_error_weight(const Draft& draft) { return draft.disks > 1 ? 20 : by_focus<Focus::storage, 10, 4>(draft); }
 
 // A controller that loses its disk forgets its votes, which Raft does not tolerate.
-std::int64_t wipe_weight(const Draft& draft) { return draft.brokers > 1 && !draft.combined ? (draft.has_store ? 15 : 2) : 0; }
+std::int64_t wipe_weight(const Draft& draft) { return draft.brokers > 1 && !draft.combined ? draft.wipe_weight : 0; }
 
 Table on_server(const ActionContext& context) { return Table{}.word("node", context.server); }
 
@@ -91,7 +81,7 @@ Table latency_parameters(const ActionContext& context) {
 }
 
 Table loss_parameters(const ActionContext& context) {
-  return on_links_for(context).word("rate", std::to_string(context.choices.scaled("rate", 2, 50)) + "%");
+  return on_links_for(context).percent("rate", context.choices.scaled("rate", 2, 50));
 }
 
 Table flapping_parameters(const ActionContext& context) {
@@ -152,9 +142,7 @@ Table storm_parameters(const ActionContext& context) {
 }
 
 Table with_rate(const ActionContext& context, std::int64_t low, std::int64_t high) {
-  return on_node_for(context)
-      .time("for", context.lasts * 3)
-      .word("rate", std::to_string(context.choices.scaled("rate", low, high)) + "%");
+  return on_node_for(context).time("for", context.lasts * 3).percent("rate", context.choices.scaled("rate", low, high));
 }
 
 Table delay_parameters(const ActionContext& context) {
@@ -179,39 +167,13 @@ Table dns_parameters(const ActionContext& context) {
   return on_node_for(context).time("for", context.lasts * 3).time("max", context.draft.timer(context.choices, "max", 10, 300));
 }
 
-Table on_store_users(const ActionContext& context) {
-  const bool on_all = context.choices.percent("all brokers", 60);
-  return Table{}.word("node", on_all ? "all.brokers" : context.server).time("for", context.lasts * 2);
-}
-
-Table store_outage_parameters(const ActionContext& context) {
-  return on_store_users(context).word("mode",
-                                      context.choices.one_of("mode", {"refuse", "timeout", "error", "denied", "no_bucket"}));
-}
-
-Table store_throttle_parameters(const ActionContext& context) {
-  return on_store_users(context).word("rate", std::to_string(context.choices.scaled("rate", 20, 90)) + "%");
-}
-
-Table store_slow_parameters(const ActionContext& context) {
-  return on_store_users(context).time("add", context.draft.timer(context.choices, "add", 10, 500));
-}
-
-Table store_unknown_parameters(const ActionContext& context) {
-  return store_throttle_parameters(context).time("max", context.draft.timer(context.choices, "max", 20, 800));
-}
-
-Table store_damage_parameters(const ActionContext& context) {
-  return Table{}.number("objects", context.choices.scaled("objects", 1, 30)).time("for", context.lasts * 3);
-}
-
-constexpr auto actions = std::to_array<Action>({
+constexpr auto common_action_rows = std::to_array<Action>({
     {"crash", always<22>, on_server_for},
     {"power_cut", by_focus<Focus::groups, 10, 24>, power_cut_parameters},
     {"restart", always<14>, on_server_for},
     {"pause", always<20>, on_node_for},
     {"slow_cpu", always<3>, slowed_by_factor},
-    {"wipe", wipe_weight, wipe_parameters, true},
+    {"wipe", wipe_weight, wipe_parameters},
     {"partition", by_focus<Focus::storage, 8, 34>, partition_parameters},
     {"clog", always<14>, on_links_for},
     {"latency", always<8>, latency_parameters},
@@ -242,15 +204,10 @@ constexpr auto actions = std::to_array<Action>({
     {"reconnect_storm", always<2>, storm_parameters},
     {"zombie_producer", by_focus<Focus::groups, 8, 2>, on_client_for},
     {"kill_client", by_focus<Focus::groups, 26, 5>, on_client_for},
-    {"store_outage", with_store<20>, store_outage_parameters},
-    {"store_throttle", with_store<8>, store_throttle_parameters},
-    {"store_slow", with_store<14>, store_slow_parameters},
-    {"store_unknown", with_store<30>, store_unknown_parameters},
-    {"store_damage", with_store<12>, store_damage_parameters},
 });
 
 }  // namespace
 
-std::span<const Action> all_actions() { return actions; }
+std::span<const Action> common_actions() { return common_action_rows; }
 
 }  // namespace squall::generator

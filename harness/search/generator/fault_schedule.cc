@@ -1,9 +1,7 @@
-#include "harness/search/generator/fault_schedule.h"
-
 #include <algorithm>
-#include <optional>
 
-#include "harness/search/generator/fault_actions.h"
+#include "harness/scenario/language/vocabulary.h"
+#include "harness/search/generator/faults.h"
 
 namespace squall::generator {
 namespace {
@@ -21,16 +19,16 @@ class FaultSchedule {
         favourite_{choices.weighted("favourite", draft.servers)} {
     // Swarm testing: kinds of faults hide each other's bugs, so most scenarios use only some kinds.
     const std::int64_t enabled = choices.one_of("enabled", {15, 30, 30, 50, 100});
-    for (const Action& action : all_actions()) {
+    for (const Action& action : draft_.actions) {
       weights_.push_back(choices.in("kind").percent(action.name, enabled) ? action.weight(draft) : 0);
     }
     // One common kind is always enabled.
     std::vector<std::int64_t> usual;
-    for (const Action& action : all_actions()) usual.push_back(action.weight(draft));
+    for (const Action& action : draft_.actions) usual.push_back(action.weight(draft));
     const std::size_t sure = choices.weighted_index("sure kind", usual);
     weights_[sure] = usual[sure];
     if (!draft.only_stops) return;
-    std::ranges::transform(all_actions(), weights_.begin(),
+    std::ranges::transform(draft_.actions, weights_.begin(),
                            [](const Action& one) { return one.name == "crash" || one.name == "restart" ? 1 : 0; });
   }
 
@@ -64,7 +62,7 @@ class FaultSchedule {
       if (!own.percent("present", 22)) continue;
       Table delays;
       delays.word("node", "all.servers").time("max", draft_.timer(own, "max", 1, 25));
-      add(action, action, delays.word("rate", std::to_string(own.scaled("rate", 3, action == "disk_delay" ? 60 : 20)) + "%"));
+      add(action, action, delays.percent("rate", own.scaled("rate", 3, action == "disk_delay" ? 60 : 20)));
     }
     if (choices.percent("slow disks", 15)) {
       const std::string_view some = choices.one_of("slow nodes", {"all.servers", "any.server"});
@@ -150,19 +148,19 @@ class FaultSchedule {
   }
 
   void add_action(Table fault, const Choices& choices, bool at_event) {
-    const Action& action = all_actions()[choices.weighted_index("action", weights_)];
+    const Action& action = draft_.actions[choices.weighted_index("action", weights_)];
     std::string server = choices.percent("favourite", 25) ? favourite_ : choices.weighted("server", draft_.servers);
     if (at_event && choices.percent("at its node", 55)) server = "event.node";
     fault.table(action.name, action.parameters({draft_, choices.in("parameters"), std::move(server), sample_length(choices)}));
     const bool destroys = action.name == "power_cut" && spares_last_copy_;
-    if (destroys || action.needs_another_copy) fault.flag("spare_last_copy", true);
+    if (destroys || scenarios::fault_named(action.name)->harm == scenarios::Harm::stored) fault.flag("spare_last_copy", true);
     draft_.faults.push_back(std::move(fault));
   }
 
   Draft& draft_;
   bool spares_last_copy_;
   std::string favourite_;              // a role that gets more than its share
-  std::vector<std::int64_t> weights_;  // of all_actions()
+  std::vector<std::int64_t> weights_;  // of the draft's actions
 };
 
 }  // namespace

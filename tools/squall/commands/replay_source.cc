@@ -10,8 +10,8 @@
 #include <fstream>
 
 #include "base/text.h"
+#include "harness/runner/generator/generator.h"
 #include "harness/scenario/plan/real_run_id.h"
-#include "harness/search/generator/generator.h"
 #include "harness/serve/input.h"
 #include "harness/serve/served_run_id.h"
 #include "reports/run/real_run_report.h"
@@ -69,9 +69,9 @@ std::expected<ReplaySource, std::string> load_bundle(const std::string& path) {
 
 // Only the scenario of a plain seed can be generated again.
 std::expected<ReplaySource, std::string> regenerate(const scenarios::RunId& id) {
-  for (std::size_t focus = 0; focus < generator::required_feature_names.size(); ++focus) {
+  for (const std::string_view focus : generator::required_feature_names) {
     const generator::GeneratedScenario generated =
-        generator::generate({.seed = id.seed, .run_seed = id.seed, .required = static_cast<generator::RequiredFeature>(focus)});
+        generator::generate({.seed = id.seed, .run_seed = id.seed, .required = focus});
     auto scenario = scenarios::parse_scenario(generated.text, generated.name, generated.name);
     if (scenario && scenario->name == id.name && scenario->digest == id.digest)
       return ReplaySource{std::move(*scenario), id, "", std::nullopt};

@@ -6,8 +6,7 @@
 #include <filesystem>
 
 #include "base/text.h"
-#include "harness/search/generator/fault_actions.h"
-#include "harness/search/generator/generator.h"
+#include "harness/runner/generator/generator.h"
 #include "tools/squall/fuzz/generated_runs.h"
 #include "tools/squall/host/exit_codes.h"
 #include "tools/squall/sweep/sweep_loop.h"
@@ -20,8 +19,8 @@ constexpr std::uint64_t last_fuzz_seed = INT64_MAX;  // a scenario file cannot n
 // One empty scenario per name. It lists the generator's fault actions, so that the report can name those without an effect.
 std::vector<SweepScenario> generated_scenario_groups() {
   scenarios::SwarmSpec actions;
-  for (const generator::Action& action : generator::all_actions())
-    actions.kinds.push_back(scenarios::fault_named(action.name)->kind);
+  for (const std::string_view name : generator::sampled_action_names())
+    actions.kinds.push_back(scenarios::fault_named(name)->kind);
   std::vector<SweepScenario> groups;
   for (std::string& name : generator::scenario_names()) {
     scenarios::Scenario& scenario = groups.emplace_back().scenario;
@@ -53,7 +52,7 @@ int fuzz_command(const FuzzArguments& arguments) {
   if (focus == names.end()) {
     return reject(fmt::format("--focus: \"{}\" is not one of {}", arguments.focus, fmt::join(names, ", ")));
   }
-  const auto required = static_cast<generator::RequiredFeature>(focus - names.begin());
+  const std::string_view required = *focus;
   if (arguments.show) {
     if (*arguments.show > last_fuzz_seed) return reject(fmt::format("--show: seeds go up to {}", last_fuzz_seed));
     fmt::print("{}", generator::generate({.seed = *arguments.show, .run_seed = *arguments.show, .required = required}).text);
@@ -72,7 +71,7 @@ int fuzz_command(const FuzzArguments& arguments) {
   settings->generated = true;
   settings->identity = fmt::format("fuzz {} {} {}", seeds->first, seeds->last, feedback);
   settings->description = "generated scenarios, seeds " + (sweep.seeds.empty() ? "1.." : sweep.seeds);
-  if (required != generator::RequiredFeature::none) {
+  if (required != "all") {
     settings->identity += " " + arguments.focus;
     settings->description += ", focus " + arguments.focus;
   }

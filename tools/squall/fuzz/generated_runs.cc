@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "harness/search/generator/generator.h"
+#include "harness/runner/generator/generator.h"
 
 namespace squall::tools {
 namespace {
@@ -14,8 +14,7 @@ constexpr std::uint64_t warm_up_runs = 300;
 
 }  // namespace
 
-GeneratedRuns::GeneratedRuns(generator::RequiredFeature required, scenarios::SeedRange seeds, Shard shard, bool feedback,
-                             bool has_budget)
+GeneratedRuns::GeneratedRuns(std::string_view required, scenarios::SeedRange seeds, Shard shard, bool feedback, bool has_budget)
     : names_{generator::scenario_names()},
       required_{required},
       next_seed_{seeds.first + (shard.index - 1)},

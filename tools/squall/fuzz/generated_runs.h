@@ -17,7 +17,7 @@ namespace squall::tools {
 class GeneratedRuns final : public RunSource {
  public:
   // Without a budget, the sweep is expected to run all seeds.
-  GeneratedRuns(generator::RequiredFeature required, scenarios::SeedRange seeds, Shard shard, bool feedback, bool has_budget);
+  GeneratedRuns(std::string_view required, scenarios::SeedRange seeds, Shard shard, bool feedback, bool has_budget);
 
   [[nodiscard]] std::expected<std::optional<PlannedRun>, std::string> next(const CoverageCounts& counts) override;
   void ended(const PlannedRun& run, const RunFeedback& feedback) override;
@@ -31,7 +31,7 @@ class GeneratedRuns final : public RunSource {
   [[nodiscard]] bool prefers_mutation() const;
 
   std::vector<std::string> names_;
-  generator::RequiredFeature required_;
+  std::string_view required_;
   std::uint64_t next_seed_;
   std::uint64_t stride_;
   std::uint64_t seeds_total_ = 0;  // of this shard

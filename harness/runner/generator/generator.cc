@@ -1,0 +1,120 @@
+#include "harness/runner/generator/generator.h"
+
+#include <algorithm>
+#include <array>
+
+#include "harness/features/api/generator/api_generator.h"
+#include "harness/features/compaction/generator/compaction_generator.h"
+#include "harness/features/groups/generator/groups_generator.h"
+#include "harness/features/quorum/generator/quorum_generator.h"
+#include "harness/features/records/generator/records_generator.h"
+#include "harness/features/replication/generator/replication_generator.h"
+#include "harness/features/security/generator/security_generator.h"
+#include "harness/features/storage/generator/storage_generator.h"
+#include "harness/features/tiered/generator/tiered_generator.h"
+#include "harness/features/transactions/generator/transactions_generator.h"
+#include "harness/features/zookeeper/generator/zookeeper_generator.h"
+#include "harness/runner/generator/link_scenario.h"
+#include "harness/runner/generator/shared_parts.h"
+#include "harness/search/generator/faults.h"
+
+namespace squall::generator {
+namespace {
+
+struct Feature {
+  std::string_view name;  // its decisions are below this path
+  void (*add)(Draft& draft, const Choices& choices);
+};
+
+// A feature may read what those before it have added.
+constexpr auto features = std::to_array<Feature>({
+    {"topology", add_topology},
+    {"quorum", add_quorum},
+    {"ensemble", add_ensemble},
+    {"migration", add_migration},
+    {"brokers", add_broker_settings},
+    {"topics", add_topics},
+    {"replication", add_replication},
+    {"producers", add_producers},
+    {"consumers", add_consumers},
+    {"groups", add_groups},
+    {"admin", add_admin_clients},
+    {"znodes", add_znode_clients},
+    {"compaction", add_compaction},
+    {"transactions", add_transactions},
+    {"stale replica", add_stale_replica},
+    {"tiered", add_tiered_storage},
+    {"patterns", add_fault_patterns},
+    {"disk patterns", add_disk_patterns},
+    {"stale epochs", add_stale_epoch_patterns},
+    {"storage faults", add_storage_faults},
+    {"operator", add_operator_steps},
+    {"API", add_api_clients},
+    {"security", add_security},
+});
+
+// By the value of Mode.
+constexpr auto mode_names = std::to_array<std::string_view>(
+    {"fuzz:single_node", "fuzz:kraft", "fuzz:zookeeper_mode", "fuzz:migration", "fuzz:ensemble"});
+// By the value of Focus.
+constexpr auto focus_names = std::to_array<std::string_view>(
+    {"storage", "replication", "metadata", "consumer groups", "znodes", "compaction", "transactions"});
+
+}  // namespace
+
+GeneratedScenario generate(const Recipe& recipe) {
+  const Choices choices{recipe};
+  Draft draft;
+  draft.required = recipe.required;
+  draft.actions.assign(common_actions().begin(), common_actions().end());
+  if (recipe.required == "link" || (recipe.required == "all" && choices.percent("has link", 3))) {
+    add_link_scenario(draft, choices, recipe.extra_faults);
+  } else {
+    for (const Feature& feature : features) feature.add(draft, choices.in(feature.name));
+    add_faults(draft, choices, recipe.extra_faults);
+  }
+  draft.run.word("seeds", std::to_string(recipe.run_seed));
+  const std::string title = "Generated faults, aimed at " + std::string{focus_names[static_cast<std::size_t>(draft.focus)]};
+  return {std::string{mode_names[static_cast<std::size_t>(draft.mode)]}, write_toml(draft.document(title))};
+}
+
+std::vector<std::string> scenario_names() {
+  std::vector<std::string> names{mode_names.begin(), mode_names.end()};
+  std::ranges::sort(names);
+  return names;
+}
+
+std::vector<std::string_view> sampled_action_names() {
+  std::vector<std::string_view> names;
+  for (const std::span<const Action> actions : {common_actions(), store_actions()}) {
+    for (const Action& action : actions) names.push_back(action.name);
+  }
+  return names;
+}
+
+Recipe mutate(const Recipe& parent, std::optional<Duration> rare_at, Random& random) {
+  constexpr std::size_t extra_faults_max = 6;
+  Recipe child = parent;
+  const std::uint64_t kind = random.below(10);
+  if (kind < 5 && rare_at && child.extra_faults.size() < extra_faults_max) {
+    // The run repeats its parent up to the rare state, and then gets another fault.
+    for (std::int64_t count = random.between(1, 2); count > 0; --count) child.extra_faults.push_back({*rare_at, random.next()});
+  } else if (kind < 7) {
+    // Low numbers are more likely, because most scenarios have few faults.
+    const std::int64_t number = random.between(1, random.between(1, sampled_faults_max));
+    child.resamples.push_back({"fault/" + std::to_string(number) + "/", random.next()});
+    child.run_seed = random.below(1'000'000);
+  } else if (kind < 8) {
+    const Feature& feature = features[1 + random.below(features.size() - 1)];  // any but the topology
+    child.resamples.push_back({std::string{feature.name} + "/", random.next()});
+    child.run_seed = random.below(1'000'000);
+  } else {
+    // The same cluster and kinds of faults, with another schedule.
+    std::erase_if(child.resamples, [](const Recipe::Resample& one) { return one.prefix.starts_with("fault/"); });
+    child.resamples.push_back({"fault/", random.next()});
+    child.extra_faults.clear();
+  }
+  return child;
+}
+
+}  // namespace squall::generator

@@ -1,0 +1,32 @@
+// Generates the scenarios of `squall fuzz` (docs/reference/fuzz.md).
+#pragma once
+
+#include <array>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/search/generator/choices.h"
+
+namespace squall::generator {
+
+// The values of `Recipe::required`.
+inline constexpr auto required_feature_names =
+    std::to_array<std::string_view>({"all", "storage", "compaction", "transactions", "tiered", "link"});
+
+struct GeneratedScenario {
+  std::string name;  // one of scenario_names()
+  std::string text;  // an ordinary scenario file
+};
+
+// The same recipe gives the same text on every machine.
+[[nodiscard]] GeneratedScenario generate(const Recipe& recipe);
+
+// One name per metadata mode, in alphabetical order.
+[[nodiscard]] std::vector<std::string> scenario_names();
+[[nodiscard]] std::vector<std::string_view> sampled_action_names();
+
+// A small random change of `parent`, whose run reached a rare state `rare_at` after the start of its workloads, if it did.
+[[nodiscard]] Recipe mutate(const Recipe& parent, std::optional<Duration> rare_at, Random& random);
+
+}  // namespace squall::generator

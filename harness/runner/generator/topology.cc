@@ -1,0 +1,142 @@
+// The metadata mode, the nodes, their hardware and the time scale of a generated scenario.
+#include <algorithm>
+
+#include "harness/runner/generator/shared_parts.h"
+
+namespace squall::generator {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+Focus sample_focus(Mode mode, std::string_view required, const Choices& choices) {
+  using enum Focus;
+  if (required == "compaction") return compaction;
+  if (required == "transactions") return transactions;
+  if (required == "tiered") {
+    return choices.weighted<Focus>("focus", {{replication, mode == Mode::kraft ? 6 : 0}, {storage, 2}, {transactions, 2}});
+  }
+  if (mode != Mode::migration && mode != Mode::ensemble) {
+    if (choices.percent("on transactions", 12)) return transactions;
+    if (choices.percent("on compaction", 10)) return compaction;
+  }
+  switch (mode) {
+    case Mode::single_node: return choices.weighted<Focus>("focus", {{storage, 3}, {groups, 2}, {metadata, 1}});
+    case Mode::kraft: return choices.weighted<Focus>("focus", {{replication, 6}, {metadata, 6}, {groups, 5}, {storage, 1}});
+    case Mode::zookeeper_mode: return choices.weighted<Focus>("focus", {{replication, 4}, {metadata, 5}, {groups, 1}});
+    case Mode::migration: return metadata;
+    case Mode::ensemble: return znodes;
+  }
+  return replication;
+}
+
+void sample_nodes(Draft& draft, const Choices& choices) {
+  if (draft.mode == Mode::single_node) {
+    draft.brokers = 1;
+    return;
+  }
+  if (draft.mode == Mode::ensemble) {
+    draft.ensemble = choices.one_of("ensemble", {1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5});
+    return;
+  }
+  // A node costs CPU time whether or not anything happens to it, so the subsystems out of focus are mostly small.
+  const bool on_metadata = draft.focus == Focus::metadata;
+  draft.brokers = on_metadata || draft.focus == Focus::groups || draft.focus == Focus::transactions
+                      ? choices.one_of("brokers", {1, 2, 2, 2, 3, 3, 3, 3, 4})
+                      : choices.one_of("brokers", {2, 2, 3, 3, 3, 3, 3, 4, 4, 5});
+  if (draft.mode != Mode::kraft) {
+    draft.brokers = std::max<std::int64_t>(draft.brokers, 2);
+    draft.ensemble = choices.one_of("ensemble", {1, 1, 1, 3, 3});
+  }
+  if (draft.mode == Mode::zookeeper_mode) return;
+  draft.controllers = on_metadata && draft.mode == Mode::kraft ? choices.one_of("controllers", {2, 3, 3, 3, 3, 3, 4, 5, 5})
+                                                               : choices.one_of("controllers", {1, 1, 1, 3});
+  if (draft.mode == Mode::migration) return;
+  draft.combined = draft.controllers <= draft.brokers && choices.percent("combined", 25);
+  draft.dynamic_voters = draft.controllers >= 3 && choices.percent("dynamic", on_metadata ? 35 : 10);
+}
+
+void sample_time_scale(Draft& draft, const Choices& choices) {
+  // Long runs reach the timers that cannot be shortened, such as the retention of offsets.
+  const bool slow = choices.percent("slow", draft.focus == Focus::groups ? 20 : 4);
+  const std::int64_t shortest = draft.focus == Focus::groups || draft.focus == Focus::transactions ? 600 : 200;
+  draft.unit =
+      slow ? milliseconds{choices.between("unit", 5000, 15'000)} : milliseconds{choices.scaled("unit", shortest, 2000)};
+  draft.calm = draft.mode != Mode::migration && !draft.damages_storage && choices.percent("calm", 12);
+  if (draft.calm) draft.unit = std::max<Duration>(draft.unit, milliseconds{choices.between("calm unit", 1500, 3000)});
+  draft.only_stops = draft.calm && choices.percent("only stops", 45);
+  draft.producer_ids_expire = draft.only_stops && choices.percent("producer ids expire", 50);
+  draft.duration = draft.unit * choices.scaled("duration", draft.calm ? 10 : 5, draft.mode == Mode::migration ? 30 : 16);
+  draft.has_late_requests = draft.focus == Focus::transactions && !draft.calm && choices.percent("late requests", 35);
+  if (draft.has_late_requests) draft.duration = draft.unit * choices.between("long duration", 25, 40);
+  const Duration heal = seconds{40} + draft.unit * 40;
+  draft.run.time("duration", draft.duration).time("heal", heal);
+  // A fault may find no target, or have no effect.
+  draft.expect.number("faults_min", 0);
+  if (draft.has_brokers()) draft.expect.word("full_isr_after_heal", "< " + time_text(heal));
+  if (draft.mode != Mode::single_node && draft.mode != Mode::migration && choices.percent("core", 12))
+    draft.run.number("core", 1);
+}
+
+void sample_hardware(Draft& draft, const Choices& choices) {
+  // Timeouts leave room for some syncs, or the cluster would never be stable.
+  const std::int64_t slow_disks = draft.unit >= seconds{1} && !draft.calm ? 2 : 0;
+  draft.hardware = choices.weighted<std::string_view>(
+      "hardware", {{"nvme-10g", 3}, {"squall", 3}, {"cloud-ssd", 3}, {"laptop", 3}, {"hdd-1g", slow_disks}});
+  draft.cluster.word("hardware", draft.hardware);
+  if (!draft.has_brokers()) return;
+  if (choices.percent("disks", 30)) draft.disks = choices.between("disk count", 2, 3);
+  if (draft.disks > 1) draft.cluster.number("disks", draft.disks);
+  if (choices.percent("nested", 15)) draft.cluster.number("log_dir_depth", choices.between("depth", 1, 3));
+  if (choices.percent("small cache", 15)) draft.cluster.number("page_cache", choices.scaled("page_cache", 64 << 10, 4 << 20));
+  if (choices.percent("skew", 15)) draft.cluster.word("clock_skew", "uniform(-20s, 20s)");
+  if (draft.brokers > 1 && choices.percent("racks", 20)) draft.racks = choices.between("rack count", 2, 3);
+  draft.racks = std::min(draft.racks, draft.brokers);
+  if (draft.racks > 0) draft.cluster.number("racks", draft.racks);
+}
+
+}  // namespace
+
+void add_topology(Draft& draft, const Choices& choices) {
+  using enum Mode;
+  draft.mode =
+      choices.weighted<Mode>("mode", {{kraft, 54}, {single_node, 13}, {zookeeper_mode, 16}, {ensemble, 11}, {migration, 6}});
+  const bool must_damage = draft.required == "storage";
+  if (must_damage) draft.mode = choices.weighted<Mode>("mode", {{kraft, 4}, {zookeeper_mode, 1}});
+  if (draft.required == "compaction" || draft.required == "transactions") {
+    draft.mode = choices.weighted<Mode>("mode", {{kraft, 13}, {single_node, 3}, {zookeeper_mode, 4}});
+  }
+  const bool must_tier = draft.required == "tiered";
+  if (must_tier) draft.mode = choices.weighted<Mode>("mode", {{kraft, 9}, {single_node, 1}});
+  draft.focus = sample_focus(draft.mode, draft.required, choices);
+  sample_nodes(draft, choices);
+  const std::int64_t damage_percent = draft.required == "all" ? 12 : 25;
+  draft.damages_storage =
+      must_damage || ((draft.mode == kraft || draft.mode == zookeeper_mode) && choices.percent("damage", damage_percent));
+  if (draft.damages_storage) draft.brokers = std::max<std::int64_t>(draft.brokers, 3);
+  if (draft.brokers > 0) draft.cluster.number("brokers", draft.brokers);
+  if (draft.controllers > 0) draft.cluster.number("controllers", draft.controllers);
+  if (draft.ensemble > 0) draft.cluster.number("ensemble", draft.ensemble);
+  if (draft.combined) draft.cluster.flag("combined", true);
+  if (draft.has_brokers() && choices.percent("id 0", draft.combined ? 60 : 25)) draft.cluster.number("first_broker_id", 0);
+  if (choices.percent("equal batches", 20)) draft.record_bytes = choices.scaled("record bytes", 64, 400);
+  sample_time_scale(draft, choices);
+  sample_hardware(draft, choices);
+  draft.timeouts.push_back(draft.unit);
+  draft.servers.push_back({"any.server", 6});
+  draft.servers.push_back({"all.servers", 1});
+  if (draft.racks > 0) draft.servers.push_back({"rack.1", 4});
+  draft.transitions.push_back({{"node-started"}, 8});
+  draft.transitions.push_back({{"node-stopped"}, 3});
+  draft.transitions.push_back({{"listener-opened"}, 3});
+  draft.transitions.push_back({{"any", {}, 12, "probe"}, 25});
+  for (const std::string_view phase : {"start-up", "shutdown"})
+    draft.transitions.push_back({{"any", {}, 30, "disk", phase}, 7});
+  const std::int64_t disk_weight = draft.focus == Focus::storage ? 5 : 2;
+  draft.transitions.push_back({{"write", {}, 100, "disk"}, disk_weight});
+  draft.transitions.push_back({{"sync", {}, 40, "disk"}, 3 * disk_weight});
+  for (const char* call : {"rename", "truncate", "delete", "create"})
+    draft.transitions.push_back({{call, {}, 6, "disk"}, disk_weight});
+}
+
+}  // namespace squall::generator

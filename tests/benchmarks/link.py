@@ -34,7 +34,7 @@ def start_node(stack, directory, program):
     properties = {"log.retention.check.interval.ms": 500, "log.segment.delete.delay.ms": 0}
     server = stack.enter_context(Server(directory, properties, program, squall_messages()))
     cluster_id = subprocess.run([program, "random-uuid"], capture_output=True, text=True, check=True).stdout.strip()
-    subprocess.run([program, "format", "--cluster-id", cluster_id, "--config", server.write_properties()], capture_output=True, check=True)
+    server.format_squall(cluster_id=cluster_id, program=program)
     return server.start()
 
 

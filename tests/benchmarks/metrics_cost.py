@@ -10,7 +10,6 @@ import argparse
 import contextlib
 import http.client
 import pathlib
-import signal
 import statistics
 import sys
 import tempfile
@@ -89,7 +88,7 @@ class Node:
     def measure(self, generator, load):
         """Records per second. The broker is frozen afterwards."""
         records, size, settings = load
-        self.broker.process.send_signal(signal.SIGCONT)
+        self.broker.resume()
         with contextlib.closing(Client(self.broker.port, MESSAGES)) as client:
             create_topic(client, "measured", 1)
             done = threading.Event()
@@ -103,7 +102,7 @@ class Node:
             client.call("DeleteTopics", 5, topic_names=["measured"], timeout_ms=30_000)
         while any(self.broker.log_dir.glob("measured-*")):
             time.sleep(0.01)
-        self.broker.process.send_signal(signal.SIGSTOP)
+        self.broker.pause()
         return rate
 
 

@@ -9,7 +9,6 @@ import argparse
 import contextlib
 import pathlib
 import re
-import signal
 import statistics
 import sys
 import tempfile
@@ -51,7 +50,7 @@ class Node:
 
     def measure(self, generator):
         """Records per second, and bytes per second that the scrubber read meanwhile."""
-        self.broker.process.send_signal(signal.SIGCONT)
+        self.broker.resume()
         with contextlib.closing(Client(self.broker.port, MESSAGES)) as client:
             client.call("CreateTopics", 7, topics=[{"name": "measured", "num_partitions": 1, "replication_factor": 1,
                                                     "configs": [{"name": "segment.bytes", "value": str(1 << 30)}]}])
@@ -61,7 +60,7 @@ class Node:
             client.call("DeleteTopics", 5, topic_names=["measured"], timeout_ms=30_000)
         while any(self.broker.log_dir.glob("measured-*")):
             time.sleep(0.01)
-        self.broker.process.send_signal(signal.SIGSTOP)
+        self.broker.pause()
         return rate, scrub_rate
 
 
@@ -80,7 +79,7 @@ def measure_pairs(generator, scrubbing, idle, seconds):
         rates = {node: node.measure(generator) for node in order}
         pairs.append((rates[scrubbing][0], rates[idle][0], rates[scrubbing][1]))
     for node in (scrubbing, idle):
-        node.broker.process.send_signal(signal.SIGCONT)
+        node.broker.resume()
         node.broker.stop()
     return pairs
 

@@ -15,7 +15,6 @@ import contextlib
 import json
 import os
 import pathlib
-import signal
 import statistics
 import subprocess
 import sys
@@ -79,7 +78,7 @@ class Node(Broker):
         return json.loads(result)
 
     def count(self, event):
-        return sum(event in line for line in self.said)
+        return sum(event in line for line in self.output().splitlines())
 
     def wait_for(self, what, condition):
         if not until(condition, 120):
@@ -128,9 +127,9 @@ def measure_latency(nodes, options):
     for number in range(options.rounds * 2):
         first = number % len(nodes)
         for node in nodes[first:] + nodes[:first]:
-            node.process.send_signal(signal.SIGCONT)
+            node.resume()
             result = node.load("produce", connections=1, rate=2000, batch_records=4, milliseconds=options.round_ms)
-            node.process.send_signal(signal.SIGSTOP)
+            node.pause()
             histograms[node].update(dict(result["latency_ns"]))
     return [p99_us(histograms[node]) for node in nodes]
 
@@ -182,7 +181,7 @@ def compare_latency(directory, s3, options):
     with (discarding_store() as discard, Node(directory, s3, "plain", 8, tiered=False).running() as plain,
           Node(directory, s3, "tiered", 8).running() as tiered, Node(directory, s3, "control", 8, overrides=discard).running() as control):
         for node in (plain, tiered, control):
-            node.process.send_signal(signal.SIGSTOP)
+            node.pause()
         yield from compare_phase(plain, {"uploads": tiered, "uploads that are discarded": control}, "remote-copy-finished", options)
         s3.kill()
         yield from compare_phase(plain, {"a store outage": tiered}, "remote-storage-failed", options)

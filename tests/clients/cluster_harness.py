@@ -3,16 +3,13 @@
 Nothing is waited for by a fixed time: there is a condition and a deadline. Only processes started here are ended, by their own handles.
 """
 
-import contextlib
-import os
 import pathlib
-import signal
-import socket
 import subprocess
 import sys
 import time
 
 from harness import PROGRAM, free_port
+from server_process import ServerProcess
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP / "tools" / "lib"))
@@ -40,86 +37,31 @@ def random_id():
     return subprocess.run([str(PROGRAM), "random-uuid"], capture_output=True, text=True, check=True, timeout=10).stdout.strip()
 
 
-class Node:
-    """`start`, `kill`, `stop`, `pause` and `resume` may follow each other any number of times."""
+class Node(ServerProcess):
+    """Its `properties` override those of its cluster."""
+
+    keeps_earlier_output = True
 
     def __init__(self, cluster, node_id, roles, broker_port, controller_port):
+        super().__init__(cluster.directory / f"node-{node_id}")
         self.cluster, self.id, self.roles = cluster, node_id, roles
-        self.broker_port, self.controller_port = broker_port, controller_port
-        self.directory = cluster.directory / f"node-{node_id}"
-        self.data = self.directory / "data"
-        self.log = self.directory / "log"
-        self.properties = {}
-        self.host = HOST
-        self.prefix = []  # of its command line: a program that starts it somewhere else
-        self.options = []  # at the end of it
-        self.process = None
-        self.paused = False
+        self.host, self.broker_port, self.controller_port = HOST, broker_port, controller_port
 
     is_broker = property(lambda self: "broker" in self.roles)
     is_controller = property(lambda self: "controller" in self.roles)
+    start = ServerProcess.launch
 
-    def write_properties(self):
-        self.directory.mkdir(parents=True, exist_ok=True)
-        path = self.directory / "server.properties"
-        path.write_text("".join(f"{key}={value}\n" for key, value in {**self.cluster.properties_of(self), **self.properties}.items()))
-        return path
+    def all_properties(self):
+        return {**self.cluster.properties_of(self), **self.properties}
 
     def format(self, cluster_id=None, *more):
-        return subprocess.run([str(PROGRAM), "format", "--config", str(self.write_properties()), "--cluster-id",
-                               cluster_id or self.cluster.cluster_id, *more], capture_output=True, text=True, timeout=30)
-
-    def start(self):
-        command = [*self.prefix, str(PROGRAM), "--config", str(self.write_properties()), *self.options]
-        with open(self.log, "ab") as output:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT)
-        self.paused = False
-
-    @property
-    def alive(self):
-        return self.process is not None and self.process.poll() is None
-
-    def output(self):
-        return self.log.read_text(errors="replace") if self.log.exists() else ""
-
-    def wait(self, seconds=20):
-        return self.process.wait(timeout=seconds)
-
-    def kill(self):
-        if self.alive:
-            self.process.kill()
-        if self.process:
-            self.process.wait()
-        self.paused = False
-
-    def stop(self, seconds=30):
-        self.process.send_signal(signal.SIGTERM)
-        return self.wait(seconds)
-
-    def pause(self):
-        self.process.send_signal(signal.SIGSTOP)
-        self.paused = True
-
-    def resume(self):
-        self.process.send_signal(signal.SIGCONT)
-        self.paused = False
-
-    def status(self, field):
-        for line in pathlib.Path(f"/proc/{self.process.pid}/status").read_text().splitlines():
-            if line.startswith(field + ":"):
-                return int(line.split()[1])
-        raise AssertionError(f"no {field}")
-
-    def descriptors(self, besides=None):
-        """Without those of files with that suffix."""
-        count = 0
-        for entry in pathlib.Path(f"/proc/{self.process.pid}/fd").iterdir():
-            with contextlib.suppress(FileNotFoundError):  # closed just now
-                count += besides is None or not os.readlink(entry).endswith(besides)
-        return count
+        return self.format_squall(*more, cluster_id=cluster_id or self.cluster.cluster_id, check=False)
 
 
 class Cluster:
+    format_options = ()
+    start_seconds = 30
+
     def __init__(self, directory, controllers=3, brokers=3, combined=0, **config):
         self.directory = pathlib.Path(directory)
         self.cluster_id = random_id()
@@ -147,13 +89,12 @@ class Cluster:
         return {"process.roles": ",".join(node.roles), "node.id": node.id, "listeners": ",".join(listeners),
                 "controller.listener.names": "CONTROLLER", "controller.quorum.voters": self.voters, "log.dirs": node.data, **self.config}
 
-    def start(self, seconds=30):
+    def start(self, seconds=None):
         for node in self.nodes:
-            run = node.format()
-            if run.returncode:
-                raise AssertionError(f"node {node.id}: {run.stderr}")
+            if self.controllers:
+                node.format_squall(*self.format_options, cluster_id=self.cluster_id)
             node.start()
-        self.wait_whole(seconds)
+        self.wait_whole(seconds or self.start_seconds)
         return self
 
     def kill(self):

@@ -17,7 +17,7 @@ import time
 import unittest
 
 from cluster_clients import idempotent, kcat, kcat_consumer
-from cluster_harness import FAST, HOST, PAUSE_S, Cluster, active, kafka_frames, until
+from cluster_harness import HOST, PAUSE_S, Cluster, active, until
 from harness import PROGRAM, SEED, idempotent_program, needs
 
 needs(PROGRAM, PROGRAM.is_file(), "it is not built")
@@ -129,7 +129,7 @@ class Faults(ClusterTest):
         for partition in range(PARTITIONS):
             again = kcat(cluster, "-C", "-q", "-e", "-o", "beginning", "-t", "orders", "-p", str(partition)).split()
             self.assertEqual([int(value) for value in again], [value for _, value in live[partition]], "read again, it is something else")
-        memory = {node.id: node.status("VmHWM") for node in cluster.nodes}
+        memory = {node.id: node.memory_kib("VmHWM") for node in cluster.nodes}
         descriptors = {node.id: node.descriptors() for node in cluster.nodes}
         print(f"{rounds} rounds of {'+'.join(faults)} in {seconds:.0f} s, {count} records acknowledged, all read back once and in order")
         for (fault, who), times in sorted(took.items()):

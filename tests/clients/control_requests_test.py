@@ -176,8 +176,7 @@ class ControlRequests(BrokerTest):
         node = self.make(zookeeper_connect=server.start().address, controlled_shutdown_enable="false")
         del node.properties["process.roles"]
         node.start()
-        while "node-started" not in node.lines.get(timeout=30):
-            pass
+        node.wait_for_output("node-started")
         client = self.client(node.port)
         topic = client.call("CreateTopics", 7, topics=[{"name": "t", "num_partitions": 2, "replication_factor": 1}], timeout_ms=30_000)["topics"][0]
         ids = {"t": topic["topic_id"], "u": uuid(7)}

@@ -1,11 +1,10 @@
 """What the real-client tests share: a squall-broker of one's own on loopback, and the clients run against it.
 
-Nothing here sleeps: a broker is ready when its log says so, and a client is waited for with a deadline. Only processes started here are ended.
+A broker is ready when its log says so, and a client is waited for with a deadline. Only processes started here are ended.
 """
 
 import os
 import pathlib
-import queue
 import shutil
 import signal
 import socket
@@ -13,15 +12,12 @@ import struct
 import subprocess
 import sys
 import tempfile
-import threading
 import unittest
 
 from ports import free_port
+from server_process import BUILD, PROGRAM, ServerProcess  # noqa: F401
 
-BUILD = pathlib.Path(os.environ.get("SQUALL_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build"))
-PROGRAM = BUILD / "tools" / "squall-broker"
 SEED = int(os.environ.get("SQUALL_TEST_SEED", "1"))
-READY = "listener-opened"
 
 
 def needs(what, there, remedy):
@@ -51,81 +47,23 @@ def idempotent_program():
     return str(path)
 
 
-class Broker:
-    """One squall-broker with a directory of its own. `stop`, `kill` and `start` may follow each other any number of times."""
+class Broker(ServerProcess):
+    """A single-node cluster. In the names of `properties`, an underscore stands for a dot."""
 
     def __init__(self, directory, log_dir=None, **properties):
-        self.directory = pathlib.Path(directory)
-        self.log_dir = pathlib.Path(log_dir or self.directory / "data")
+        super().__init__(directory)
+        self.data = self.log_dir = pathlib.Path(log_dir or self.data)
         self.port = free_port()
         self.address = f"127.0.0.1:{self.port}"
-        self.process = None
-        self.said = []
+        self.log = self.directory / f"output-{self.port}"  # brokers may share a directory
         self.properties = {
             "process.roles": "broker,controller", "node.id": "1", "listeners": f"PLAINTEXT://{self.address}",
             "log.dirs": str(self.log_dir), "num.partitions": "1",
             **{name.replace("_", "."): str(value) for name, value in properties.items()}}
 
-    def write_properties(self):
-        path = self.directory / "server.properties"
-        path.write_text("".join(f"{name}={value}\n" for name, value in self.properties.items()))
-        return path
-
-    def launch(self, program=PROGRAM, **popen):
-        """Starts the process without waiting for it."""
-        path = self.write_properties()
-        self.process = subprocess.Popen([str(program), "--config", str(path)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                        text=True, errors="replace", **popen)
-        self.lines = queue.Queue()
-        self.said = []
-        self.reader = threading.Thread(target=self._read, args=(self.process, self.lines, self.said), daemon=True)
-        self.reader.start()
-
-    @staticmethod
-    def _read(process, lines, said):
-        for line in process.stdout:
-            said.append(line)
-            lines.put(line)
-        lines.put(None)
-
     def start(self, seconds=30, **popen):
         self.launch(**popen)
-        while True:
-            line = self.lines.get(timeout=seconds)
-            if line is None:
-                raise AssertionError(f"squall-broker ended with {self.process.wait()}:\n{self.output()}")
-            if READY in line:
-                return self
-
-    def output(self):
-        return "".join(self.said)
-
-    def wait(self, seconds=30):
-        """The exit code of a process that ends by itself."""
-        code = self.process.wait(timeout=seconds)
-        self.reader.join(timeout=seconds)
-        self.process.stdout.close()
-        return code
-
-    def stop(self, seconds=30):
-        self.process.send_signal(signal.SIGTERM)
-        return self.wait(seconds)
-
-    def kill(self):
-        if self.process and self.process.poll() is None:
-            self.process.kill()
-        if self.process:
-            self.wait()
-
-    @property
-    def alive(self):
-        return self.process.poll() is None
-
-    def memory_kib(self, field="VmHWM"):
-        for line in pathlib.Path(f"/proc/{self.process.pid}/status").read_text().splitlines():
-            if line.startswith(field + ":"):
-                return int(line.split()[1])
-        raise AssertionError(f"no {field}")
+        return self.wait_for_output("listener-opened", seconds)
 
 
 class BrokerTest(unittest.TestCase):

@@ -1,7 +1,6 @@
 """Cluster linking between two real single-node clusters, through `squall-broker link`."""
 
 import pathlib
-import subprocess
 import sys
 import tempfile
 import unittest
@@ -12,7 +11,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "security"))
 from acl_cluster import CLUSTER_DENIED, PASSWORD, UserClient, acl, apache_kafka, secured_node
 from certificates import Identity
 from cluster_harness import Cluster, random_id
-from harness import PROGRAM, consume, free_port
+from harness import consume, free_port
 from link_support import LINK, LINK_REPORT, TOPIC, Links, Requests, eventually
 from wire_batches import GZIP, batch
 from wire_codec import squall_messages
@@ -32,8 +31,7 @@ class TwoClusters(unittest.TestCase):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="squall-link-")))
 
     def start(self, node):
-        subprocess.run([PROGRAM, "format", "--cluster-id", random_id(), "--config", node.write_properties()], check=True,
-                       capture_output=True, timeout=60)
+        node.format_squall(cluster_id=random_id())
         return self.enterContext(node).start_squall()
 
     def requests(self, node, user=None):

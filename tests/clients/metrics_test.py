@@ -221,8 +221,7 @@ class MetricsTest(BrokerTest):
             node = Broker(self.directory / str(node_id), node_id=node_id, process_roles=roles, controller_listener_names="CONTROLLER",
                           controller_quorum_voters=f"1@{controller}", squall_metrics_port=endpoints[node_id - 1].port)
             node.properties["listeners"] += f",CONTROLLER://{controller}" if node_id == 1 else ""
-            subprocess.run([PROGRAM, "format", "--config", node.write_properties(), "--cluster-id", "c3F1YWxsLXdpcmUtdGVzdA"],
-                           check=True, capture_output=True)
+            node.format_squall(cluster_id="c3F1YWxsLXdpcmUtdGVzdA")
             nodes.append(node)
         self.brokers += nodes
         nodes[1].launch()

@@ -147,7 +147,7 @@ class Soak:
             if not node.alive:
                 raise AssertionError(f"node {node.id} ended with {node.process.returncode}\n{node.output()[-3000:]}")
             # Memory without the pages of its program; descriptors without those of segments, of which there are ever more.
-            self.samples[node.id].append((node.status("RssAnon"), node.descriptors(besides=".log")))
+            self.samples[node.id].append((node.memory_kib("RssAnon"), node.descriptors(besides=".log")))
 
     # ---- the end ----
 

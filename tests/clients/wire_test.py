@@ -2,12 +2,11 @@
 """Responses of squall-broker that were compared with Apache Kafka's. tests/kafka/differential_test.py makes the full comparison."""
 
 import pathlib
-import subprocess
 import tempfile
 import time
 import unittest
 
-from harness import PROGRAM, Broker
+from harness import Broker
 from ports import free_port
 from wire_batches import GZIP, LZ4, TIMESTAMP, batch, lz4_frame, record
 from wire_codec import Client, squall_messages
@@ -42,8 +41,7 @@ class WireTest(unittest.TestCase):
                       controller_quorum_voters=f"1@{controller}", offsets_topic_num_partitions=1, **properties)
         listeners = {"broker": node.properties["listeners"], "controller": f"CONTROLLER://{controller}"}
         node.properties["listeners"] = ",".join(listeners[role] for role in roles.split(","))
-        subprocess.run([PROGRAM, "format", "--config", node.write_properties(), "--cluster-id", CLUSTER_ID, "--release-version", release],
-                       check=True, capture_output=True)
+        node.format_squall("--release-version", release, cluster_id=CLUSTER_ID)
         self.addCleanup(node.kill)
         node.start()
         self.wait_for(lambda: "node-started" in node.output())
@@ -109,7 +107,7 @@ class Replication(WireTest):
         self.assertEqual(codes(refused), [COORDINATOR_NOT_AVAILABLE])
         reason = "offsets.topic.replication.factor is 2, but only 1 broker(s) are registered"
         self.assertIn(reason, refused["error_message"])
-        self.wait_for(lambda: any("coordinator-unavailable" in line and reason in line for line in node.said))
+        self.wait_for(lambda: any("coordinator-unavailable" in line and reason in line for line in node.output().splitlines()))
         self.assertEqual(codes(self.describe("__consumer_offsets", create=True)), [UNKNOWN_TOPIC_OR_PARTITION])
         self.start(2, "broker", offsets_topic_replication_factor=2)
         self.assertEqual(codes(self.call("FindCoordinator", 3, key="billing")), [])

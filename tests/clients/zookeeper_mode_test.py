@@ -59,6 +59,8 @@ def reassign(node, topic, partition, replicas):
 class ZnodeCluster(Cluster):
     """Brokers alone, each with the same `zookeeper.connect`."""
 
+    start_seconds = 60
+
     def __init__(self, directory, servers, chroot="", brokers=3):
         super().__init__(directory, controllers=0, brokers=brokers)
         self.connect = ",".join(server.address for server in servers) + chroot
@@ -67,12 +69,6 @@ class ZnodeCluster(Cluster):
         config = {key: value for key, value in self.config.items() if not key.startswith("controller.")}
         return {"broker.id": node.id, "zookeeper.connect": self.connect, "zookeeper.session.timeout.ms": SESSION_MS,
                 "listeners": f"PLAINTEXT://{HOST}:{node.broker_port}", "log.dirs": node.data, **config}
-
-    def start(self, seconds=60):
-        for node in self.nodes:
-            node.start()
-        self.wait_whole(seconds)
-        return self
 
     def is_whole(self, topic=None, partitions=0):
         for node in self.nodes:
@@ -129,8 +125,7 @@ class ZooKeeperMode(unittest.TestCase):
             brokers.append(broker)
         first, second = brokers
         first.start()
-        while "node-started" not in first.lines.get(timeout=30):
-            pass
+        first.wait_for_output("node-started")
         second.properties["broker.id"] = "-1"
         second.launch()
         self.assertEqual(second.wait(), 6, second.output())

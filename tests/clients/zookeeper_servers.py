@@ -3,36 +3,31 @@
 import pathlib
 import socket
 import struct
-import subprocess
-import time
 
 from harness import PROGRAM, free_port
+from server_process import ServerProcess
 
 JAR = pathlib.Path("/usr/share/java/zookeeper.jar")
 TICK_MS = 1000
 
 
-class Server:
-    """One process with a directory of its own. `stop`, `kill` and `start` may follow each other any number of times."""
+class Server(ServerProcess):
+    keeps_earlier_output = True
 
     def __init__(self, directory, number=1, servers=()):
-        self.directory = pathlib.Path(directory)
-        self.directory.mkdir(parents=True, exist_ok=True)
+        super().__init__(directory)
+        self.data.mkdir(parents=True, exist_ok=True)
         self.port = free_port()
         self.address = f"127.0.0.1:{self.port}"
-        self.process = None
-        data = self.directory / "data"
-        data.mkdir(exist_ok=True)
-        lines = [f"tickTime={TICK_MS}", "initLimit=10", "syncLimit=5", f"dataDir={data}", f"clientPort={self.port}",
+        lines = [f"tickTime={TICK_MS}", "initLimit=10", "syncLimit=5", f"dataDir={self.data}", f"clientPort={self.port}",
                  "clientPortAddress=127.0.0.1", "4lw.commands.whitelist=*", "admin.enableServer=false", *servers]
         if servers:
-            (data / "myid").write_text(f"{number}\n")
+            (self.data / "myid").write_text(f"{number}\n")
         self.config = self.directory / "zoo.cfg"
         self.config.write_text("\n".join(lines) + "\n")
 
     def launch(self):
-        self.log = open(self.directory / "log", "ab")
-        self.process = subprocess.Popen(self.command(), stdout=self.log, stderr=subprocess.STDOUT, cwd=self.directory)
+        self.spawn(self.command(), cwd=self.directory)
 
     def start(self, seconds=60):
         self.launch()
@@ -58,26 +53,7 @@ class Server:
         return None
 
     def wait_until_serving(self, seconds=60):
-        deadline = time.monotonic() + seconds
-        while self.mode() is None:
-            if self.process.poll() is not None or time.monotonic() > deadline:
-                raise AssertionError(f"{self.command()[0]} does not serve:\n{self.output()}")
-            time.sleep(0.05)
-
-    def output(self):
-        return (self.directory / "log").read_text(errors="replace")[-8000:]
-
-    def stop(self, seconds=30):
-        self.process.terminate()
-        code = self.process.wait(timeout=seconds)
-        self.log.close()
-        return code
-
-    def kill(self):
-        if self.process and self.process.poll() is None:
-            self.process.kill()
-            self.process.wait()
-            self.log.close()
+        self.wait_until("response to srvr", self.mode, seconds)
 
 
 class RealServer(Server):

@@ -3,23 +3,21 @@
 Importing this module also puts tests/clients and tools/lib on the module path.
 """
 
-import contextlib
 import pathlib
 import shutil
 import subprocess
 import sys
-import time
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(TOP / "tests" / "clients"), str(TOP / "tools" / "lib")]
 
 from harness import BUILD, PROGRAM, needs  # noqa: E402
 from ports import free_port  # noqa: E402
+from server_process import CLUSTER_ID, ServerProcess  # noqa: E402
 
 LATEST = "4.4.0"
 LAST_WITH_ZOOKEEPER = "3.9.1"
 STREAMS = f"streams-{LATEST}"
-CLUSTER_ID = "c3F1YWxsLWFuZC1rYWZrYQ"
 QUICK_START = ("-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 # Small and quick to start. The values are valid for Squall too.
 SINGLE_NODE = {
@@ -52,38 +50,34 @@ def run_tool(main_class, *arguments, version=LATEST, check=True, seconds=180):
     return result
 
 
-class Node:
+class Node(ServerProcess):
     """A KRaft node with a directory and ports of its own. Either Apache Kafka or Squall can run on it, with the same properties.
 
-    By default it is a single-node cluster with a static quorum. A property whose value is None is left out.
-    As a context manager it kills its process on exit.
+    By default it is a single-node cluster with a static quorum.
     """
 
+    stop_seconds = 120
+
     def __init__(self, directory, properties=None, version=LATEST, node_id=1):
-        self.directory = pathlib.Path(directory)
-        self.data = self.directory / "data"
-        self.log = self.directory / "log"
+        super().__init__(directory)
+        # setpriv ends the server when the thread that started it exits, and leaves it the same process id.
+        self.prefix = ["setpriv", "--pdeathsig", "KILL"]
         self.version, self.id = version, node_id
         self.port, self.controller_port = free_port(), free_port()
         self.address, self.controller_address = f"127.0.0.1:{self.port}", f"127.0.0.1:{self.controller_port}"
-        self.process = None
         self.ready_line = ""
         self.properties = {
             "process.roles": "broker,controller", "node.id": node_id, "log.dirs": self.data,
             "listeners": f"PLAINTEXT://{self.address},CONTROLLER://{self.controller_address}", "controller.listener.names": "CONTROLLER",
             "controller.quorum.voters": f"{node_id}@{self.controller_address}", **SINGLE_NODE, **(properties or {})}
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.kill()
-
-    def write_properties(self):
-        self.directory.mkdir(parents=True, exist_ok=True)
-        path = self.directory / "server.properties"
-        path.write_text("".join(f"{key}={value}\n" for key, value in self.properties.items() if value is not None))
-        return path
+    def join(self, voters, is_broker=True):
+        """Configures the node for the cluster of these voters. It is a controller if it is one of them."""
+        self.properties["controller.quorum.voters"] = ",".join(f"{voter.id}@{voter.controller_address}" for voter in voters)
+        if self not in voters:
+            self.properties |= {"process.roles": "broker", "listeners": f"PLAINTEXT://{self.address}"}
+        elif not is_broker:
+            self.properties |= {"process.roles": "controller", "listeners": f"CONTROLLER://{self.controller_address}"}
 
     def format(self, *options, check=True):
         """Formats the directory with Kafka's storage tool."""
@@ -101,38 +95,8 @@ class Node:
     def _start(self, command, ready_line, wait):
         assert not self.alive
         self.ready_line = ready_line
-        with self.log.open("wb") as output:
-            # setpriv ends the server when the thread that started it exits, and leaves it the same process id.
-            self.process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command], stdin=subprocess.DEVNULL, stdout=output,
-                                            stderr=subprocess.STDOUT)
+        self.spawn(command)
         return self.wait_until_ready() if wait else self
 
     def wait_until_ready(self, seconds=180):
-        deadline = time.monotonic() + seconds
-        while self.ready_line not in self.output():
-            if not self.alive or time.monotonic() > deadline:
-                raise AssertionError(f"node {self.id} did not start (exit code {self.process.poll()}):\n{self.output()[-6000:]}")
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                self.process.wait(0.2)
-        return self
-
-    @property
-    def alive(self):
-        return self.process is not None and self.process.poll() is None
-
-    def output(self):
-        """The log of the latest start."""
-        return self.log.read_text(errors="replace")
-
-    def stop(self, seconds=120):
-        """Shuts the server down cleanly and returns its exit code: 0 for Squall, 143 for Kafka."""
-        self.process.terminate()
-        try:
-            return self.process.wait(seconds)
-        except subprocess.TimeoutExpired:
-            raise AssertionError(f"node {self.id} did not stop:\n{self.output()[-6000:]}") from None
-
-    def kill(self):
-        if self.process:
-            self.process.kill()
-            self.process.wait()
+        return self.wait_for_output(self.ready_line, seconds)

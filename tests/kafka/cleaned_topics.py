@@ -13,7 +13,7 @@ import urllib.request
 
 import clients
 import kafka
-from apache_kafka import BUILD, CLUSTER_ID, COMPACT_SOON, PROGRAM, TOP, Node, free_port
+from apache_kafka import BUILD, COMPACT_SOON, TOP, Node, free_port
 from clients import TIMEOUT, admin, results, until
 from wire_batches import batch, record
 from wire_codec import Client, squall_messages
@@ -111,7 +111,7 @@ class CleanedTopicsTest(unittest.TestCase):
         if node_id > 1:
             node.properties |= {"process.roles": "broker", "listeners": f"PLAINTEXT://{node.address}",
                                 "controller.quorum.voters": self.first.properties["controller.quorum.voters"]}
-        subprocess.run([PROGRAM, "format", "--config", node.write_properties(), "--cluster-id", CLUSTER_ID], capture_output=True, check=True)
+        node.format_squall()
         return node
 
     def create(self, topic, nodes, config):

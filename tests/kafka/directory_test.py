@@ -4,13 +4,12 @@
 import contextlib
 import re
 import struct
-import subprocess
 import tempfile
 import time
 import unittest
 
 import clients
-from apache_kafka import CLUSTER_ID, COMPACT_SOON, LAST_WITH_ZOOKEEPER, LATEST, PROGRAM, Node, run_tool
+from apache_kafka import CLUSTER_ID, COMPACT_SOON, LAST_WITH_ZOOKEEPER, LATEST, Node, run_tool
 from clients import TIMEOUT, admin, confluent_kafka, results
 from harness import connect, frame, read_frame, request, text
 from wire_codec import Client, squall_messages
@@ -212,8 +211,7 @@ class RoundTrip(unittest.TestCase):
 
     def test_kafka_opens_a_cluster_that_squall_created(self):
         self.create_node(LATEST, dynamic=True)
-        subprocess.run([PROGRAM, "format", "--config", self.node.write_properties(), "--cluster-id", CLUSTER_ID, "--standalone"],
-                       check=True, capture_output=True, timeout=TIMEOUT)
+        self.node.format_squall("--standalone")
         self.run_squall(dynamic=True)
         self.run_kafka_after_squall()
 

@@ -1,12 +1,11 @@
 """A cluster link from Apache Kafka to Squall, and MirrorMaker 2 between two Squall clusters."""
 
 import pathlib
-import subprocess
 import tempfile
 import unittest
 
 import clients
-from apache_kafka import PROGRAM, Node
+from apache_kafka import Node
 from applications import java_application
 from cluster_harness import random_id
 from link_support import TOPIC, Links, Requests, eventually
@@ -45,8 +44,7 @@ class LinkTest(unittest.TestCase):
         return node, requests
 
     def start_squall(self, node):
-        subprocess.run([PROGRAM, "format", "--cluster-id", random_id(), "--config", node.write_properties()], check=True,
-                       capture_output=True, timeout=60)
+        node.format_squall(cluster_id=random_id())
         node.start_squall()
 
     def read_in_java(self, node, count):

@@ -5,12 +5,11 @@ import contextlib
 import json
 import pathlib
 import re
-import subprocess
 import tempfile
 import unittest
 
 import clients
-from apache_kafka import CLUSTER_ID, LAST_WITH_ZOOKEEPER, LATEST, PROGRAM, Node, run_tool
+from apache_kafka import LAST_WITH_ZOOKEEPER, LATEST, Node, run_tool
 from clients import TIMEOUT, admin, results, until
 from wire_codec import Client, squall_messages
 from zookeeper_servers import OurServer
@@ -85,7 +84,7 @@ class Reassignment(unittest.TestCase):
         two.properties |= {"process.roles": "broker", "listeners": f"PLAINTEXT://{two.address}",
                            "controller.quorum.voters": one.properties["controller.quorum.voters"]}
         for node in (one, two):
-            subprocess.run([PROGRAM, "format", "--config", node.write_properties(), "--cluster-id", CLUSTER_ID], check=True, capture_output=True)
+            node.format_squall()
             node.start_squall()
         self.move_with_the_tool(one, two)
 

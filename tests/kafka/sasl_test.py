@@ -8,7 +8,7 @@ import unittest
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "security"))
 
-from apache_kafka import CLUSTER_ID, PROGRAM, QUICK_START, run_tool
+from apache_kafka import PROGRAM, QUICK_START, run_tool
 from sasl_cases import PASSWORD, SCRAM_USERS, SHA_256, SHA_512, SharedCases
 from sasl_peers import BEARER_MODULE, PLAIN_MODULE, SCRAM_MODULE, TOKEN_LOGIN
 
@@ -16,8 +16,7 @@ from sasl_peers import BEARER_MODULE, PLAIN_MODULE, SCRAM_MODULE, TOKEN_LOGIN
 class Kafka(SharedCases, unittest.TestCase):
     @staticmethod
     def start(node, java_options):
-        subprocess.run([PROGRAM, "format", "--config", node.write_properties(), "--cluster-id", CLUSTER_ID, *SCRAM_USERS], check=True,
-                       capture_output=True, timeout=60)
+        node.format_squall(*SCRAM_USERS)
         node.start_kafka(options=(*QUICK_START, *java_options))
 
     def client_file(self, mechanism, jaas, more=""):

@@ -18,7 +18,7 @@ from sasl_peers import BEARER_MODULE, PLAIN_MODULE, TOKEN_LOGIN, IdentityProvide
 from tls_cases import is_served
 
 # isort: split
-from apache_kafka import CLUSTER_ID, PROGRAM, Node
+from apache_kafka import PROGRAM, Node
 from cluster_harness import until
 from harness import BrokerTest
 from ports import free_port
@@ -290,7 +290,7 @@ class OAuth(AccessTest):
         controller, broker = (self.enterContext(Node(self.directory / str(number), settings, node_id=number)) for number in (1, 2))
         broker.properties |= {"process.roles": "broker", "listeners": f"PLAINTEXT://{broker.address}", "controller.quorum.voters": f"1@{controller.controller_address}"}
         for node in (controller, broker):
-            run("format", "--config", node.write_properties(), "--cluster-id", CLUSTER_ID).check_returncode()
+            node.format_squall()
             node.start_squall()
         controller.kill()  # so there are no more logins
         before = provider.requests.count("/token")

@@ -61,7 +61,7 @@ class LikeKafka(sasl_cases.SharedCases, unittest.TestCase):
     def start(cls, node, _java_options):
         cls.metrics_port = free_port()
         node.properties |= {"squall.metrics.port": cls.metrics_port, "squall.metrics.host": "127.0.0.1"}
-        run(PROGRAM, "format", "--config", node.write_properties(), "--cluster-id", CLUSTER_ID, *SCRAM_USERS).check_returncode()
+        node.format_squall(*SCRAM_USERS)
         node.start_squall()
 
     def metrics(self):
@@ -331,7 +331,7 @@ class ZooKeeperMode(unittest.TestCase):
 
         controller.properties |= {**shared, "process.roles": "controller", "listeners": f"CONTROLLER://{controller.controller_address}"}
         cluster_id = (brokers[0].data / "meta.properties").read_text().partition("cluster.id=")[2].split()[0]
-        run(PROGRAM, "format", "--config", controller.write_properties(), "--cluster-id", cluster_id).check_returncode()
+        controller.format_squall(cluster_id=cluster_id)
         controller.start_squall()
         self.assertTrue(until(lambda: "mirrored" in controller.output(), 120, 0.05), controller.output())
         produce(brokers[0], "after", [b"two"], *login)

@@ -124,7 +124,7 @@ class SecuredCluster(Cluster):
 
     def __init__(self, credentials):
         super().__init__(credentials.directory, combined=3)
-        self.credentials = credentials
+        self.credentials, self.format_options, self.start_seconds = credentials, credentials.format_options, 120
         self.config = {"default.replication.factor": 3, "min.insync.replicas": 2, "offsets.topic.num.partitions": 3,
                        "group.initial.rebalance.delay.ms": 0, "broker.heartbeat.interval.ms": 300, "broker.session.timeout.ms": 3000,
                        "replica.fetch.backoff.ms": 100}
@@ -144,13 +144,6 @@ class SecuredCluster(Cluster):
 
     def admin(self, api, version, /, node=None, **values):
         return self.credentials.call(node or next(one for one in self.nodes if one.alive), "admin", api, version, **values)
-
-    def start(self, seconds=120):
-        for node in self.nodes:
-            node.format(None, *self.credentials.format_options).check_returncode()
-            node.start()
-        self.wait_whole(seconds)
-        return self
 
     def is_whole(self, topic=None, partitions=0):
         assert all(node.alive for node in self.nodes), self.last_words()

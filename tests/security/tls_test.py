@@ -13,7 +13,7 @@ import unittest
 import urllib.request
 
 import tls_cases
-from apache_kafka import CLUSTER_ID, PROGRAM
+from apache_kafka import PROGRAM
 from certificates import Identity
 from cluster_harness import Cluster, until
 from harness import BUILD, BrokerTest, consume, kcat, needs_download, produce, skip_requested
@@ -37,7 +37,7 @@ def kcat_options(identity):
 class LikeKafka(tls_cases.SharedCases, unittest.TestCase):
     @staticmethod
     def start(node):
-        subprocess.run([PROGRAM, "format", "--config", node.write_properties(), "--cluster-id", CLUSTER_ID], check=True, capture_output=True, timeout=60)
+        node.format_squall()
         node.start_squall()
 
 

@@ -200,7 +200,7 @@ class Errors(TieredTest):
         return segment_sizes(self.broker.log_dir / f"{topic}-0")
 
     def wait_for_line(self, *phrases):
-        self.wait_for(f"a line has {phrases}", lambda: any(all(phrase in line for phrase in phrases) for line in self.broker.said))
+        self.wait_for(f"a line has {phrases}", lambda: any(all(phrase in line for phrase in phrases) for line in self.broker.output().splitlines()))
 
     def wait_for_retention_check(self):
         """An ordinary topic shows that retention has run since this call."""

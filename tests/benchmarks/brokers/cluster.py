@@ -7,13 +7,12 @@ import os
 import pathlib
 import re
 import shutil
-import subprocess
 import sys
 import time
 
 sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / folder) for folder in ("clients", "kafka", "security")]
 
-from apache_kafka import CLUSTER_ID, SINGLE_NODE, Node  # noqa: E402
+from apache_kafka import SINGLE_NODE, Node  # noqa: E402
 from certificates import Identity  # noqa: E402
 from kafka_comparison import KAFKA_OPTIONS  # noqa: E402
 from ports import free_port  # noqa: E402
@@ -83,9 +82,9 @@ class Cluster:
             identity = Identity(self.directory).issue("CN=broker")
             self.certificate = identity.trust_store
             self.properties |= identity.properties()
-        voters = ",".join(f"{node.id}@{node.controller_address}" for node in self.nodes)
         for node, tls_port in zip(self.nodes, self.tls_ports, strict=True):
-            node.properties |= {**self.properties, "controller.quorum.voters": voters}
+            node.properties |= self.properties
+            node.join(self.nodes)
             if self.tls:
                 node.properties["listeners"] += f",SSL://127.0.0.1:{tls_port}"
                 node.properties["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT"
@@ -94,8 +93,7 @@ class Cluster:
         if not self.program:
             node.format()
             return
-        result = subprocess.run([self.program, "format", "--config", node.write_properties(), "--cluster-id", CLUSTER_ID],
-                                capture_output=True, text=True, timeout=60, check=False)
+        result = node.format_squall(program=self.program, check=False)
         if result.returncode:
             raise BenchmarkError(f"cannot format node {node.id}: {result.stderr}")
 

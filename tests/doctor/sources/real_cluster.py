@@ -5,7 +5,6 @@ import itertools
 import json
 import logging
 import pathlib
-import subprocess
 import tempfile
 import threading
 import time
@@ -14,7 +13,7 @@ from run_doctor import blind_spots, findings, report
 
 # isort: split
 import confluent_kafka
-from apache_kafka import CLUSTER_ID, PROGRAM, Node
+from apache_kafka import CLUSTER_ID, Node
 from confluent_kafka import admin
 from ports import free_port
 from wire_codec import Client, squall_messages
@@ -84,15 +83,13 @@ class Cluster(contextlib.ExitStack):
 
     def launch(self, node):
         node.metrics_port = free_port()
-        node.properties |= {"controller.quorum.voters": f"1@{self.nodes[0].controller_address}", "min.insync.replicas": 2,
-                            "offsets.topic.replication.factor": 3, "transaction.state.log.replication.factor": 3,
+        node.properties |= {"min.insync.replicas": 2, "offsets.topic.replication.factor": 3, "transaction.state.log.replication.factor": 3,
                             "transaction.state.log.min.isr": 2, "broker.heartbeat.interval.ms": 500,
                             "log.index.size.max.bytes": 65536, "auto.create.topics.enable": "true"}
         # A stall of the test machine must not move the leaders, on which later tests rely.
         node.properties |= {"broker.session.timeout.ms": 300000, "replica.lag.time.max.ms": 300000}
-        if node.id != 1:
-            node.properties |= {"process.roles": "broker", "listeners": f"PLAINTEXT://{node.address}"}
-        subprocess.run([PROGRAM, "format", "--config", node.write_properties(), "--cluster-id", CLUSTER_ID], check=True, capture_output=True)
+        node.join(self.nodes[:1])
+        node.format_squall()
         self.start(node)
 
     def settings(self, more):

@@ -4,7 +4,6 @@ import contextlib
 import dataclasses
 import os
 import pathlib
-import signal
 import subprocess
 import sys
 import time
@@ -58,11 +57,10 @@ class Cluster(contextlib.ExitStack):
         super().__init__()
         self.directory, self.runs = directory, 0
         self.controller = self.enter_context(apache_kafka.Node(directory / "controller", settings, node_id=101))
-        self.controller.properties.update({"process.roles": "controller", "listeners": f"CONTROLLER://{self.controller.controller_address}"})
+        self.controller.join([self.controller], is_broker=False)
         self.brokers = {n: self.enter_context(apache_kafka.Node(directory / f"broker-{n}", settings, node_id=n)) for n in (1, 2, 3)}
         for broker in self.brokers.values():
-            broker.properties.update({"process.roles": "broker", "listeners": f"PLAINTEXT://{broker.address}",
-                                      "controller.quorum.voters": self.controller.properties["controller.quorum.voters"]})
+            broker.join([self.controller])
         self.bootstrap = ",".join(broker.address for broker in self.brokers.values())
 
     def start(self):
@@ -97,9 +95,9 @@ class Cluster(contextlib.ExitStack):
     def inject(self, incident, broker):
         """Returns when the broker serves again."""
         if incident.fault == "pause":
-            broker.process.send_signal(signal.SIGSTOP)
+            broker.pause()
             time.sleep(incident.fault_s)
-            broker.process.send_signal(signal.SIGCONT)
+            broker.resume()
         elif incident.fault == "rolling_restart":
             for one in self.brokers.values():
                 one.stop()

@@ -1,0 +1,126 @@
+"""Configures, formats, starts and stops the Squall, Kafka and ZooKeeper servers of all tests and benchmarks.
+
+A subclass supplies the properties. Every wait has a condition and a deadline.
+"""
+
+import contextlib
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import time
+
+BUILD = pathlib.Path(os.environ.get("SQUALL_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build"))
+PROGRAM = BUILD / "tools" / "squall-broker"
+CLUSTER_ID = "c3F1YWxsLWFuZC1rYWZrYQ"
+
+
+class ServerProcess:
+    """One server in a directory. It can be started and stopped any number of times. As a context manager it is killed on exit."""
+
+    keeps_earlier_output = False  # otherwise each start replaces the log
+    stop_seconds = 30
+
+    def __init__(self, directory):
+        self.directory = pathlib.Path(directory)
+        self.data = self.directory / "data"
+        self.log = self.directory / "log"
+        self.properties = {}
+        self.prefix = []  # of the command line
+        self.options = []  # at its end
+        self.process = None
+        self.paused = False
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.kill()
+
+    def all_properties(self):
+        return self.properties
+
+    def write_properties(self):
+        """Leaves out a property whose value is None, and returns the file's path."""
+        self.directory.mkdir(parents=True, exist_ok=True)
+        path = self.directory / "server.properties"
+        path.write_text("".join(f"{key}={value}\n" for key, value in self.all_properties().items() if value is not None))
+        return path
+
+    def format_squall(self, *options, cluster_id=CLUSTER_ID, program=PROGRAM, check=True):
+        result = subprocess.run([program, "format", "--config", self.write_properties(), "--cluster-id", cluster_id, *options],
+                                capture_output=True, text=True, timeout=60, check=False)
+        if check and result.returncode:
+            raise AssertionError(f"cannot format {self.directory}: {result.stderr}")
+        return result
+
+    def spawn(self, command, **popen):
+        with self.log.open("ab" if self.keeps_earlier_output else "wb") as output:
+            self.process = subprocess.Popen([*self.prefix, *command, *self.options], stdin=subprocess.DEVNULL, stdout=output,
+                                            stderr=subprocess.STDOUT, **popen)
+        self.paused = False
+
+    def launch(self, program=PROGRAM, **popen):
+        """Starts squall-broker without waiting for it."""
+        self.spawn([program, "--config", self.write_properties()], **popen)
+
+    def wait_until(self, what, condition, seconds=30):
+        """Fails as soon as the process has exited."""
+        started = time.monotonic()
+        while True:
+            was_alive = self.alive  # first, because it may meet the condition just before it exits
+            if condition():
+                return self
+            waited = time.monotonic() - started
+            if not was_alive or waited > seconds:
+                raise AssertionError(f"{self.directory}: no {what} (exit code {self.process.poll()}):\n{self.output()[-6000:]}")
+            time.sleep(min(0.002 + waited / 10, 0.2))
+
+    def wait_for_output(self, text, seconds=30):
+        return self.wait_until(repr(text), lambda: text in self.output(), seconds)
+
+    @property
+    def alive(self):
+        return self.process is not None and self.process.poll() is None
+
+    def output(self):
+        return self.log.read_text(errors="replace") if self.log.exists() else ""
+
+    def wait(self, seconds=30):
+        """Returns the exit code of a process that exits by itself."""
+        return self.process.wait(seconds)
+
+    def stop(self, seconds=None):
+        """Shuts the server down cleanly and returns its exit code: 0 for Squall, 143 for a JVM."""
+        self.process.terminate()
+        try:
+            return self.wait(seconds or self.stop_seconds)
+        except subprocess.TimeoutExpired as error:
+            error.add_note(self.output()[-6000:])
+            raise
+
+    def kill(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+        self.paused = False
+
+    def pause(self):
+        self.process.send_signal(signal.SIGSTOP)
+        self.paused = True
+
+    def resume(self):
+        self.process.send_signal(signal.SIGCONT)
+        self.paused = False
+
+    def memory_kib(self, field="VmHWM"):
+        return int(re.search(rf"(?m)^{field}:\s*(\d+)", pathlib.Path(f"/proc/{self.process.pid}/status").read_text())[1])
+
+    def descriptors(self, besides=None):
+        """Counts the open files, except those with the suffix `besides`."""
+        count = 0
+        for entry in pathlib.Path(f"/proc/{self.process.pid}/fd").iterdir():
+            with contextlib.suppress(FileNotFoundError):  # closed just now
+                count += besides is None or not str(entry.readlink()).endswith(besides)
+        return count

@@ -26,6 +26,7 @@ reports_sources = files(
   'run/seeds_impact.cc',
   'run/text.cc',
   'run/tier_report.cc',
+  'run/waiver_report.cc',
   'run_page/run_page.cc',
   'sweep/impact_summary.cc',
   'sweep/impact_text.cc',

@@ -20,17 +20,18 @@ constexpr std::int64_t syncs_per_segment_roll = 8;
 constexpr std::int64_t default_segment_bytes = std::int64_t{1} << 30;
 constexpr std::int64_t default_segment_ms = 604'800'000;
 
-std::int64_t partitions_in(const RunContext& run) {
+std::int64_t partitions_in(const Cluster& cluster) {
   std::int64_t partitions = 0;
-  for (const TopicPlan& topic : run.plan.topics) partitions += topic.partitions;
+  for (const TopicPlan& topic : cluster.plan.topics) partitions += topic.partitions;
   bool has_groups = false;
-  for (const WorkloadPlan& workload : run.plan.workloads) {
+  for (const WorkloadPlan& workload : cluster.plan.workloads) {
     if (workload.kind == WorkloadKind::admin) partitions += 4 * workload.topics * static_cast<std::int64_t>(workload.clients);
     has_groups = has_groups || workload.group || workload.transactions.is_pipeline() ||
                  std::ranges::count(workload.operations, AdminOperation::test_groups) > 0;
   }
-  if (has_groups && !run.servers.empty()) partitions += run.servers.front().config->integer("offsets.topic.num.partitions");
-  if (run.plan.uses_transaction_coordinator()) partitions += run.plan.transaction_state_partitions();
+  if (has_groups && !cluster.servers.empty())
+    partitions += cluster.servers.front().config->integer("offsets.topic.num.partitions");
+  if (cluster.plan.uses_transaction_coordinator()) partitions += cluster.plan.transaction_state_partitions();
   return partitions;
 }
 
@@ -51,69 +52,69 @@ bool is_disk_bound(const Plan& plan, const WorkloadPlan& workload) {
 }
 
 // The shortest time between two operations of the whole workload. Zero: it is not limited.
-Duration shortest_interval(const RunContext& run, const WorkloadPlan& workload) {
+Duration shortest_interval(const Cluster& cluster, const WorkloadPlan& workload) {
   Duration interval{workload.interval_ns};
   if (workload.schedule) {
     constexpr std::int64_t samples = 256;
     for (std::int64_t at = 0; at < samples; ++at) {
-      interval = std::min(interval, workload.schedule->interval_at(run.scenario.run.duration / samples * at));
+      interval = std::min(interval, workload.schedule->interval_at(cluster.scenario.run.duration / samples * at));
     }
   }
   return interval / static_cast<std::int64_t>(std::max<std::size_t>(workload.clients, 1));
 }
 
 // The time for which one operation occupies the busiest node, if that node has a replica of everything.
-Duration operation_cost(const RunContext& run, const WorkloadPlan& workload, const HardwareCosts& costs) {
+Duration operation_cost(const Cluster& cluster, const WorkloadPlan& workload, const HardwareCosts& costs) {
   if (workload.kind == WorkloadKind::admin) return steps_per_admin_operation * (costs.disk_sync + costs.cpu_partition);
   if (workload.kind == WorkloadKind::znodes) return costs.disk_sync + 4 * costs.cpu_request;
-  const std::int64_t copies = run.plan.replication_of(workload.topic) + std::ssize(run.plan.workloads);
+  const std::int64_t copies = cluster.plan.replication_of(workload.topic) + std::ssize(cluster.plan.workloads);
   const std::int64_t bytes = workload.record_size_max + 100;
   const Duration transfer = one_second * bytes / costs.bytes_per_second;
   const std::int64_t segment_bytes =
-      topic_number(run.plan, workload, "segment.bytes", "log.segment.bytes", default_segment_bytes);
-  const std::int64_t segment_ms = topic_number(run.plan, workload, "segment.ms", "log.roll.ms", default_segment_ms);
+      topic_number(cluster.plan, workload, "segment.bytes", "log.segment.bytes", default_segment_bytes);
+  const std::int64_t segment_ms = topic_number(cluster.plan, workload, "segment.ms", "log.roll.ms", default_segment_ms);
   const std::int64_t records_in_time = segment_ms < default_segment_ms && workload.interval_ns > 0
-                                           ? segment_ms * 1'000'000 / workload.interval_ns / partitions_in(run)
+                                           ? segment_ms * 1'000'000 / workload.interval_ns / partitions_in(cluster)
                                            : segment_bytes;
   const std::int64_t records_per_segment = std::max<std::int64_t>(1, std::min(segment_bytes / bytes, records_in_time));
   return copies * (costs.cpu_request + costs.cpu_record + transfer) +
          syncs_per_segment_roll * costs.disk_sync / records_per_segment +
-         (is_disk_bound(run.plan, workload) ? 2 * costs.disk_sync : Duration{});
+         (is_disk_bound(cluster.plan, workload) ? 2 * costs.disk_sync : Duration{});
 }
 
 // Whether the workloads and the servers' own periodic writes need less than half of the busiest node.
-bool is_light(const RunContext& run, const HardwareCosts& costs) {
+bool is_light(const Cluster& cluster, const HardwareCosts& costs) {
   constexpr std::int64_t whole = 1'000'000;
   std::int64_t used = 0;
   const auto add = [&](Duration cost, Duration interval) {
     used += cost >= interval ? whole : cost.count() * 1'000 / std::max<std::int64_t>(1, interval.count() / 1'000);
   };
-  for (const WorkloadPlan& workload : run.plan.workloads) {
+  for (const WorkloadPlan& workload : cluster.plan.workloads) {
     // Each record of a transaction may need a state record and a marker too.
     const std::int64_t writes = workload.kind == WorkloadKind::transactions
                                     ? 3 * std::min<std::int64_t>(workload.transactions.size.greatest(), 100'000) + 4
                                     : 1;
     if (workload.kind != WorkloadKind::consume)
-      add(writes * operation_cost(run, workload, costs), shortest_interval(run, workload));
+      add(writes * operation_cost(cluster, workload, costs), shortest_interval(cluster, workload));
   }
   for (const std::string_view key :
        {"metadata.max.idle.interval.ms", "replica.high.watermark.checkpoint.interval.ms",
         "log.flush.offset.checkpoint.interval.ms", "log.flush.start.offset.checkpoint.interval.ms"}) {
-    if (const Duration period = shortest_setting(run, key); period > Duration{}) add(3 * costs.disk_sync, period);
+    if (const Duration period = shortest_setting(cluster, key); period > Duration{}) add(3 * costs.disk_sync, period);
   }
-  return used < whole / 2 && partitions_in(run) <= partitions_judged_max;
+  return used < whole / 2 && partitions_in(cluster) <= partitions_judged_max;
 }
 
 // Whether no failure detector can fire in a healthy cluster.
-bool timeouts_have_room(const RunContext& run, const Allowances& bounds, const EnsembleTimers& ensemble) {
-  if (run.plan.ensemble > 0) {
+bool timeouts_have_room(const Cluster& cluster, const Allowances& bounds, const EnsembleTimers& ensemble) {
+  if (cluster.plan.ensemble > 0) {
     const bool sessions_fit = ensemble.session_shortest * 2 / 3 > ensemble.tick / 2 + 2 * bounds.response;
     if (!sessions_fit || ensemble.sync_limit <= ensemble.tick + bounds.response) return false;
   }
-  if (!run.plan.has_brokers()) return true;
-  const auto exceeds = [&](std::string_view key, Duration needed) { return shortest_setting(run, key) > needed; };
-  const Duration fetch_wait = longest_setting(run, "replica.fetch.wait.max.ms");
-  const Duration heartbeat = longest_setting(run, "broker.heartbeat.interval.ms");
+  if (!cluster.plan.has_brokers()) return true;
+  const auto exceeds = [&](std::string_view key, Duration needed) { return shortest_setting(cluster, key) > needed; };
+  const Duration fetch_wait = longest_setting(cluster, "replica.fetch.wait.max.ms");
+  const Duration heartbeat = longest_setting(cluster, "broker.heartbeat.interval.ms");
   return exceeds("broker.session.timeout.ms", std::max(heartbeat, bounds.response) + bounds.response) &&
          exceeds("controller.quorum.fetch.timeout.ms", bounds.response * 3 / 2) &&
          exceeds("controller.quorum.request.timeout.ms", bounds.response) &&
@@ -123,22 +124,22 @@ bool timeouts_have_room(const RunContext& run, const Allowances& bounds, const E
 
 }  // namespace
 
-Duration longest_setting(const RunContext& run, std::string_view key) {
+Duration longest_setting(const Cluster& cluster, std::string_view key) {
   constexpr std::int64_t day_ms = 86'400'000;  // keeps sums far from overflow
   std::int64_t longest = 0;
-  for (const ServerNode& server : run.servers) longest = std::max(longest, server.config->integer(key));
+  for (const ServerNode& server : cluster.servers) longest = std::max(longest, server.config->integer(key));
   return std::chrono::milliseconds{std::min(longest, day_ms)};
 }
 
-Duration shortest_setting(const RunContext& run, std::string_view key) {
-  std::int64_t shortest = to_ms(longest_setting(run, key));
-  for (const ServerNode& server : run.servers) shortest = std::min(shortest, server.config->integer(key));
+Duration shortest_setting(const Cluster& cluster, std::string_view key) {
+  std::int64_t shortest = to_ms(longest_setting(cluster, key));
+  for (const ServerNode& server : cluster.servers) shortest = std::min(shortest, server.config->integer(key));
   return std::chrono::milliseconds{shortest};
 }
 
-EnsembleTimers ensemble_timers(const RunContext& run) {
-  if (run.plan.ensemble == 0) return {};
-  const auto config = ensemble_config(run.scenario, run.plan, 1);
+EnsembleTimers ensemble_timers(const Cluster& cluster) {
+  if (cluster.plan.ensemble == 0) return {};
+  const auto config = ensemble_config(cluster.scenario, cluster.plan, 1);
   if (!config) return {};
   EnsembleTimers timers{.tick = config->tick_time,
                         .sync_limit = config->tick_time * config->sync_limit,
@@ -150,31 +151,31 @@ EnsembleTimers ensemble_timers(const RunContext& run) {
     timers.session_shortest = std::min(timers.session_shortest, negotiated);
     timers.session_longest = std::max(timers.session_longest, negotiated);
   };
-  for (const ServerNode& server : run.servers) add(server.config->milliseconds("zookeeper.session.timeout.ms"));
-  for (const WorkloadPlan& workload : run.plan.workloads) {
+  for (const ServerNode& server : cluster.servers) add(server.config->milliseconds("zookeeper.session.timeout.ms"));
+  for (const WorkloadPlan& workload : cluster.plan.workloads) {
     if (workload.kind == WorkloadKind::znodes) add(workload.session_timeout);
   }
   return timers;
 }
 
-Allowances allowances_of(const RunContext& run, const HardwareCosts& costs) {
-  const auto setting = [&](std::string_view key) { return longest_setting(run, key); };
+Allowances allowances_of(const Cluster& cluster, const HardwareCosts& costs) {
+  const auto setting = [&](std::string_view key) { return longest_setting(cluster, key); };
   const Duration step = costs.disk_sync + costs.round_trip + costs.cpu_request;
   Allowances bounds;
   bounds.response = response_floor + steps_per_request * step + 2 * setting("controller.quorum.append.linger.ms") +
-                    partitions_in(run) * (steps_per_partition * costs.disk_sync + costs.cpu_partition);
+                    partitions_in(cluster) * (steps_per_partition * costs.disk_sync + costs.cpu_partition);
   bounds.replication = bounds.response + 2 * (setting("replica.fetch.wait.max.ms") + setting("replica.fetch.backoff.ms"));
   const Duration election = setting("controller.quorum.fetch.timeout.ms") +
                             2 * setting("controller.quorum.election.timeout.ms") +
                             setting("controller.quorum.election.backoff.max.ms");
-  const EnsembleTimers ensemble = ensemble_timers(run);
+  const EnsembleTimers ensemble = ensemble_timers(cluster);
   // ZooKeeper's connections are not inspected, so its timeouts must expire in any case.
   const Duration ensemble_wait = std::max(ensemble.session_longest, ensemble.sync_limit) + 2 * ensemble.tick;
   bounds.settle = bounds.response + fixed_backoff_max +
                   std::max({bounds.replication, election, setting("broker.heartbeat.interval.ms"), ensemble_wait});
   bounds.aftermath_max = 2 * (bounds.settle + election + setting("broker.session.timeout.ms") + ensemble.init_limit +
                               setting("replica.lag.time.max.ms") + setting("squall.shutdown.grace.ms"));
-  bounds.has_room = is_light(run, costs) && timeouts_have_room(run, bounds, ensemble);
+  bounds.has_room = is_light(cluster, costs) && timeouts_have_room(cluster, bounds, ensemble);
   return bounds;
 }
 

@@ -65,12 +65,12 @@ std::vector<UsableVersions> usable_versions(const WorkloadPlan& workload) {
 
 }  // namespace
 
-client::ClusterOptions client_options(const RunContext& run, const ClientNode& node) {
-  const WorkloadPlan& workload = run.plan.workloads[node.workload];
-  client::ClusterOptions options = run.cluster_options(node.name, workload.request_timeout, &node);
+client::ClusterOptions client_options(const Cluster& cluster, const ClientNode& node) {
+  const WorkloadPlan& workload = cluster.plan.workloads[node.workload];
+  client::ClusterOptions options = cluster.cluster_options(node.name, workload.request_timeout, &node);
   apply_connection_settings(workload, options);
   if (!workload.random_versions) return options;
-  Random random = Random{run.seed}.fork("API versions").fork(node.name);
+  Random random = Random{cluster.seed}.fork("API versions").fork(node.name);
   for (const UsableVersions& usable : usable_versions(workload)) {
     const auto version = static_cast<std::int16_t>(random.between(usable.lowest, usable.highest));
     options.connection.version_limits.push_back({static_cast<std::int16_t>(usable.api), version});

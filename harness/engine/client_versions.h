@@ -2,12 +2,12 @@
 #pragma once
 
 #include "client/cluster.h"
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 
 namespace squall::scenarios {
 
 // The connection options of a client node. With `api_versions = "random"` they limit each API to a random version, which is
 // the same for the whole run, and new enough for the features that the workload uses and that the checks rely on.
-[[nodiscard]] client::ClusterOptions client_options(const RunContext& run, const ClientNode& node);
+[[nodiscard]] client::ClusterOptions client_options(const Cluster& cluster, const ClientNode& node);
 
 }  // namespace squall::scenarios

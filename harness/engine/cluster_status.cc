@@ -1,8 +1,8 @@
-// The queries of `RunContext` about the cluster's current metadata and availability.
+// The queries of `Cluster` about the cluster's current metadata and availability.
 #include <algorithm>
 #include <utility>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/engine/serve_check.h"
 #include "harness/targets/node_inspector.h"
 #include "raft/metadata/metadata_image.h"
@@ -31,14 +31,14 @@ bool has_placeholder_partition(const raft::MetadataImage& image) {
 }
 
 // According to the newest image of a server that has a process. True if there is no image.
-bool all_have_enough_in_sync(RunContext& run) {
-  if (!run.serve_check) run.serve_check = std::make_shared<ServeCheck>(serve_check_of(run.plan));
+bool all_have_enough_in_sync(Cluster& cluster) {
+  if (!cluster.serve_check) cluster.serve_check = std::make_shared<ServeCheck>(serve_check_of(cluster.plan));
   std::vector<NodeId> up;
-  for (const ServerNode& server : run.servers) {
-    if (run.is_up(server)) up.push_back(server.plan->id);
+  for (const ServerNode& server : cluster.servers) {
+    if (cluster.is_up(server)) up.push_back(server.plan->id);
   }
-  const auto newest = run.newest_image([&](const ServerNode& server) { return run.target.has_process(server.node); });
-  return newest == nullptr || run.serve_check->all_served(*newest, std::move(up));
+  const auto newest = cluster.newest_image([&](const ServerNode& server) { return cluster.target.has_process(server.node); });
+  return newest == nullptr || cluster.serve_check->all_served(*newest, std::move(up));
 }
 
 }  // namespace
@@ -49,18 +49,17 @@ std::shared_ptr<const raft::MetadataImage> at_no_offset(const raft::MetadataImag
   return same;
 }
 
-std::optional<std::int64_t> RunContext::broker_epoch(NodeId broker) const {
+std::optional<std::int64_t> Cluster::broker_epoch(NodeId broker) const {
   const auto image = newest_image();
   const raft::BrokerImage* registration = image == nullptr ? nullptr : image->brokers.get(broker);
   return registration == nullptr || inspector == nullptr ? std::nullopt : std::optional{registration->epoch};
 }
 
-std::shared_ptr<const raft::MetadataImage> RunContext::newest_image() const {
+std::shared_ptr<const raft::MetadataImage> Cluster::newest_image() const {
   return newest_image([this](const ServerNode& server) { return is_up(server); });
 }
 
-std::shared_ptr<const raft::MetadataImage> RunContext::newest_image(
-    const std::function<bool(const ServerNode&)>& counts) const {
+std::shared_ptr<const raft::MetadataImage> Cluster::newest_image(const std::function<bool(const ServerNode&)>& counts) const {
   if (inspector == nullptr) return view().polled_image();
   // In ZooKeeper mode the offsets of images are not comparable, and the controller updates its own image first.
   const NodeId first = znodes_decide ? view().active_controller() : no_node;
@@ -77,7 +76,7 @@ std::shared_ptr<const raft::MetadataImage> RunContext::newest_image(
   return newest;
 }
 
-bool RunContext::could_serve() {
+bool Cluster::could_serve() {
   if (!controllers_suffice()) return false;
   std::vector<bool> up;
   for (const ServerNode& server : servers) up.push_back(is_up(server));
@@ -88,14 +87,14 @@ bool RunContext::could_serve() {
   return served->by_all;
 }
 
-std::optional<Offset> RunContext::metadata_written() const {
+std::optional<Offset> Cluster::metadata_written() const {
   const NodeId active = view().active_controller();
   const auto found = std::ranges::find(servers, active, [](const ServerNode& one) { return one.plan->id; });
   const ServerInspector* process = found == servers.end() ? nullptr : inspect(*found);
   return process == nullptr ? std::nullopt : process->written_end();
 }
 
-bool RunContext::brokers_told_alike() const {
+bool Cluster::brokers_told_alike() const {
   std::vector<std::shared_ptr<const raft::MetadataImage>> images;
   for (const ServerNode& server : servers) {
     if (server.absent) continue;
@@ -110,7 +109,7 @@ bool RunContext::brokers_told_alike() const {
     const auto topic = images.front()->find(name);
     return topic == nullptr ? 0 : static_cast<std::int32_t>(topic->partitions.size());
   };
-  if (checks.metadata().lacks_partitions(announced)) return false;
+  if (lacks_partitions && lacks_partitions(announced)) return false;
   if (images == told.images) return told.alike;
   const auto first = at_no_offset(*images.front());
   const bool alike = !has_placeholder_partition(*first) && std::ranges::all_of(images, [&](const auto& image) {
@@ -120,7 +119,7 @@ bool RunContext::brokers_told_alike() const {
   return alike;
 }
 
-bool RunContext::brokers_have_heard(Offset end) const {
+bool Cluster::brokers_have_heard(Offset end) const {
   if (znodes_decide) return brokers_told_alike();
   return std::ranges::all_of(servers, [&](const ServerNode& one) {
     const ServerInspector* process = inspect(one);
@@ -128,17 +127,17 @@ bool RunContext::brokers_have_heard(Offset end) const {
   });
 }
 
-bool RunContext::has_active_controller() const {
+bool Cluster::has_active_controller() const {
   const NodeId active = view().active_controller();
   return std::ranges::any_of(servers, [&](const ServerNode& one) { return one.plan->id == active && is_up(one); });
 }
 
-bool RunContext::is_voter(const ServerNode& server, const std::vector<VoterView>& voters) const {
+bool Cluster::is_voter(const ServerNode& server, const std::vector<VoterView>& voters) const {
   const ServerInspector* process = inspect(server);
   return process != nullptr && std::ranges::find(voters, process->self()) != voters.end();
 }
 
-bool RunContext::controllers_suffice() const {
+bool Cluster::controllers_suffice() const {
   const auto up = [this](const auto& server) { return is_up(server); };
   // A migrating quorum also writes to ZooKeeper.
   const auto needs_znodes = [](const ServerNode& one) { return !one.absent && one.mode != MetadataMode::quorum; };
@@ -153,11 +152,11 @@ bool RunContext::controllers_suffice() const {
   return 2 * controllers > all;
 }
 
-bool RunContext::is_up(const EnsembleNode& server) const {
+bool Cluster::is_up(const EnsembleNode& server) const {
   return target.state(server.node) == ProcessState::running && (inspector == nullptr || inspect(server) != nullptr);
 }
 
-ZooKeeperView RunContext::status_of(const EnsembleNode& server) const {
+ZooKeeperView Cluster::status_of(const EnsembleNode& server) const {
   if (inspector == nullptr) return view().polled_zookeeper(server.node);
   const ZooKeeperInspector* process = inspect(server);
   if (process == nullptr) return {};
@@ -165,7 +164,7 @@ ZooKeeperView RunContext::status_of(const EnsembleNode& server) const {
   return {.serves = status.serves, .leads = status.role == ZooKeeperStatus::Role::leading, .epoch = status.epoch};
 }
 
-const EnsembleNode* RunContext::ensemble_leader() const {
+const EnsembleNode* Cluster::ensemble_leader() const {
   const EnsembleNode* leader = nullptr;
   std::int64_t newest_epoch = 0;
   for (const EnsembleNode& server : ensemble) {

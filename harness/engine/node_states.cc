@@ -7,7 +7,7 @@
 #include <tuple>
 
 #include "base/plural.h"
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/targets/node_inspector.h"
 
 namespace squall::scenarios {
@@ -23,18 +23,19 @@ std::string_view process_state(ProcessState state, bool serving) {
   return "";
 }
 
-std::string ensemble_text(const RunContext& run, const EnsembleNode& one) {
-  const ZooKeeperInspector* process = run.inspect(one);
-  if (process == nullptr) return std::string{process_state(run.target.state(one.node), false)};
+std::string ensemble_text(const Cluster& cluster, const EnsembleNode& one) {
+  const ZooKeeperInspector* process = cluster.inspect(one);
+  if (process == nullptr) return std::string{process_state(cluster.target.state(one.node), false)};
   const ZooKeeperStatus standing = process->status();
   using Role = ZooKeeperStatus::Role;
   const std::string role = standing.role == Role::looking ? "is electing a leader"
                            : standing.role == Role::leading
                                ? fmt::format("leads epoch {}", standing.epoch)
                                : fmt::format("follows server {} in epoch {}", standing.leader, standing.epoch);
-  return fmt::format("{}, {}; last applied zxid {:#x}, {}, {}, {}", process_state(run.target.state(one.node), standing.serves),
-                     role, standing.applied.value(), counted(standing.sessions, "session"),
-                     counted(standing.connections, "connection"), counted(standing.znodes, "znode"));
+  return fmt::format("{}, {}; last applied zxid {:#x}, {}, {}, {}",
+                     process_state(cluster.target.state(one.node), standing.serves), role, standing.applied.value(),
+                     counted(standing.sessions, "session"), counted(standing.connections, "connection"),
+                     counted(standing.znodes, "znode"));
 }
 
 std::string quorum_text(const QuorumStatus& standing) {
@@ -68,22 +69,23 @@ std::string_view stage_text(OpenRequest::Stage stage) {
   return "";
 }
 
-bool wants_no_answer(const RunContext& run, const OpenRequest& request) {
-  return request.api == "Produce" && std::ranges::any_of(run.clients, [&](const auto& client) {
-           return client->node == request.from && run.plan.workloads[client->workload].acks == "0";
+bool wants_no_answer(const Cluster& cluster, const OpenRequest& request) {
+  return request.api == "Produce" && std::ranges::any_of(cluster.clients, [&](const auto& client) {
+           return client->node == request.from && cluster.plan.workloads[client->workload].acks == "0";
          });
 }
 
-void add_waits(RunContext& run, std::vector<OpenRequest> requests, std::vector<NodeState>& states) {
+void add_waits(Cluster& cluster, std::vector<OpenRequest> requests, std::vector<NodeState>& states) {
   constexpr Duration usual = std::chrono::seconds{1};  // a Fetch waits for half of it when all is well
   constexpr std::size_t told_max = 20;
-  std::erase_if(requests, [&](const OpenRequest& one) { return run.now() - one.sent < usual || wants_no_answer(run, one); });
+  std::erase_if(requests,
+                [&](const OpenRequest& one) { return cluster.now() - one.sent < usual || wants_no_answer(cluster, one); });
   std::ranges::sort(requests, {}, [](const OpenRequest& one) { return std::tie(one.sent, one.from, one.to, one.api); });
   for (std::size_t at = 0; at < std::min(told_max, requests.size()); ++at) {
     const OpenRequest& one = requests[at];
-    states.push_back({run.node_names[one.from],
-                      fmt::format("waits for {}: its {} request, sent {} ago, {}", run.node_names[one.to], one.api,
-                                  show(run.now() - one.sent), stage_text(one.stage)),
+    states.push_back({cluster.node_names[one.from],
+                      fmt::format("waits for {}: its {} request, sent {} ago, {}", cluster.node_names[one.to], one.api,
+                                  show(cluster.now() - one.sent), stage_text(one.stage)),
                       {}});
   }
   if (requests.size() > told_max)
@@ -92,20 +94,20 @@ void add_waits(RunContext& run, std::vector<OpenRequest> requests, std::vector<N
 
 }  // namespace
 
-std::vector<NodeState> node_states(RunContext& run) {
+std::vector<NodeState> node_states(Cluster& cluster) {
   std::vector<NodeState> states;
   const auto add_server = [&](const ServerNode& server, const ClusterView& view) {
-    NodeState state{server.name, std::string{process_state(run.target.state(server.node), server.serving)}, {}};
-    if (const ServerInspector* process = run.inspect(server)) {
+    NodeState state{server.name, std::string{process_state(cluster.target.state(server.node), server.serving)}, {}};
+    if (const ServerInspector* process = cluster.inspect(server)) {
       if (const auto standing = process->quorum()) state.process += ", " + quorum_text(*standing);
       for (const auto& replica : process->replicas()) state.replicas.push_back(replica_text(replica, view));
     }
     states.push_back(std::move(state));
   };
-  for (const ServerNode& server : run.servers) add_server(server, run.view());
-  for (const ServerNode& server : run.destination.servers) add_server(server, *run.destination.view);
-  for (const EnsembleNode& one : run.ensemble) states.push_back({one.name, ensemble_text(run, one), {}});
-  if (const NodeInspector* inspector = run.target.inspector()) add_waits(run, inspector->open_requests(), states);
+  for (const ServerNode& server : cluster.servers) add_server(server, cluster.view());
+  for (const ServerNode& server : cluster.destination.servers) add_server(server, *cluster.destination.view);
+  for (const EnsembleNode& one : cluster.ensemble) states.push_back({one.name, ensemble_text(cluster, one), {}});
+  if (const NodeInspector* inspector = cluster.target.inspector()) add_waits(cluster, inspector->open_requests(), states);
   return states;
 }
 

@@ -6,7 +6,7 @@
 
 namespace squall::scenarios {
 
-struct RunContext;
+struct Cluster;
 
 struct NodeState {
   std::string node;
@@ -15,6 +15,6 @@ struct NodeState {
 };
 
 // Each server; then who waits for whom: the requests that have been open for longest, each under the name of its sender.
-[[nodiscard]] std::vector<NodeState> node_states(RunContext& run);
+[[nodiscard]] std::vector<NodeState> node_states(Cluster& cluster);
 
 }  // namespace squall::scenarios

@@ -28,62 +28,62 @@ bool is_process_stop(std::string_view kind) {
 
 }  // namespace
 
-QuietWatch::QuietWatch(RunContext& run, std::function<bool()> operator_busy)
-    : run_{run}, operator_busy_{std::move(operator_busy)} {
-  run_.quiet.set_probe([this] { return is_operating() || run_.target.fault_statistics().injected() != effects_.size(); });
+QuietWatch::QuietWatch(Cluster& cluster, QuietPeriods& quiet, std::function<bool()> operator_busy)
+    : cluster_{cluster}, quiet_{quiet}, operator_busy_{std::move(operator_busy)} {
+  quiet_.set_probe([this] { return is_operating() || cluster_.target.fault_statistics().injected() != effects_.size(); });
 }
 
 void QuietWatch::follow_settings() {
-  if (configs_ && std::ranges::equal(*configs_, run_.servers, {}, {}, &ServerNode::config)) return;
-  if (!configs_) costs_ = run_.target.hardware_costs();
+  if (configs_ && std::ranges::equal(*configs_, cluster_.servers, {}, {}, &ServerNode::config)) return;
+  if (!configs_) costs_ = cluster_.target.hardware_costs();
   configs_.emplace();
-  for (const ServerNode& server : run_.servers) configs_->push_back(server.config);
-  if (costs_ && run_.inspector != nullptr) run_.quiet.set_allowances(allowances_of(run_, *costs_));
+  for (const ServerNode& server : cluster_.servers) configs_->push_back(server.config);
+  if (costs_ && cluster_.inspector != nullptr) quiet_.set_allowances(allowances_of(cluster_, *costs_));
 }
 
 // A fault is active at least when it is injected and whenever it has an effect.
 void QuietWatch::follow_fault_statistics() {
-  const std::vector<FaultEntry>& faults = run_.target.fault_statistics().entries();
+  const std::vector<FaultEntry>& faults = cluster_.target.fault_statistics().entries();
   for (std::size_t at = 0; at < faults.size(); ++at) {
     const bool is_new = at == effects_.size();
     if (is_new) effects_.push_back(0);
     if (std::exchange(effects_[at], faults[at].effects) == faults[at].effects && !is_new) continue;
-    run_.quiet.disturb(run_.now(), !is_process_stop(faults[at].kind));
+    quiet_.disturb(cluster_.now(), !is_process_stop(faults[at].kind));
   }
 }
 
 bool QuietWatch::is_healthy() const {
-  for (const EnsembleNode& server : run_.ensemble) {
-    if (!run_.is_up(server) || !run_.inspect(server)->status().serves) return false;
+  for (const EnsembleNode& server : cluster_.ensemble) {
+    if (!cluster_.is_up(server) || !cluster_.inspect(server)->status().serves) return false;
   }
-  if (!run_.plan.has_brokers()) return true;
-  const auto image = run_.newest_image();
-  if (image == nullptr || !run_.has_active_controller()) return false;
-  const NodeId controller = run_.view().active_controller();
-  for (const ServerNode& server : run_.servers) {
+  if (!cluster_.plan.has_brokers()) return true;
+  const auto image = cluster_.newest_image();
+  if (image == nullptr || !cluster_.has_active_controller()) return false;
+  const NodeId controller = cluster_.view().active_controller();
+  for (const ServerNode& server : cluster_.servers) {
     if (server.absent) continue;
-    const ServerInspector* process = run_.inspect(server);
-    if (process == nullptr || !server.serving || server.dir_failed || !run_.is_up(server)) return false;
+    const ServerInspector* process = cluster_.inspect(server);
+    if (process == nullptr || !server.serving || server.dir_failed || !cluster_.is_up(server)) return false;
     if (server.plan->is_broker && !image->is_active(server.plan->id)) return false;
-    if (!run_.znodes_decide && process->quorum_leader() != controller) return false;
+    if (!cluster_.znodes_decide && process->quorum_leader() != controller) return false;
   }
   return has_full_isr_everywhere(*image);
 }
 
 // A Produce with acks=0 never gets a response, and a member may wait for its group for minutes.
 bool QuietWatch::is_drained() const {
-  return std::ranges::none_of(run_.inspector->open_requests(), [&](const OpenRequest& request) {
+  return std::ranges::none_of(cluster_.inspector->open_requests(), [&](const OpenRequest& request) {
     const bool may_stay_open = request.api == "Produce" || request.api == "JoinGroup" || request.api == "SyncGroup";
     const bool exempt = may_stay_open && request.stage == OpenRequest::Stage::unanswered;
-    return request.sent <= run_.quiet.disturbed_until() && !exempt;
+    return request.sent <= quiet_.disturbed_until() && !exempt;
   });
 }
 
 void QuietWatch::sample() {
   follow_settings();
   follow_fault_statistics();
-  if (is_operating()) run_.quiet.disturb(run_.now(), true);
-  if (run_.quiet.in_aftermath(run_.now())) run_.quiet.sample(run_.now(), is_healthy(), is_drained());
+  if (is_operating()) quiet_.disturb(cluster_.now(), true);
+  if (quiet_.in_aftermath(cluster_.now())) quiet_.sample(cluster_.now(), is_healthy(), is_drained());
 }
 
 }  // namespace squall::scenarios

@@ -1,4 +1,4 @@
-// Feeds `RunContext::quiet` with what the fault scheduler does not report: operator steps, faults that only the target's fault
+// Feeds `QuietPeriods` with what the fault scheduler does not report: operator steps, faults that only the target's fault
 // statistics show, and the health of the cluster during an aftermath.
 #pragma once
 
@@ -7,14 +7,15 @@
 #include <optional>
 #include <vector>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
+#include "harness/model/quiet_periods.h"
 
 namespace squall::scenarios {
 
 class QuietWatch {
  public:
   // `operator_busy` returns whether an operator step or a migration is in progress.
-  QuietWatch(RunContext& run, std::function<bool()> operator_busy);
+  QuietWatch(Cluster& cluster, QuietPeriods& quiet, std::function<bool()> operator_busy);
   QuietWatch(const QuietWatch&) = delete;
   QuietWatch& operator=(const QuietWatch&) = delete;
 
@@ -22,13 +23,14 @@ class QuietWatch {
   void sample();
 
  private:
-  [[nodiscard]] bool is_operating() const { return run_.voter_changes > 0 || operator_busy_(); }
+  [[nodiscard]] bool is_operating() const { return cluster_.voter_changes > 0 || operator_busy_(); }
   void follow_settings();
   void follow_fault_statistics();
   [[nodiscard]] bool is_healthy() const;
   [[nodiscard]] bool is_drained() const;
 
-  RunContext& run_;
+  Cluster& cluster_;
+  QuietPeriods& quiet_;
   std::function<bool()> operator_busy_;
   std::optional<HardwareCosts> costs_;
   std::optional<std::vector<std::shared_ptr<const broker::BrokerConfig>>> configs_;  // from which the allowances were derived

@@ -4,28 +4,37 @@
 #include <memory>
 #include <utility>
 
+#include "harness/engine/engine_checks.h"
+#include "harness/verdict/check.h"
+
 namespace squall::scenarios {
 
+Duration set_up_limit(const Plan& plan) {
+  std::int64_t partitions = 0;
+  for (const TopicPlan& topic : plan.topics) partitions += topic.partitions;
+  return std::chrono::seconds{60} + partitions * std::chrono::milliseconds{1};
+}
+
 void RunDriver::stop() {
-  stopped_ = true;
-  run_.target.stop();
+  state_.stopped = true;
+  cluster_.target.stop();
 }
 
 void RunDriver::interrupt() {
   stop();
-  interrupted_ = true;
+  state_.interrupted = true;
 }
 
 bool RunDriver::run_until(std::string_view phase, Instant limit, const std::function<bool()>& done) {
-  while (!stopped_ && !(done && done()) && run_.now() < limit) {
-    Instant step_end = std::min(limit, run_.now() + step);
-    if (options_.until) step_end = std::min(step_end, Instant{*options_.until});
-    if (run_.target.run_until(step_end, done) == RunOutcome::livelock) {
-      run_.checks.report({"time_moves", "livelock: virtual time did not advance for millions of steps", run_.now()});
+  const auto until = [this] {
+    return state_.until != nullptr && *state_.until ? Instant{state_.until->value_or(Duration{})} : end_of_time;
+  };
+  while (!stopped() && !(done && done()) && cluster_.now() < limit) {
+    if (cluster_.target.run_until(std::min({limit, cluster_.now() + step, until()}), done) == RunOutcome::livelock) {
+      Check{checks_, time_moves_check}.fail("livelock", {}, "livelock: virtual time did not advance for millions of steps");
     }
-    after_step_();
-    if (options_.progress) options_.progress({phase, run_.now(), limit, run_.checks.tally()});
-    if (options_.until && run_.now() >= Instant{*options_.until}) interrupt();
+    state_.after_step(phase, limit);
+    if (cluster_.now() >= until()) interrupt();
   }
   return done && done();
 }
@@ -36,17 +45,17 @@ void RunDriver::start_control_client() {
     control_main_ = world.current_fiber();
     while (!control_stop_requested_) world.park();
   };
-  run_.target.start_client(run_.control, "control", main, [this] {
+  cluster_.target.start_client(cluster_.control, "control", main, [this] {
     control_stop_requested_ = true;
-    run_.control_world().unpark(control_main_);
+    cluster_.control_world().unpark(control_main_);
   });
 }
 
 bool RunDriver::run_control_task(std::string_view phase, Duration limit, std::function<void(runtime::World&, Instant)> task) {
   const auto done = std::make_shared<bool>(false);  // not on the stack: the task may outlive this call
-  const Instant deadline = run_.now() + limit;
-  if (!run_.target.has_process(run_.control)) start_control_client();
-  runtime::World& world = run_.control_world();
+  const Instant deadline = cluster_.now() + limit;
+  if (!cluster_.target.has_process(cluster_.control)) start_control_client();
+  runtime::World& world = cluster_.control_world();
   world.spawn("control-task", [&world, done, limit, task = std::move(task)] {
     task(world, world.now() + limit);
     *done = true;

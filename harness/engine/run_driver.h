@@ -4,18 +4,24 @@
 #include <functional>
 #include <string_view>
 
-#include "harness/engine/context.h"
-#include "harness/runner/runner.h"
+#include "harness/engine/cluster.h"
+#include "harness/verdict/check_list.h"
 
 namespace squall::scenarios {
+
+// How long the harness waits for processes to stop and for clients to catch up.
+inline constexpr Duration stop_limit = std::chrono::seconds{90};
+// How long it waits for replicas to converge.
+inline constexpr Duration settle_limit = std::chrono::seconds{30};
+inline constexpr Duration final_read_limit = std::chrono::seconds{120};
+// Controllers create partitions one by one, in ZooKeeper mode with one write each.
+[[nodiscard]] Duration set_up_limit(const Plan& plan);
 
 class RunDriver {
  public:
   static constexpr Duration step = std::chrono::milliseconds{100};
 
-  // `after_step` is called after each step.
-  RunDriver(RunContext& run, const RunnerOptions& options, std::function<void()> after_step)
-      : run_{run}, options_{options}, after_step_{std::move(after_step)} {}
+  RunDriver(Cluster& cluster, CheckList& checks, RunState& state) : cluster_{cluster}, checks_{checks}, state_{state} {}
 
   // Runs until `done` (may be empty) is true, the run is stopped, or `limit`. Returns whether `done` is true.
   // `phase` is shown as progress.
@@ -28,17 +34,15 @@ class RunDriver {
   void stop();
   // Ends the run because the options ask for it.
   void interrupt();
-  [[nodiscard]] bool stopped() const { return stopped_; }
-  [[nodiscard]] bool interrupted() const { return interrupted_; }
+  [[nodiscard]] bool stopped() const { return state_.stopped; }
+  [[nodiscard]] bool interrupted() const { return state_.interrupted; }
 
  private:
   void start_control_client();
 
-  RunContext& run_;
-  const RunnerOptions& options_;
-  std::function<void()> after_step_;
-  bool stopped_ = false;
-  bool interrupted_ = false;
+  Cluster& cluster_;
+  CheckList& checks_;
+  RunState& state_;
   bool control_stop_requested_ = false;
   runtime::FiberId control_main_;
 };

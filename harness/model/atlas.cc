@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "base/config_text.h"
-#include "harness/runner/node_checks.h"
 #include "protocol/internal_topics.h"
 
 namespace squall::scenarios {
@@ -63,8 +62,8 @@ Instant Atlas::flushes_timely_until(NodeId server, Instant now, Duration interva
 }
 
 const PartitionView* Atlas::seen(PartitionId id) {
-  const PartitionHistory& history = checks_.history().partition(id);
-  if (id >= last_seen_.size()) last_seen_.resize(checks_.history().size());
+  const PartitionHistory& history = history_.partition(id);
+  if (id >= last_seen_.size()) last_seen_.resize(history_.size());
   std::optional<PartitionView>& last = last_seen_[id];
   auto now = view_ == nullptr ? std::nullopt : view_->partition(history.topic(), history.partition());
   if (now && last &&
@@ -100,7 +99,7 @@ bool Atlas::another_is_clean(PartitionId id, const PartitionView& partition, Nod
 
 void Atlas::excuse(PartitionId id, std::int64_t floor, std::string_view reason, Instant until) {
   if (floor != INT64_MAX) waived_[reason].insert(id);
-  checks_.history().partition(id).excuse(floor, until);
+  history_.partition(id).excuse(floor, until);
   // Other records may take the offsets from here on, so what a harmed replica kept above them no longer counts.
   for (auto at = unclean_.lower_bound({id, no_node}); at != unclean_.end() && at->first.first == id; ++at) {
     at->second.floor = std::min(at->second.floor, floor);
@@ -113,7 +112,7 @@ bool Atlas::is_controller(NodeId server) const {
 }
 
 bool Atlas::has_deposed_leader(PartitionId id) const {
-  const PartitionHistory& history = checks_.history().partition(id);
+  const PartitionHistory& history = history_.partition(id);
   if (view_ == nullptr) return false;
   const auto started = started_epochs_.find(id);
   return view_->has_deposed_leader(history.topic(), history.partition()) ||
@@ -125,7 +124,7 @@ bool Atlas::may_serve_lost_records(PartitionId id) const {
   if (has_deposed_leader(id)) return true;
   const auto lossy = lossy_epochs_.find(id);
   if (view_ == nullptr || lossy == lossy_epochs_.end()) return false;
-  const PartitionHistory& history = checks_.history().partition(id);
+  const PartitionHistory& history = history_.partition(id);
   return !protocol::is_internal_topic(history.topic()) && plan_.may_read_from_followers() &&
          plan_.broker_value("replica.selector.class") &&
          view_->has_replica_before(history.topic(), history.partition(), lossy->second);
@@ -140,14 +139,22 @@ void Atlas::lose_metadata_with(NodeId server) {
   if (!is_controller(server)) return;
   lost_controllers_.insert(server);
   if (2 * static_cast<std::int64_t>(lost_controllers_.size()) < plan_.controller_count()) return;
-  checks_.metadata().forget_all();
-  checks_.nodes().identity->forget();
-  checks_.forget_metadata();
+  is_metadata_destroyed_ = true;
+  for (const auto& listener : on_destroyed_) listener();
   // With its metadata a topic may be gone, and be made anew.
-  for (PartitionId id = 0; id < checks_.history().size(); ++id) {
+  for (PartitionId id = 0; id < history_.size(); ++id) {
     damaged_.insert(id);
     excuse(id, 0, "the metadata was wiped or corrupted, so the topic may be gone");
   }
+}
+
+void Atlas::forget_metadata_of(NodeId server) {
+  for (const auto& listener : on_forgotten_) listener(std::ranges::find(plan_.servers, server, &ServerPlan::id)->name);
+}
+
+void Atlas::znodes_lost(bool is_corrupt) {
+  are_znodes_lost_ = true;
+  for (const auto& listener : on_znodes_lost_) listener(is_corrupt);
 }
 
 void Atlas::starts_epoch(PartitionId id, LeaderEpoch epoch) {
@@ -166,7 +173,7 @@ void Atlas::waive_late_leader(PartitionId id, LeaderEpoch epoch) {
   const auto lossy = lossy_epochs_.find(id);
   if (epoch == no_epoch || lossy == lossy_epochs_.end() || lossy->second <= epoch) return;
   unclean_elections_.insert(id);
-  excuse(id, checks_.history().partition(id).excused_from(), "a leader started its epoch after an election that lost records");
+  excuse(id, history_.partition(id).excused_from(), "a leader started its epoch after an election that lost records");
 }
 
 void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean, const std::function<std::int64_t()>& high_watermark,
@@ -176,7 +183,7 @@ void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean, cons
   if (damaged_.contains(id)) return;
   if (unlocated_damage_.contains(leader)) return waive_corrupt(id);
   if (!partition) return;
-  PartitionHistory& history = checks_.history().partition(id);
+  PartitionHistory& history = history_.partition(id);
   // A reassignment may have left one replica of several.
   if (partition->replicas.size() < 2 && plan_.replication_of(history.topic()) < 2) return;
   waive_late_leader(id, epoch);
@@ -209,7 +216,7 @@ void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean, cons
 void Atlas::note_electable(Instant now) {
   if (!plan_.broker_value("log.flush.scheduler.interval.ms")) return;
   std::map<Replica, Instant> electable;
-  for (PartitionId id = 0; id < checks_.history().size(); ++id) {
+  for (PartitionId id = 0; id < history_.size(); ++id) {
     const PartitionView* const partition = seen(id);
     if (partition == nullptr) continue;
     for (const std::vector<NodeId>* replicas : {&partition->in_sync, &partition->eligible}) {
@@ -224,7 +231,7 @@ void Atlas::note_electable(Instant now) {
 
 // A replica that has only just caught up got old records late, and its flush interval counts from then.
 std::int64_t Atlas::promised_by(PartitionId id, NodeId server, Instant now) const {
-  const PartitionHistory& history = checks_.history().partition(id);
+  const PartitionHistory& history = history_.partition(id);
   const FlushPolicy policy = policy_of(history.topic());
   if (!policy.interval || failed_syncs_.contains(server)) return promised(history, now, std::nullopt);
   const Instant timely = flushes_timely_until(server, now, *policy.interval);
@@ -240,14 +247,14 @@ bool Atlas::may_have_unseen_unclean_election(PartitionId id) {
   if (view_ == nullptr || view_->polled_image() == nullptr) return false;
   const PartitionView* const partition = seen(id);
   return partition != nullptr && partition->in_sync.size() < partition->replicas.size() &&
-         may_elect_uncleanly(checks_.history().partition(id).topic());
+         may_elect_uncleanly(history_.partition(id).topic());
 }
 
 void Atlas::waive_unseen_unclean_elections() {
   if (view_ == nullptr || view_->polled_image() == nullptr) return;
-  for (PartitionId id = 0; id < checks_.history().size(); ++id) {
+  for (PartitionId id = 0; id < history_.size(); ++id) {
     if (!may_have_unseen_unclean_election(id) || !unclean_elections_.insert(id).second) continue;
-    checks_.history().partition(id).excuse_deletions(0);
+    history_.partition(id).excuse_deletions(0);
     excuse(id, 0, "an unclean leader election may lose any earlier record");
   }
 }
@@ -263,14 +270,14 @@ void Atlas::look(Instant now) {
     const auto partition = seen(replica.first);
     if (partition == nullptr || !unclean.served) return false;  // `seen` may have reset it
     // While the controllers are down, the newest image may predate an election, and still list the replica.
-    if (checks_.history().partition(replica.first).superseded_at(partition->leader_epoch.value()) != end_of_time) return false;
+    if (history_.partition(replica.first).superseded_at(partition->leader_epoch.value()) != end_of_time) return false;
     if (std::pair{partition->leader_epoch, partition->partition_epoch} < unclean.newest_view) return false;
     if (unclean.harmed_in >= 0 && partition->partition_epoch == unclean.harmed_in) return false;  // the ISR is unchanged
     return partition->leader != no_node && partition->leader != replica.second &&
            std::ranges::find(partition->in_sync, replica.second) != partition->in_sync.end();
   });
   std::erase_if(unclean_elections_, [&](PartitionId id) {
-    PartitionHistory& history = checks_.history().partition(id);
+    PartitionHistory& history = history_.partition(id);
     if (may_serve_lost_records(id) || may_have_unseen_unclean_election(id) || unseen_lossy_elections_.contains(id))
       return false;
     const auto waits = [&](const auto& one) { return one.second.contains(id); };
@@ -283,10 +290,10 @@ bool Atlas::has_last_copy(Harm harm, const ServerPlan& server, Instant now) {
   if (harm == Harm::none) return false;
   const std::int64_t lost = std::ssize(lost_controllers_) + (lost_controllers_.contains(server.id) ? 0 : 1);
   if (harm == Harm::stored && server.is_controller && 2 * lost >= plan_.controller_count()) return true;
-  for (PartitionId id = 0; id < checks_.history().size(); ++id) {
+  for (PartitionId id = 0; id < history_.size(); ++id) {
     const PartitionView* const partition = seen(id);
     if (partition == nullptr || std::ranges::count(partition->replicas, server.id) == 0) continue;
-    const PartitionHistory& history = checks_.history().partition(id);
+    const PartitionHistory& history = history_.partition(id);
     if (harm == Harm::unsynced && policy_of(history.topic()).messages == 1 && flush_policy_applies(history, now)) continue;
     if (!another_is_clean(id, *partition, server.id, now)) return true;
   }
@@ -299,16 +306,16 @@ void Atlas::struck(Harm harm, NodeId server, Instant now, const std::function<Su
   // Who may not vote does not wait for its disk: of what it has replayed a power cut may take the end.
   const bool forgets = plan != plan_.servers.end() && (harm == Harm::stored || !plan->is_controller);
   if (forgets) forgetful_servers_.insert(server);
-  if (forgets) checks_.nodes().never_truncated->forget(plan->name);
+  if (forgets) forget_metadata_of(server);
   if (harm == Harm::stored) {
     wipes_.insert(server);
     controller_wiped_ = controller_wiped_ || is_controller(server);
     lose_metadata_with(server);
   }
   // The server may be the only one that has the newest metadata.
-  for (PartitionId id = 0; id < checks_.history().size(); ++id) (void)seen(id);
+  for (PartitionId id = 0; id < history_.size(); ++id) (void)seen(id);
   const Survivors survivors = cut_power ? cut_power() : Survivors{};
-  for (PartitionId id = 0; id < checks_.history().size(); ++id) {
+  for (PartitionId id = 0; id < history_.size(); ++id) {
     const auto survivor = survivors.find(id);
     harm_replica(id, server, harm, survivor == survivors.end() ? Survivor{} : survivor->second, now);
   }
@@ -316,7 +323,7 @@ void Atlas::struck(Harm harm, NodeId server, Instant now, const std::function<Su
 
 // The survey does not cover the log start offset, which a power cut may also take back.
 bool Atlas::is_as_after_a_crash(PartitionId id, NodeId server, const Survivor& survivor) const {
-  const PartitionHistory& history = checks_.history().partition(id);
+  const PartitionHistory& history = history_.partition(id);
   return survivor.intact && !damaged_.contains(id) && !unclean_.contains({id, server}) && history.deletable_below() == 0 &&
          !plan_.has_retention(history.topic());
 }
@@ -333,7 +340,7 @@ std::int64_t Atlas::kept_by_electable(PartitionId id, const PartitionView& parti
 }
 
 void Atlas::harm_replica(PartitionId id, NodeId server, Harm harm, const Survivor& survivor, Instant now) {
-  PartitionHistory& history = checks_.history().partition(id);
+  PartitionHistory& history = history_.partition(id);
   const std::optional<PartitionView>& partition = last_seen_[id];
   const auto is_in = [server](const std::vector<NodeId>& nodes) { return std::ranges::count(nodes, server) > 0; };
   if ((partition && !is_in(partition->replicas)) || is_as_after_a_crash(id, server, survivor)) return;
@@ -368,7 +375,7 @@ void Atlas::damaged(NodeId server) {
   controller_corrupted_ = controller_corrupted_ || is_controller(server);
   has_misleading_controller_ = has_misleading_controller_ || is_controller(server);
   lose_metadata_with(server);
-  for (PartitionId id = 0; id < checks_.history().size(); ++id) {
+  for (PartitionId id = 0; id < history_.size(); ++id) {
     const auto partition = seen(id);
     if (partition && std::ranges::find(partition->replicas, server) == partition->replicas.end()) continue;
     // A follower's corruption reaches no client until it is elected.
@@ -396,7 +403,7 @@ void Atlas::recovered(NodeId server, Instant now) {
   // Damage to what is stored comes to light at any time later.
   for (const PartitionId id : waiting->second) {
     if (damaged_.contains(id)) continue;
-    PartitionHistory& history = checks_.history().partition(id);
+    PartitionHistory& history = history_.partition(id);
     // A deposed leader still serves the lost records. `look` ends the waiver once it has stepped down.
     if (has_deposed_leader(id)) unclean_elections_.insert(id);
     if (!unclean_elections_.contains(id)) history.end_excuse(now);

@@ -43,10 +43,11 @@
 #include <utility>
 #include <vector>
 
-#include "harness/runner/check_set.h"
+#include "harness/model/history.h"
 #include "harness/scenario/plan/plan.h"
 #include "harness/targets/cluster_view.h"
 #include "harness/targets/stored_damage.h"
+#include "harness/verdict/check_list.h"
 
 namespace squall::scenarios {
 
@@ -64,7 +65,17 @@ using Survivors = std::map<PartitionId, Survivor>;
 
 class Atlas {
  public:
-  Atlas(const Plan& plan, CheckSet& checks) : plan_{plan}, checks_{checks} {}
+  Atlas(const Plan& plan, History& history, CheckList& checks) : plan_{plan}, history_{history}, checks_{checks} {}
+
+  // Whether at least half of the controllers were wiped or corrupted at once.
+  [[nodiscard]] bool metadata_destroyed() const { return is_metadata_destroyed_; }
+  void on_metadata_destroyed(std::function<void()> listener) { on_destroyed_.push_back(std::move(listener)); }
+  // The server with this name may have lost metadata that it had replayed.
+  void on_metadata_forgotten(std::function<void(const std::string&)> listener) { on_forgotten_.push_back(std::move(listener)); }
+  // A fault has wiped or corrupted the disk of a ZooKeeper server.
+  void znodes_lost(bool is_corrupt);
+  [[nodiscard]] bool are_znodes_lost() const { return are_znodes_lost_; }
+  void on_znodes_lost(std::function<void(bool is_corrupt)> listener) { on_znodes_lost_.push_back(std::move(listener)); }
 
   // Who is in sync is seen through `view`, which outlives the atlas.
   void look_through(const ClusterView& view) { view_ = &view; }
@@ -224,12 +235,19 @@ class Atlas {
   void note_lossy_election(PartitionId id, LeaderEpoch epoch);
   void waive_late_leader(PartitionId id, LeaderEpoch epoch);
   void lose_metadata_with(NodeId server);
+  void forget_metadata_of(NodeId server);
   void waive_corrupt(PartitionId id);
   // `reason` is a literal.
   void excuse(PartitionId id, std::int64_t floor, std::string_view reason, Instant until = end_of_time);
 
   const Plan& plan_;
-  CheckSet& checks_;
+  History& history_;
+  CheckList& checks_;
+  std::vector<std::function<void()>> on_destroyed_;
+  std::vector<std::function<void(const std::string&)>> on_forgotten_;
+  std::vector<std::function<void(bool)>> on_znodes_lost_;
+  bool is_metadata_destroyed_ = false;
+  bool are_znodes_lost_ = false;
   const ClusterView* view_ = nullptr;
   bool controller_wiped_ = false;
   bool controller_corrupted_ = false;

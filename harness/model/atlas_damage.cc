@@ -41,8 +41,8 @@ void Atlas::damaged_at(NodeId server, StoredDamage damage, Offset committed, Ins
     if (is_controller(server) && (log.damage.is_in_epoch || log.damage.is_outside_batches)) has_misleading_controller_ = true;
     lose_metadata_with(server);
   } else if (const auto name = log::parse_directory_name(log.damage.log);
-             name && checks_.history().find(name->topic, name->partition.value()) != nullptr) {
-    log.partition = checks_.history().partition_id(name->topic, name->partition.value());
+             name && history_.find(name->topic, name->partition.value()) != nullptr) {
+    log.partition = history_.partition_id(name->topic, name->partition.value());
     was_damaged_.insert(*log.partition);
   } else {
     // The atlas does not follow the replicas of the admin clients' own topics.
@@ -105,6 +105,7 @@ void Atlas::log_starts_at(NodeId server, std::string_view log, Offset start) {
 
 void Atlas::launched(NodeId server) {
   starting_.insert(server);
+  if (had_metadata_damage(server)) forget_metadata_of(server);
   for (DamagedLog& log : damaged_logs_) {
     if (log.server != server) continue;
     log.was_restarted = true;
@@ -156,8 +157,8 @@ bool Atlas::is_unrepaired(NodeId server, std::string_view log) const {
   const auto name = log::parse_directory_name(log);
   if (unlocated_damage_.empty() || !name || log == raft::metadata_log_name) return false;
   // The atlas does not know the replicas of a partition without a history.
-  return checks_.history().find(name->topic, name->partition.value()) == nullptr ||
-         damaged_.contains(checks_.history().partition_id(name->topic, name->partition.value()));
+  return history_.find(name->topic, name->partition.value()) == nullptr ||
+         damaged_.contains(history_.partition_id(name->topic, name->partition.value()));
 }
 
 std::vector<std::pair<NodeId, StoredDamage>> Atlas::repairable_corruption() const {
@@ -210,7 +211,7 @@ bool Atlas::is_repaired(const DamagedLog& log, Instant now) {
   if (lists_node(partition->in_sync, log.server))
     return partition->in_sync.size() > 1 && log.served && now >= *log.served + stale_for;
   return log.served && partition->leader != no_node && !lists_node(partition->eligible, log.server) &&
-         !may_elect_uncleanly(checks_.history().partition(*log.partition).topic());
+         !may_elect_uncleanly(history_.partition(*log.partition).topic());
 }
 
 void Atlas::review_damage(Instant now) {

@@ -27,7 +27,7 @@ void Atlas::waive_unseen_lossy_elections(const HealthTest& is_healthy) {
     if (may_elect_wiped_replica(id, *partition, is_healthy)) {
       if (unseen_lossy_elections_.insert(id).second) {
         unclean_elections_.insert(id);
-        checks_.history().partition(id).excuse_deletions(0);
+        history_.partition(id).excuse_deletions(0);
         excuse(id, 0, "a wiped replica could be elected, because no intact in-sync replica was available");
       }
     } else if (partition->in_sync.size() == partition->replicas.size() &&

@@ -53,7 +53,7 @@ void PartitionHistory::note_preload(const PreloadedRecords& records, Instant at)
 
 void PartitionHistory::note_verified_preload(std::int64_t from, std::int64_t to) {
   // The final read decides about an offset that another record has had.
-  for (std::int64_t offset = from; offset < to; offset = std::min(origins_.run_end(offset), same_flags_end(offset))) {
+  for (std::int64_t offset = from; offset < to; offset = slot_run_end(offset)) {
     if (slot(offset).known() && slot(offset).client != preload_client) to = offset;
   }
   note(from, preload_client, static_cast<std::uint64_t>(from), Slot::swept, to - from);
@@ -77,7 +77,7 @@ void PartitionHistory::excuse(std::int64_t floor, Instant until) {
   std::vector<std::tuple<ClientId, std::int64_t, std::int64_t>> forgotten;
   const std::int64_t kept = floor < 0 ? end_ : std::min(floor, end_);
   for (std::int64_t from = kept, to = 0; from < end_; from = to) {
-    to = std::min(origins_.run_end(from), same_flags_end(from));
+    to = slot_run_end(from);
     const Slot first = slot(from);
     if (!first.known()) continue;
     excused_records_ += static_cast<std::uint64_t>(to - from);
@@ -123,6 +123,35 @@ void PartitionHistory::note_unfenced_producer_id(ClientId client) {
 
 void PartitionHistory::excuse_order() {
   for (Sender& one : senders_) one.unordered_below = static_cast<std::uint64_t>(one.sent);
+}
+
+std::string describe(const PartitionHistory& partition, ClientId client, std::uint64_t sequence, std::int64_t offset) {
+  if (partition.is_preloader(client)) return fmt::format("a preloaded record (offset {} of {})", sequence, partition.name());
+  if (offset < 0) return fmt::format("record {} of client {} ({})", sequence, client + 1, partition.name());
+  return fmt::format("record {} of client {} (offset {} of {})", sequence, client + 1, offset, partition.name());
+}
+
+WaiverRecord& History::permit_loss(WaiverLedger& ledger, const WaiverRule& rule, PartitionId id, SubjectRange offsets,
+                                   WaiverCause cause, Instant until) {
+  SQUALL_ASSERT(offsets.from >= 0 && offsets.from < offsets.to, "a permitted loss covers some offset");
+  PartitionHistory& history = partition(id);
+  WaiverRecord& loss = ledger.open(rule, history.subject(offsets), std::move(cause));
+  if (std::ranges::count(history.losses_, &loss) == 0) {
+    loss.until = until;
+    history.losses_.push_back(&loss);
+  }
+  if (offsets.to == INT64_MAX) history.excuse(offsets.from, until);
+  for (const LossObserver& observer : loss_observers_) observer(id, loss);
+  return loss;
+}
+
+void History::end_loss(PartitionId id, Instant now, const WaiverRecord* only) {
+  if (only == nullptr) partition(id).end_excuse(now);
+  for (WaiverRecord* const loss : partition(id).losses_) {
+    if (loss->until <= now || (only != nullptr ? loss != only : loss->scope.offsets.to != INT64_MAX)) continue;
+    loss->until = now;
+    for (const LossObserver& observer : loss_observers_) observer(id, *loss);
+  }
 }
 
 PartitionId History::partition_id(std::string_view topic, std::int32_t partition) {

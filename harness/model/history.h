@@ -22,11 +22,16 @@
 #include "base/time.h"
 #include "harness/model/compacted_keys.h"
 #include "harness/model/preloaded_records.h"
+#include "harness/verdict/waiver_ledger.h"
 
 namespace squall::scenarios {
 
 using PartitionId = std::uint32_t;  // index in the history
 using ClientId = std::uint16_t;
+
+// The checks that a rule for `History::permit_loss` waives.
+inline constexpr std::string_view record_loss_checks =
+    "acknowledged_survive reads_stable no_duplicates offsets_dense offsets_for_times positions_kept watermarks_monotonic";
 
 struct Slot {
   static constexpr std::uint8_t acknowledged = 1;
@@ -48,6 +53,9 @@ class PartitionHistory {
   [[nodiscard]] const std::string& topic() const { return topic_; }
   [[nodiscard]] std::int32_t partition() const { return partition_; }
   [[nodiscard]] std::string name() const;
+  [[nodiscard]] Subject subject(SubjectRange offsets = {}) const {
+    return {.topic = topic_, .partition = partition_, .offsets = offsets};
+  }
 
   // ---- what was sent ----
   // The next sequence of `client` here; the record counts as sent, with that timestamp (-1: not told).
@@ -97,9 +105,10 @@ class PartitionHistory {
                       (swept_.at(offset) ? Slot::swept : 0);
     return {static_cast<std::uint64_t>(offset + origin.to_sequence), origin.client, static_cast<std::uint8_t>(flags)};
   }
-  // The end of the slots from `offset` on that have the same flags.
-  [[nodiscard]] std::int64_t same_flags_end(std::int64_t offset) const {
-    return std::min({acknowledged_.run_end(offset), read_.run_end(offset), swept_.run_end(offset)});
+  // The end of the slots from `offset` on that have the same flags and consecutive records of one client.
+  [[nodiscard]] std::int64_t slot_run_end(std::int64_t offset) const {
+    if (offset < 0) return 0;
+    return std::min({origins_.run_end(offset), acknowledged_.run_end(offset), read_.run_end(offset), swept_.run_end(offset)});
   }
   [[nodiscard]] std::int64_t end() const { return end_; }
   // Notes `count` records with consecutive offsets and sequences.
@@ -164,6 +173,8 @@ class PartitionHistory {
   void excuse(std::int64_t floor, Instant until);
   // The fault is over at `now`: what is asked for from now on is held to account again.
   void end_excuse(Instant now);
+  // The ledger's records of `History::permit_loss`, oldest first.
+  [[nodiscard]] const std::vector<WaiverRecord*>& losses() const { return losses_; }
   // Each excuse covers only its own records and its own time.
   [[nodiscard]] bool excused(Instant begun, std::int64_t offset) const {
     return offset >= floor_ &&
@@ -194,6 +205,8 @@ class PartitionHistory {
   [[nodiscard]] std::uint64_t excused_records() const { return excused_records_; }
 
  private:
+  friend class History;
+
   // Offsets and sequences are stored as their difference, which is the same for consecutive records.
   struct Distance {
     std::int64_t to_offset = INT64_MIN;
@@ -257,11 +270,16 @@ class PartitionHistory {
   std::int64_t floor_ = INT64_MAX;  // the lowest that was ever excused
   std::int64_t deletion_floor_ = INT64_MAX;
   std::vector<Excuse> excuses_;
+  std::vector<WaiverRecord*> losses_;
   std::uint32_t generation_ = 0;
   bool has_gaps_ = false;
   std::unique_ptr<CompactedKeys> compacted_keys_;
   std::uint64_t excused_records_ = 0;
 };
+
+// "record 17 of client 3 (offset 204 of orders/1)"
+[[nodiscard]] std::string describe(const PartitionHistory& partition, ClientId client, std::uint64_t sequence,
+                                   std::int64_t offset);
 
 class History {
  public:
@@ -271,6 +289,17 @@ class History {
   [[nodiscard]] const PartitionHistory& partition(PartitionId id) const { return *partitions_[id]; }
   [[nodiscard]] std::size_t size() const { return partitions_.size(); }
   [[nodiscard]] const PartitionHistory* find(std::string_view topic, std::int32_t partition) const;
+
+  // Opens a waiver for the loss of the records at `offsets`. It covers the requests that start before `until`.
+  // A range without an end is a lost tail: other records may take its offsets, and its records are never guaranteed again.
+  // A bounded range is unreadable: its records keep their offsets, and are guaranteed again if the waiver ends.
+  WaiverRecord& permit_loss(WaiverLedger& ledger, const WaiverRule& rule, PartitionId id, SubjectRange offsets,
+                            WaiverCause cause, Instant until = end_of_time);
+  // Ends the waiver `only`, or else those of all lost tails of the partition.
+  void end_loss(PartitionId id, Instant now, const WaiverRecord* only = nullptr);
+  // `observer` is called for each `permit_loss`, and again when `end_loss` has set the record's `until`.
+  using LossObserver = std::function<void(PartitionId, const WaiverRecord&)>;
+  void on_loss(LossObserver observer) { loss_observers_.push_back(std::move(observer)); }
 
   // What the consumer group is and has committed stands in that partition. No client reads it, but faults may strike it.
   void place_group(std::string_view group, PartitionId in) { groups_.emplace(group, in); }
@@ -293,6 +322,7 @@ class History {
   [[nodiscard]] bool has_stale_high_watermarks() const { return has_stale_high_watermarks_; }
 
  private:
+  std::vector<LossObserver> loss_observers_;
   bool has_outside_records_ = false;
   bool has_stale_high_watermarks_ = false;
   std::vector<std::unique_ptr<PartitionHistory>> partitions_;  // references to them stay valid

@@ -5,7 +5,7 @@
 #include <initializer_list>
 #include <utility>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "log/topic_partition.h"
 #include "runtime/events.h"
 
@@ -59,25 +59,25 @@ std::uint64_t AbstractStates::servers_state() const {
   std::uint64_t down = 0;
   bool paused = false;
   const auto count = [&](NodeIndex node) {
-    const ProcessState state = run_.target.state(node);
+    const ProcessState state = cluster_.target.state(node);
     if (state == ProcessState::running) return;
-    if (run_.target.has_process(node)) {
+    if (cluster_.target.has_process(node)) {
       paused = true;
     } else {
       ++down;
     }
   };
-  for (const ServerNode& server : run_.servers) {
+  for (const ServerNode& server : cluster_.servers) {
     if (!server.absent) count(server.node);
   }
-  for (const EnsembleNode& server : run_.ensemble) count(server.node);
-  const bool controlled = !run_.servers.empty() && run_.view().active_controller() != no_node;
-  return state_hash({std::min<std::uint64_t>(down, 2), paused, controlled, run_.ensemble.empty()});
+  for (const EnsembleNode& server : cluster_.ensemble) count(server.node);
+  const bool controlled = !cluster_.servers.empty() && cluster_.view().active_controller() != no_node;
+  return state_hash({std::min<std::uint64_t>(down, 2), paused, controlled, cluster_.ensemble.empty()});
 }
 
 std::uint64_t AbstractStates::partition_state(std::string_view partition) const {
   const auto name = log::parse_directory_name(partition);
-  const auto view = name ? run_.view().partition(name->topic, name->partition.value()) : std::nullopt;
+  const auto view = name ? cluster_.view().partition(name->topic, name->partition.value()) : std::nullopt;
   if (!view) return 0;
   const auto capped = [](std::size_t count) { return std::min<std::uint64_t>(count, 2); };
   return state_hash({capped(view->in_sync.size()), view->in_sync.size() == view->replicas.size(), capped(view->eligible.size()),

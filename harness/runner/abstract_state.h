@@ -14,11 +14,11 @@
 
 namespace squall::scenarios {
 
-struct RunContext;
+struct Cluster;
 
 class AbstractStates {
  public:
-  explicit AbstractStates(RunContext& run) : run_{run} {}
+  explicit AbstractStates(Cluster& cluster) : cluster_{cluster} {}
 
   // Nothing for an event that ordinary requests cause.
   [[nodiscard]] std::optional<std::uint64_t> at(const runtime::ProductEvent& event);
@@ -27,7 +27,7 @@ class AbstractStates {
   [[nodiscard]] std::uint64_t servers_state() const;
   [[nodiscard]] std::uint64_t partition_state(std::string_view partition) const;
 
-  RunContext& run_;
+  Cluster& cluster_;
   std::map<std::string, std::uint64_t, std::less<>> last_transition_;  // by partition, group or node
 };
 

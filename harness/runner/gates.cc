@@ -5,9 +5,21 @@
 #include <algorithm>
 #include <utility>
 
-#include "harness/runner/check_set.h"
-
 namespace squall::scenarios {
+
+std::vector<std::string> closed_gates(const Gates& gates, const Tally& tally, std::uint64_t faults_that_hit) {
+  std::vector<std::string> closed;
+  const auto gate = [&](std::int64_t wanted, std::uint64_t had, std::string_view what) {
+    if (wanted > 0 && had < static_cast<std::uint64_t>(wanted)) {
+      closed.push_back(fmt::format("only {} of at least {} {}", had, wanted, what));
+    }
+  };
+  gate(gates.acked_min, tally.records_acked, "records were acknowledged");
+  gate(gates.read_min, tally.records_read, "records were read");
+  gate(gates.faults_min, faults_that_hit, "faults had an effect");
+  gate(gates.operations_min, tally.operations, "operations succeeded");
+  return closed;
+}
 
 std::vector<std::string> gates_closed_by(const RunResult& result, const ExpectSpec& expect, const Plan& plan) {
   const auto has = [&](WorkloadKind kind) {

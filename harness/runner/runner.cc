@@ -1,13 +1,23 @@
+// Assembles a run from the engine and the features, and collects its result.
 #include "harness/runner/runner.h"
 
+#include <algorithm>
+#include <deque>
+#include <iterator>
 #include <memory>
 #include <string>
 
+#include "base/reached.h"
 #include "harness/engine/capabilities.h"
+#include "harness/engine/engine_checks.h"
+#include "harness/engine/faults/struck.h"
 #include "harness/engine/phases.h"
+#include "harness/features/groups/group_watch.h"
 #include "harness/features/link/link_run.h"
+#include "harness/features/replication/gauges.h"
+#include "harness/runner/abstract_state.h"
+#include "harness/runner/features.h"
 #include "harness/runner/gates.h"
-#include "harness/runner/run_result.h"
 #include "harness/targets/node_inspector.h"
 #include "harness/verdict/impact/explain.h"
 #include "harness/verdict/impact/meter.h"
@@ -15,72 +25,185 @@
 namespace squall::scenarios {
 namespace {
 
-void set_verdict(const ActiveRun& run, RunResult& result) {
-  if (!result.findings.empty()) {
-    result.verdict = Verdict::failed;
-    return;
+// Its hooks precede those of the features.
+struct MeteredCluster {
+  MeteredCluster(Target& target, const Scenario& scenario, Plan plan, RunState& state)
+      : run{target, scenario, std::move(plan), state} {
+    run.hooks.on_event([this](const runtime::ProductEvent& event) { impact.event(event); });
+    run.hooks.on(RunStage::start, [this] { impact.start(); }, Turn::late);
+    run.hooks.on(RunStage::load_ended, [this] { impact.note_backlogs(); });
+    run.on_disk_filled = [this](NodeIndex node) { impact.disk_filled(run.cluster.node_names[node]); };
   }
-  if (run.driver.interrupted()) {
-    result.verdict = Verdict::interrupted;
-    return;
-  }
-  result.gates = gates_closed_by(result, run.context.scenario.expect, run.context.plan);
-  result.gates.insert(result.gates.end(), run.unmet_requirements.begin(), run.unmet_requirements.end());
-  if (!result.gates.empty()) result.verdict = Verdict::did_nothing;
-}
 
-RunResult result_of(ActiveRun& run, const ScaleHooks& scale) {
-  RunResult result = collect_result(run.context, run.scenario_faults);
-  result.broke_on_event = run.broke_on_event;
-  result.groups = run.groups.measures();
-  if (run.link) result.impact.link = run.link->impact();
-  if (run.gauges) {
-    result.series = run.gauges->series();
-    result.without_leader = run.gauges->without_leader();
-  }
-  if (scale.to_real_units) {
-    scale.to_real_units(result);
-    result.explanations =
-        explain(result.impact, result.findings, run.context.impact->journal(), result.timeline, result.faults);
-  }
-  set_verdict(run, result);
-  if (result.verdict == Verdict::held) return result;
-  if (const NodeInspector* inspector = run.context.target.inspector()) result.last_messages = inspector->recent_messages();
-  if (!run.options.ends_process) result.states = node_states(run.context);
-  return result;
-}
+  ClusterRun run;
+  ImpactMeter impact{run.cluster, run.model, run.checks};
+};
 
-RunResult result_after_assert(ActiveRun& run, const ScaleHooks& scale, const std::string& what) {
-  run.context.inspector = nullptr;  // a server may be in the middle of an update
-  run.context.checks.report({"nothing_asserts", what, run.context.now()});
-  return result_of(run, scale);
-}
+struct AssembledCluster : MeteredCluster {
+  using MeteredCluster::MeteredCluster;
 
-std::expected<RunResult, LanguageError> run_phases(ActiveRun& run, const ScaleHooks& scale) {
-  RunContext& context = run.context;
-  if (auto missing = find_missing_capability(context.scenario, context.plan, context.target))
-    return std::unexpected(std::move(*missing));
-  const auto start_timing = [&] {
-    if (scale.set_timed) scale.set_timed(true);
-  };
-  if (auto up = set_up(run, start_timing); !up) return std::unexpected(up.error());
-  if (!run.stopped()) run_under_faults(run);
-  if (!run.stopped() && context.plan.core_first) recover_core(run);
-  if (!run.stopped()) recover_cluster(run);
-  if (!run.stopped()) end_workloads(run);
-  if (!run.stopped() && run.link) await_link_backlog(run);
-  if (scale.set_timed) scale.set_timed(false);
-  if (!run.stopped()) run.tables.finish(run.driver);
-  if (!run.stopped()) settle_tiers(run);
-  if (!run.stopped()) final_read(run);
-  if (!run.stopped() && run.link) finish_link(run);
-  if (!run.stopped() && run.options.after_final_read) run.options.after_final_read();
-  if (!run.stopped() && context.plan.dynamic_voters) settle_voters(run);
-  if (!run.stopped()) compare_nodes(run);
-  if (!run.stopped()) stop_cluster(run);
-  if (!run.stopped()) context.checks.finish(context.now());
-  return result_of(run, scale);
-}
+  Features features{run, impact};
+  AbstractStates states{run.cluster};
+};
+
+class ScenarioRun {
+ public:
+  ScenarioRun(const Scenario& scenario, Target& target, const RunnerOptions& options, const ScaleHooks& scale)
+      : scenario_{scenario},
+        target_{target},
+        options_{options},
+        scale_{scale},
+        state_{.seed = options.seed, .timeline = Timeline{options.keep_events}, .until = &options.until},
+        first_{add_cluster(target, scenario, make_plan(scenario, options.seed))},
+        phases_{connect_clusters()} {
+    state_.after_step = [this](std::string_view phase, Instant limit) {
+      for (AssembledCluster& one : clusters_) one.run.sample();
+      if (options_.progress) options_.progress({phase, target_.now(), limit, first_.run.model.tally});
+    };
+    state_.after_event = [this](const runtime::ProductEvent& event) {
+      if (link_) link_->event(event);
+      if (options_.on_event) options_.on_event(event);
+      if (options_.break_on == event.name && ++break_events_ == options_.break_count) first_.run.driver.interrupt();
+    };
+    first_.impact.observe_writes(options.on_write);
+    if (options.after_final_read) first_.run.hooks.on(RunStage::after_final_read, options.after_final_read, Turn::late);
+    if (scale.set_timed) first_.run.hooks.on(RunStage::preload, [this] { scale_.set_timed(true); }, Turn::late);
+  }
+  ScenarioRun(const ScenarioRun&) = delete;
+  ScenarioRun& operator=(const ScenarioRun&) = delete;
+  ~ScenarioRun() {
+    for (AssembledCluster& one : clusters_) one.run.cluster.target.observe_exchanges(nullptr);
+    target_.shut_down();
+  }
+
+  std::expected<RunResult, LanguageError> run() {
+    if (auto unknown = find_unknown_expected_name(scenario_)) return std::unexpected(std::move(*unknown));
+    if (auto missing = find_missing_capability(scenario_, first_.run.cluster.plan, target_))
+      return std::unexpected(std::move(*missing));
+    if (auto up = phases_.set_up(); !up) return std::unexpected(up.error());
+    const std::function<void()> serve = [this] { options_.serve(first_.run, first_.impact); };
+    phases_.run_under_faults(options_.serve ? serve : nullptr);
+    phases_.recover();
+    phases_.end_workloads();
+    if (scale_.set_timed) scale_.set_timed(false);
+    phases_.verify_and_stop();
+    return collect();
+  }
+
+  RunResult result_after_assert(const std::string& what) {
+    for (AssembledCluster& one : clusters_) one.run.cluster.inspector = nullptr;  // a server may be in the middle of an update
+    Check{first_.run.checks, nothing_asserts_check}.fail("assertion", {}, what);
+    return collect();
+  }
+
+ private:
+  AssembledCluster& add_cluster(Target& target, const Scenario& scenario, Plan plan) {
+    AssembledCluster& added = clusters_.emplace_back(target, scenario, std::move(plan), state_);
+    added.run.faults.on_fire(options_.on_fault);
+    if (options_.apache_kafka) added.run.model.history.allow_stale_high_watermarks();
+    const auto report_state = [this, &added](const runtime::ProductEvent& event) {
+      const auto state = added.run.under_faults ? added.states.at(event) : std::nullopt;
+      if (state) options_.on_state(*state, target_.now() - added.run.cluster.begun);
+    };
+    if (options_.on_state) added.run.hooks.on_event(report_state, Turn::late);
+    added.run.attach();
+    return added;
+  }
+
+  std::vector<ClusterRun*> connect_clusters() {
+    if (scenario_.link && target_.inspector() != nullptr) {
+      link_ = std::make_unique<LinkRun>(first_.run, first_.impact, first_.features.groups.checks(),
+                                        first_.features.transactions.checks());
+      first_.run.hooks.on_sample(
+          [this] {
+            auto* gauges = first_.features.replication.gauges();
+            if (gauges != nullptr && !state_.stopped) link_->sample(first_.run.cluster.stopping ? nullptr : &gauges->series());
+          },
+          Turn::late);
+    }
+    return {&first_.run};
+  }
+
+  void add_execution(RunResult& result) {
+    ExecutionRecord execution = target_.execution_record();
+    result.seed = state_.seed;
+    result.id = RunId{scenario_.name, state_.seed, scenario_.digest, std::move(execution.branches)}.to_string();
+    result.trace = std::move(execution.trace_hash);
+    result.last_events = std::move(execution.last_events);
+    result.virtual_time = target_.now().time_since_epoch();
+    result.events = execution.steps;
+    result.crossings = execution.trace_records;
+    result.broke_on_event = options_.break_on && break_events_ >= options_.break_count;
+    result.faults = target_.fault_statistics().entries();
+    result.faults.resize(phases_.scenario_faults().value_or(result.faults.size()));
+    name_struck(result.faults, first_.run.cluster.plan);
+    for (const FaultEntry& fault : result.faults) result.faults_that_hit += fault.effects > 0 ? 1 : 0;
+    result.timeline = state_.timeline.entries();
+    result.traced = state_.timeline.traced();
+    for (const auto& [name, count] : state_.timeline.counts())
+      result.event_counts.emplace_back(runtime::to_string(name), count);
+    for (const ReachedPoint* point : reached_points()) result.reached.emplace_back(point->name(), point->times());
+    result.nodes = state_.node_names;
+  }
+
+  void add_measures(RunResult& result) {
+    result.tally = first_.run.model.tally;
+    if (first_.run.cluster.inspector != nullptr)
+      first_.run.cluster.settle_clients();  // a run that stops early has blocked producers
+    const NodeInspector* inspector = target_.inspector();
+    if (inspector != nullptr && inspector->tiers() != nullptr) result.tiers = inspector->tiers()->measures();
+    const StaysAvailable& availability = first_.features.records.checks().availability();
+    result.latencies = availability.latencies();
+    result.longest_failover = availability.longest_failover();
+    result.longest_gap = availability.longest_gap();
+    result.available_after_heal = availability.available_after();
+    result.impact = first_.impact.finish();
+    result.groups = first_.features.groups.watch().measures();
+    if (link_) result.impact.link = link_->impact();
+    if (Gauges* gauges = first_.features.replication.gauges()) {
+      result.series = gauges->series();
+      result.without_leader = gauges->without_leader();
+    }
+  }
+
+  Verdict decide(RunResult& result) {
+    if (!result.findings.empty()) return Verdict::failed;
+    if (state_.interrupted) return Verdict::interrupted;
+    result.gates = gates_closed_by(result, scenario_.expect, first_.run.cluster.plan);
+    for (const AssembledCluster& one : clusters_)
+      std::ranges::copy(one.run.hooks.unmet_requirements(), std::back_inserter(result.gates));
+    std::ranges::move(unmet_waiver_requirements(scenario_.expect, result), std::back_inserter(result.gates));
+    return result.gates.empty() ? Verdict::held : Verdict::did_nothing;
+  }
+
+  RunResult collect() {
+    RunResult result;
+    const NodeInspector* inspector = target_.inspector();
+    add_execution(result);
+    add_measures(result);
+    for (const AssembledCluster& one : clusters_) add_check_results(one.run.checks, inspector != nullptr, "", result);
+    if (!result.findings.empty()) result.journal = first_.impact.journal().entries();
+    if (scale_.to_real_units) scale_.to_real_units(result);
+    result.explanations = explain(result.impact, result.findings, first_.impact.journal(), result.timeline, result.faults);
+    result.verdict = decide(result);
+    if (result.verdict == Verdict::held) return result;
+    if (inspector != nullptr) result.last_messages = inspector->recent_messages();
+    if (options_.ends_process) return result;
+    for (AssembledCluster& one : clusters_) std::ranges::move(node_states(one.run.cluster), std::back_inserter(result.states));
+    return result;
+  }
+
+  const Scenario& scenario_;
+  Target& target_;
+  const RunnerOptions& options_;
+  const ScaleHooks& scale_;
+  RunState state_;
+  std::deque<AssembledCluster> clusters_;
+  AssembledCluster& first_;
+  std::unique_ptr<LinkRun> link_;  // null without a [link]
+  RunPhases phases_;
+  std::uint64_t break_events_ = 0;
+};
 
 }  // namespace
 
@@ -96,11 +219,10 @@ std::string_view to_string(Verdict verdict) {
 
 std::expected<RunResult, LanguageError> run_on_target(const Scenario& scenario, Target& target, const RunnerOptions& options,
                                                       const ScaleHooks& scale) {
-  auto run = std::make_unique<ActiveRun>(scenario, target, options);
+  auto run = std::make_unique<ScenarioRun>(scenario, target, options, scale);
   if (options.on_assert)
-    options.on_assert(
-        [active = run.get(), &scale](const std::string& what) { return result_after_assert(*active, scale, what); });
-  auto result = run_phases(*run, scale);
+    options.on_assert([active = run.get()](const std::string& what) { return active->result_after_assert(what); });
+  auto result = run->run();
   if (options.ends_process) (void)run.release();  // of a million partitions it would take a while
   return result;
 }

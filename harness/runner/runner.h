@@ -17,10 +17,12 @@
 #include "harness/features/groups/group_measures.h"
 #include "harness/features/records/history/stays_available.h"
 #include "harness/model/tally.h"
+#include "harness/runner/check_results.h"
 #include "harness/scenario/language/scenario.h"
 #include "harness/scenario/plan/run_id.h"
 #include "harness/targets/messages.h"
 #include "harness/targets/tier_inspector.h"
+#include "harness/verdict/finding.h"
 #include "harness/verdict/impact/impact.h"
 #include "harness/verdict/impact/journal.h"
 #include "harness/verdict/impact/write_event.h"
@@ -37,7 +39,8 @@ struct Progress {
   const Tally& tally;
 };
 
-class ActiveRun;
+class ClusterRun;
+class ImpactMeter;
 class Target;
 struct RunResult;
 
@@ -55,7 +58,7 @@ struct RunnerOptions {
   std::function<void(std::uint64_t state, Duration at)> on_state;
   std::function<void()> after_final_read;  // the servers still run
   // If set, it advances the run under faults, instead of a wait for `run.duration`.
-  std::function<void(ActiveRun&)> serve;
+  std::function<void(ClusterRun&, ImpactMeter&)> serve;
   bool apache_kafka = false;  // the servers are not Squall's
   // The process ends after this run: the cluster is not taken apart, and nothing is told of how its nodes stand.
   bool ends_process = false;
@@ -71,13 +74,6 @@ enum class Verdict : std::uint8_t {
   interrupted,  // by `until` or `break_on`, before its end
 };
 [[nodiscard]] std::string_view to_string(Verdict verdict);
-
-struct CheckResult {
-  std::string name;
-  std::string property;
-  std::uint64_t compared = 0;
-  std::uint64_t violations = 0;
-};
 
 // What is known only of a run on real processes.
 struct RealRun {

@@ -15,7 +15,7 @@ std::optional<std::string> ControlQueue::command(std::string text) {
   return submit({.command = std::move(text), .query = {}, .reply = {}});
 }
 
-std::optional<std::string> ControlQueue::query(std::function<std::string(ActiveRun&)> read) {
+std::optional<std::string> ControlQueue::query(std::function<std::string(ClusterRun&)> read) {
   return submit({.command = {}, .query = std::move(read), .reply = {}});
 }
 

@@ -14,14 +14,14 @@ class ControlQueue final : public ControlChannel {
  public:
   struct Call {
     std::string command;
-    std::function<std::string(ActiveRun&)> query;  // empty for a command
+    std::function<std::string(ClusterRun&)> query;  // empty for a command
     std::promise<std::optional<std::string>> reply;
   };
 
   ControlQueue();
 
   [[nodiscard]] std::optional<std::string> command(std::string text) override;
-  [[nodiscard]] std::optional<std::string> query(std::function<std::string(ActiveRun&)> read) override;
+  [[nodiscard]] std::optional<std::string> query(std::function<std::string(ClusterRun&)> read) override;
   void stop() override;
 
   // ---- for the simulator's thread ----

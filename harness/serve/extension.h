@@ -23,7 +23,8 @@
 
 namespace squall::scenarios {
 
-class ActiveRun;
+class ClusterRun;
+class ImpactMeter;
 
 // A TCP connection from an outside client to a broker.
 struct OutsideConnection {
@@ -68,7 +69,7 @@ class ControlChannel {
   // Records `text`, and passes it to `ServeExtension::command`.
   [[nodiscard]] virtual std::optional<std::string> command(std::string text) = 0;
   // Runs `read` on the simulator's thread. It is not recorded, so it must not change the run or draw random numbers.
-  [[nodiscard]] virtual std::optional<std::string> query(std::function<std::string(ActiveRun&)> read) = 0;
+  [[nodiscard]] virtual std::optional<std::string> query(std::function<std::string(ClusterRun&)> read) = 0;
   // Ends serving, like SIGTERM. Does not block.
   virtual void stop() = 0;
 
@@ -91,18 +92,18 @@ class ServeExtension {
 
   // ---- in this order; a violation may end the run at any point, and then only `report` follows ----
   // The topics exist, and the workloads and faults have just started. `run` is valid until `finish` returns, or the run ends.
-  virtual void start(ActiveRun& /*run*/) {}
+  virtual void start(ClusterRun& /*run*/, ImpactMeter& /*impact*/) {}
   // The client has sent a whole request. It has not reached the broker yet, and may never do so.
   virtual void request(const OutsideConnection& /*connection*/, const OutsideRequest& /*request*/) {}
   virtual void response(const OutsideConnection& /*connection*/, const OutsideResponse& /*response*/) {}
   // The last call for a connection that has sent a request. Responses that were not delivered come before it.
   virtual void closed(const OutsideConnection& /*connection*/, const OutsideClose& /*close*/) {}
   // Carries out a control command and returns the reply. Empty if the command is meant for another extension.
-  [[nodiscard]] virtual std::optional<std::string> command(ActiveRun& /*run*/, std::string_view /*text*/) { return {}; }
+  [[nodiscard]] virtual std::optional<std::string> command(ClusterRun& /*run*/, std::string_view /*text*/) { return {}; }
   // Serving has ended and all outside connections are closed. The faults are not healed yet.
-  virtual void serving_ended(ActiveRun& /*run*/) {}
+  virtual void serving_ended(ClusterRun& /*run*/) {}
   // The cluster has recovered and still runs. This method alone may advance the run, through `run.driver`.
-  virtual void finish(ActiveRun& /*run*/) {}
+  virtual void finish(ClusterRun& /*run*/) {}
   // The run no longer exists.
   [[nodiscard]] virtual ExtensionReport report() { return {}; }
 };

@@ -134,7 +134,7 @@ void Gateway::accept_request(const RelayPointer& relay, ByteView frame) {
   if (request->expects_response) relay->unanswered.push_back(request);
   relay->wrote_without_acks = relay->wrote_without_acks || !request->expects_response;
   if (has_header && header.request_api_key == std::to_underlying(protocol::ApiKey::produce)) {
-    run_.checks.history().allow_outside_records();
+    history_.allow_outside_records();
   }
   for (const auto& extension : extensions_) extension->request(relay->info, request->view());
   if (relay->world == nullptr) return end(*relay);  // a fault has killed the client's node

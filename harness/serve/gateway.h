@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 
+#include "harness/model/history.h"
 #include "harness/serve/outside.h"
 #include "harness/serve/outside_nodes.h"
 
@@ -25,8 +26,9 @@ struct OutsideTraffic {
 // Must outlive the run, whose fibers refer to it.
 class Gateway {
  public:
-  Gateway(RunContext& run, OutsideNodes& nodes, Outside& outside, std::span<const std::unique_ptr<ServeExtension>> extensions)
-      : run_{run}, nodes_{nodes}, outside_{outside}, extensions_{extensions} {}
+  Gateway(Cluster& run, History& history, OutsideNodes& nodes, Outside& outside,
+          std::span<const std::unique_ptr<ServeExtension>> extensions)
+      : run_{run}, history_{history}, nodes_{nodes}, outside_{outside}, extensions_{extensions} {}
 
   // Input for a connection that has ended is ignored: the client may not have noticed yet.
   void open(std::uint64_t connection, NodeIndex broker);
@@ -53,7 +55,8 @@ class Gateway {
   void reject(Relay& relay, std::string_view why);
   void end(Relay& relay);
 
-  RunContext& run_;
+  Cluster& run_;
+  History& history_;
   OutsideNodes& nodes_;
   Outside& outside_;
   std::span<const std::unique_ptr<ServeExtension>> extensions_;

@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "harness/runner/active_run.h"
+#include "harness/engine/cluster_run.h"
 #include "harness/serve/whole_file.h"
 
 namespace squall::scenarios {
@@ -84,7 +84,7 @@ std::expected<void, std::string> LiveOutside::open(const Plan& plan) {
   return {};
 }
 
-std::expected<void, std::string> LiveOutside::announce(RunContext& run) {
+std::expected<void, std::string> LiveOutside::announce(Cluster& run) {
   std::string bootstrap;
   for (std::size_t at = 0; at < ports_.brokers().size(); ++at) {
     if (run.servers[at].absent) continue;
@@ -109,7 +109,7 @@ std::expected<void, std::string> LiveOutside::announce(RunContext& run) {
 
 void LiveOutside::start_serving(ServedCluster& cluster) {
   cluster_ = &cluster;
-  RunContext& run = cluster.run().context;
+  Cluster& run = cluster.run().cluster;
   if (const auto listening = ports_.follow(cluster); !listening) warn(listening.error());
   if (const auto announced = announce(run); !announced) {
     start_error_ = announced.error();
@@ -238,7 +238,7 @@ void LiveOutside::check_limits(Clock::time_point host) {
 }
 
 bool LiveOutside::drain_writes(Clock::time_point host) {
-  const Instant now = cluster_->run().context.now();
+  const Instant now = cluster_->run().cluster.now();
   // Bytes that were just read may hold the first such request.
   const bool has_new_bytes = std::ranges::count(inputs_, InputKind::bytes, &Input::kind) > 0;
   if (has_new_bytes || !drain_began_) last_drained_ = host;

@@ -60,7 +60,7 @@ class LiveOutside final : public Outside {
  private:
   using Clock = std::chrono::steady_clock;
 
-  [[nodiscard]] std::expected<void, std::string> announce(RunContext& run);
+  [[nodiscard]] std::expected<void, std::string> announce(Cluster& run);
   void poll_host(Duration timeout);
   void handle_signals();
   void handle_control_calls();

@@ -16,7 +16,7 @@ namespace squall::scenarios {
 // What the outside may read about a session.
 class ServedCluster {
  public:
-  [[nodiscard]] virtual ActiveRun& run() = 0;
+  [[nodiscard]] virtual ClusterRun& run() = 0;
   // Whether the broker's machine is up, but nothing listens on its port.
   [[nodiscard]] virtual bool refuses_connections(NodeIndex broker) = 0;
   // Whether so many requests wait for the simulated network that the client should be slowed down.

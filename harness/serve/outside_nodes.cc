@@ -9,7 +9,7 @@
 
 namespace squall::scenarios {
 
-OutsideNodes::OutsideNodes(RunContext& run) : run_{run} { run.select_outside = std::bind_front(&OutsideNodes::select, this); }
+OutsideNodes::OutsideNodes(Cluster& run) : run_{run} { run.select_outside = std::bind_front(&OutsideNodes::select, this); }
 
 ClientNode& OutsideNodes::add_node(std::string name) {
   auto client = std::make_unique<ClientNode>();

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/targets/sim/simulated_faults.h"
 
 namespace squall::scenarios {
@@ -23,7 +23,7 @@ class OutsideNodes final : public LinkFaultObserver {
   static constexpr std::size_t nodes_max = 1'000;
 
   // Extends the run's selectors. Must outlive the run.
-  explicit OutsideNodes(RunContext& run);
+  explicit OutsideNodes(Cluster& run);
 
   // The node of a client that has just connected.
   [[nodiscard]] NodeIndex connect(std::string_view client_id);
@@ -50,7 +50,7 @@ class OutsideNodes final : public LinkFaultObserver {
   ClientNode& placeholder(const std::string& prefix);
   void inherit_faults(NodeIndex placeholder, NodeIndex node);
 
-  RunContext& run_;
+  Cluster& run_;
   NodesByText by_id_;
   NodesByText placeholders_;  // by prefix
   std::vector<std::shared_ptr<InheritableFault>> inheritable_;

@@ -7,7 +7,7 @@
 
 #include "base/plural.h"
 #include "base/text.h"
-#include "harness/runner/active_run.h"
+#include "harness/engine/cluster_run.h"
 #include "harness/scenario/language/client_apis.h"
 #include "harness/scenario/plan/node_config.h"
 #include "harness/serve/served_run_id.h"
@@ -52,7 +52,7 @@ class ServeSession::SlicedTarget final : public SimulatorTarget {
 };
 
 std::expected<RunResult, LanguageError> ServeSession::serve(const Scenario& scenario, RunOptions options) {
-  options.serve = [this](ActiveRun& active) { serve_under_faults(active); };
+  options.serve = std::bind_front(&ServeSession::serve_under_faults, this);
   options.after_final_read = [this] {
     for (const auto& extension : extensions_) {
       if (!run_->stopped()) extension->finish(*run_);
@@ -63,19 +63,19 @@ std::expected<RunResult, LanguageError> ServeSession::serve(const Scenario& scen
   return run_on_target(scenario, *target, options);
 }
 
-void ServeSession::serve_under_faults(ActiveRun& run) {
+void ServeSession::serve_under_faults(ClusterRun& run, ImpactMeter& impact) {
   run_ = &run;
-  nodes_ = std::make_unique<OutsideNodes>(run.context);
-  gateway_ = std::make_unique<Gateway>(run.context, *nodes_, outside_, extensions_);
+  nodes_ = std::make_unique<OutsideNodes>(run.cluster);
+  gateway_ = std::make_unique<Gateway>(run.cluster, run.model.history, *nodes_, outside_, extensions_);
   target_->simulated_faults().observe_link_faults(nodes_.get());
-  for (const auto& extension : extensions_) extension->start(run);
+  for (const auto& extension : extensions_) extension->start(run, impact);
   // Faults at time 0 are in place before the first client can connect.
-  run.driver.run_until("serving", run.context.now() + Duration{1}, nullptr);
+  run.driver.run_until("serving", run.cluster.now() + Duration{1}, nullptr);
   if (run.stopped()) return;
   serving_ = true;
   outside_.start_serving(*this);
   while (serving_ && !run.stopped()) {
-    const Instant limit = run.context.now() + RunDriver::step;
+    const Instant limit = run.cluster.now() + RunDriver::step;
     run.driver.run_until("serving", limit, nullptr);
   }
   if (serving_) stop_serving();
@@ -88,7 +88,7 @@ void ServeSession::stop_serving() {
   never_connected_ = nodes_->never_connected();
   note_unmatched_client_ids();
   if (run_->stopped()) return;
-  run_->context.timeline.add(run_->context.now(), EntryKind::phase, "serving ends");
+  run_->cluster.timeline.add(run_->cluster.now(), EntryKind::phase, "serving ends");
   for (const auto& extension : extensions_) extension->serving_ended(*run_);
 }
 
@@ -103,7 +103,7 @@ void ServeSession::apply(const Input& input) {
       }
       return outside_.reply({});
     case InputKind::stop:
-      if (!input.data.empty()) failure_ = {"command_succeeds", std::string{as_text(input.data)}, run_->context.now()};
+      if (!input.data.empty()) failure_ = {"command_succeeds", std::string{as_text(input.data)}, run_->cluster.now(), "failed"};
       return stop_serving();
   }
 }
@@ -138,7 +138,7 @@ ExtensionReport ServeSession::traffic_report() const {
 }
 
 void ServeSession::note_unmatched_client_ids() {
-  for (const FaultSpec& fault : run_->context.plan.faults) {
+  for (const FaultSpec& fault : run_->cluster.plan.faults) {
     if (!is_request_fault(fault.kind) || !fault.value("client_id").is_fixed()) continue;
     const std::string id = fault.value("client_id").to_string();
     const std::string node = fmt::format("client({})", printable(id));

@@ -29,12 +29,12 @@ class ServeSession final : ServedCluster {
  private:
   class SlicedTarget;
 
-  [[nodiscard]] ActiveRun& run() override { return *run_; }
+  [[nodiscard]] ClusterRun& run() override { return *run_; }
   [[nodiscard]] bool refuses_connections(NodeIndex broker) override;
   [[nodiscard]] bool is_congested(std::uint64_t connection) const override { return gateway_->is_congested(connection); }
   [[nodiscard]] bool has_unconfirmed_writes() const override { return gateway_->has_unconfirmed_writes(); }
 
-  void serve_under_faults(ActiveRun& run);
+  void serve_under_faults(ClusterRun& run, ImpactMeter& impact);
   void apply(const Input& input);
   void stop_serving();
   [[nodiscard]] ExtensionReport traffic_report() const;
@@ -44,7 +44,7 @@ class ServeSession final : ServedCluster {
   Outside& outside_;
   const ServeExtensions& extensions_;
   SlicedTarget* target_ = nullptr;
-  ActiveRun* run_ = nullptr;
+  ClusterRun* run_ = nullptr;
   std::unique_ptr<OutsideNodes> nodes_;
   std::unique_ptr<Gateway> gateway_;
   bool serving_ = false;

@@ -8,7 +8,6 @@
 #include <string>
 #include <vector>
 
-#include "harness/engine/nothing_leaks.h"
 #include "harness/targets/cluster_view.h"
 #include "harness/targets/logged_batch.h"
 #include "harness/targets/messages.h"
@@ -22,7 +21,7 @@ struct MetadataImage;
 
 namespace squall::scenarios {
 
-struct InvariantChecks;
+class CheckList;
 struct InvariantScope;
 class TierInspector;
 
@@ -72,6 +71,14 @@ struct MachineWork {
   Device network_out;
   std::vector<Device> disks;
   Duration cpu_per_core{};  // may start again from 0 at a restart
+};
+
+struct Leftovers {
+  std::size_t fibers = 0;
+  std::size_t connections = 0;
+  std::size_t listeners = 0;
+  std::size_t files = 0;
+  std::size_t locks = 0;
 };
 
 struct DiskUse {
@@ -131,7 +138,7 @@ class NodeInspector {
   virtual ~NodeInspector() = default;
 
   // Checks the nodes' decisions from now on. Called once, before the first node is added. `checks` outlives the run.
-  virtual void check_invariants(const InvariantChecks& checks, const InvariantScope& scope) = 0;
+  virtual void check_invariants(CheckList& checks, const InvariantScope& scope) = 0;
   // The number of client requests that brokers have forwarded to a controller without getting a response.
   [[nodiscard]] virtual std::uint64_t unanswered_forwards() const = 0;
 

@@ -1,167 +1,76 @@
-// A check: one property of the cluster, compared with every observation while the run goes on.
-//
-// Clients report what they observe in batches; each check looks at a batch before the history takes it in. A check counts what
-// it compared: one that compared nothing proves nothing, and the report says so.
+// The one way to compare and to report a violation. A check always evaluates its property; the waiver ledger decides whether
+// the comparison is enforced.
 #pragma once
 
+#include <fmt/format.h>
+
+#include <concepts>
 #include <cstdint>
-#include <functional>
-#include <memory>
-#include <span>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
-#include "base/time.h"
-#include "harness/model/history.h"
-#include "harness/model/payload.h"
+#include "harness/verdict/check_list.h"
 
 namespace squall::scenarios {
 
-// One acknowledged batch: `count` records of one client with consecutive sequences, at `base_offset` and on.
-struct AckedBatch {
-  PartitionId partition = 0;
-  ClientId client = 0;
-  std::uint64_t first_sequence = 0;
-  std::uint32_t count = 0;
-  std::int64_t base_offset = 0;
-  Instant sent;        // when the first of them was handed to the producer
-  Instant at;          // when the answer was there
-  bool probe = false;  // no workload's, but of the run itself
-};
-
-enum class TagState : std::uint8_t {
-  intact,
-  damaged,  // not the bytes that any workload wrote
-  outside,  // likewise, but a client outside the harness may have written them
-};
-
-struct ObservedRecord {
-  std::int64_t offset = 0;
-  std::int64_t timestamp_ms = 0;
-  RecordTag tag;
-  TagState state = TagState::intact;
-  bool foreign = false;  // its tag names something that does not exist
-};
-
-// The number of records at the start that differ only in their timestamps and their consecutive offsets and sequences.
-[[nodiscard]] inline std::size_t consecutive_records(std::span<const ObservedRecord> records) {
-  const auto last = std::ranges::adjacent_find(records, [](const ObservedRecord& one, const ObservedRecord& next) {
-    return next.offset != one.offset + 1 || next.tag.sequence != one.tag.sequence + 1 || next.tag.client != one.tag.client ||
-           next.state != one.state || next.foreign != one.foreign;
-  });
-  return last == records.end() ? records.size() : static_cast<std::size_t>(last - records.begin()) + 1;
-}
-
-// What one reader remembers between batches of one partition; void after a seek.
-struct ReadSession {
-  std::int64_t position = -1;        // the next offset it must see; -1: any
-  std::int64_t high_watermark = -1;  // the highest it was told
-  std::int64_t log_start = -1;
-  std::uint32_t generation = 0;
-  Instant begun{};  // when the records before `position` were asked for
-  struct Last {
-    ClientId client;
-    std::uint64_t sequence;
-  };
-  std::vector<Last> last;  // the highest sequence seen of each client
-};
-
-struct ReadBatch {
-  PartitionId partition = 0;
-  std::span<const ObservedRecord> records;
-  ReadSession* session = nullptr;
-  Instant begun;  // when it was asked for
-  Instant at;
-  std::int64_t high_watermark = -1;  // -1: not told
-  std::int64_t log_start = -1;
-  bool create_time = true;  // the topic keeps the producer's timestamps
-  bool sweep = false;       // the reading of everything after the heal
-};
-
-// One answer of ListOffsets to a timestamp, and where the log began before and after it.
-struct TimeLookup {
-  PartitionId partition = 0;
-  std::int64_t wanted_ms = 0;
-  std::int64_t offset = -1;  // the answer; -1: no record is that young
-  std::int64_t timestamp_ms = -1;
-  std::int64_t start_before = 0;  // asked before it
-  std::int64_t start_after = 0;   // asked after it: what lies below may have been deleted meanwhile
-  std::uint32_t generation = 0;   // of the partition's history when it was asked
-  Instant begun{};
-  Instant at{};
-  bool create_time = true;                // the topic keeps the producer's timestamps
-  std::int32_t leader_epoch = INT32_MAX;  // of the broker that responded
-  bool one_leader = true;                 // the same leader returned both log starts; another leader's may be higher or lower
-};
-
-// A consumer whose position was outside the log, and where the log began when it looked.
-struct ThrownOut {
-  PartitionId partition = 0;
-  std::int64_t position = -1;  // after what it had read; -1: it had read nothing since it was placed
-  std::int64_t log_start = -1;
-  Instant begun{};  // when what it read last was asked for
-  Instant at{};
-};
-
-struct Finding {
-  std::string_view check;
-  std::string what;  // one sentence: what is broken, with its records or nodes
-  Instant at;
-};
-
+// A small handle: copy it, or make one where it is needed. `code` is always a literal.
 class Check {
  public:
-  Check(std::string_view name, std::string_view property) : name_{name}, property_{property} {}
-  virtual ~Check() = default;
+  Check(CheckList& list, const CheckInfo& info) : list_{&list}, info_{&info} { counts().is_used = true; }
 
-  virtual void on_acked(const History&, const AckedBatch&) {}
-  virtual void on_read(const History&, const ReadBatch&) {}
-  // Likewise, of a partition that a fault may have cost records: where they stand is no matter then, what they say is.
-  virtual void on_excused_read(const History&, const ReadBatch&) {}
-  virtual void on_lookup(const History&, const TimeLookup&) {}
-  virtual void on_thrown_out(const History&, const ThrownOut&) {}
-  virtual void at_end(const History&, Instant) {}
-
-  [[nodiscard]] std::string_view name() const { return name_; }
-  // The property in one sentence.
-  [[nodiscard]] std::string_view property() const { return property_; }
-  [[nodiscard]] std::uint64_t compared() const { return compared_; }
-  [[nodiscard]] std::uint64_t violations() const { return violations_; }
-
-  using Reporter = std::function<void(Finding)>;
-  void set_reporter(Reporter reporter) { reporter_ = std::move(reporter); }
-
- protected:
-  void count(std::uint64_t more = 1) { compared_ += more; }
-  void violated(Instant at, std::string what) {
-    ++violations_;
-    if (reporter_) reporter_(Finding{name_, std::move(what), at});
+  // The same check for an observation from `begun` to `ended`. Both default to now. A finding has the time `ended`.
+  [[nodiscard]] Check during(Instant begun, std::optional<Instant> ended = std::nullopt) const {
+    Check timed = *this;
+    timed.begun_ = begun;
+    timed.ended_ = ended;
+    return timed;
   }
+  [[nodiscard]] Check at(Instant time) const { return during(time, time); }
+
+  // One comparison. Returns `holds`. The message is formatted only if it fails.
+  template <class... Arguments>
+  bool expect(bool holds, std::string_view code, const Subject& subject, fmt::format_string<const Arguments&...> message,
+              const Arguments&... arguments) const {
+    holds ? pass(code, subject) : fail_formatted(code, subject, message, fmt::make_format_args(arguments...));
+    return holds;
+  }
+  template <std::invocable Describe>
+  bool expect(bool holds, std::string_view code, const Subject& subject, const Describe& describe) const {
+    holds ? pass(code, subject) : fail(code, subject, describe());
+    return holds;
+  }
+  // `count` comparisons that hold. An empty code matches only the rules that waive the whole check.
+  void pass(std::string_view code, const Subject& subject, std::uint64_t count = 1) const {
+    if (!has_waivers() || count_waived(code, subject, count) == nullptr) counts().compared += count;
+  }
+  void fail(std::string_view code, const Subject& subject, std::string what, std::uint64_t count = 1) const;
+
+  // For comparisons that cannot be made under a waiver, such as those of an unreadable file. Returns whether a waiver covers
+  // them, and then counts them as waived.
+  [[nodiscard]] bool skips(std::string_view code, const Subject& subject, std::uint64_t count = 1) const {
+    return has_waivers() && count_waived(code, subject, count) != nullptr;
+  }
+  // Counts nothing.
+  [[nodiscard]] bool is_waived(std::string_view code, const Subject& subject) const { return skips(code, subject, 0); }
+  [[nodiscard]] bool has_waivers() const { return list_->waivers_.has_any(*info_); }
+
+  [[nodiscard]] const CheckInfo& info() const { return *info_; }
+  [[nodiscard]] CheckList& list() const { return *list_; }
+  [[nodiscard]] std::uint64_t compared() const { return counts().compared; }
+  [[nodiscard]] std::uint64_t violations() const { return counts().violations; }
 
  private:
-  std::string_view name_;
-  std::string_view property_;
-  std::uint64_t compared_ = 0;
-  std::uint64_t violations_ = 0;
-  Reporter reporter_;
+  [[nodiscard]] CheckCounts& counts() const { return list_->counts_[info_->index]; }
+  [[nodiscard]] Instant end_time() const { return ended_ ? *ended_ : list_->now(); }
+  WaiverRecord* count_waived(std::string_view code, const Subject& subject, std::uint64_t count) const;
+  void fail_formatted(std::string_view code, const Subject& subject, fmt::string_view message,
+                      fmt::format_args arguments) const;
+
+  CheckList* list_;
+  const CheckInfo* info_;
+  std::optional<Instant> begun_;
+  std::optional<Instant> ended_;
 };
-
-// "record 17 of client 3 (offset 204 of orders/1)"
-[[nodiscard]] std::string describe(const PartitionHistory& partition, ClientId client, std::uint64_t sequence,
-                                   std::int64_t offset);
-
-// ---- one file each ----
-[[nodiscard]] std::unique_ptr<Check> acknowledged_survive();
-[[nodiscard]] std::unique_ptr<Check> no_duplicates();
-[[nodiscard]] std::unique_ptr<Check> order_kept();
-[[nodiscard]] std::unique_ptr<Check> bytes_intact();
-[[nodiscard]] std::unique_ptr<Check> nothing_invented();
-[[nodiscard]] std::unique_ptr<Check> reads_stable();
-[[nodiscard]] std::unique_ptr<Check> offsets_dense();
-[[nodiscard]] std::unique_ptr<Check> watermarks_monotonic();
-[[nodiscard]] std::unique_ptr<Check> timestamps_kept();
-[[nodiscard]] std::unique_ptr<Check> offsets_for_times();
-[[nodiscard]] std::unique_ptr<Check> positions_kept();
 
 }  // namespace squall::scenarios

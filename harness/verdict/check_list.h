@@ -1,32 +1,50 @@
-// Owns a set of checks and sends their violations to one reporter.
+// What the checks of one cluster have compared, waived and found.
 #pragma once
 
-#include <memory>
-#include <span>
+#include <cstdint>
+#include <functional>
 #include <utility>
 #include <vector>
 
-#include "harness/verdict/check.h"
+#include "harness/verdict/catalogue.h"
+#include "harness/verdict/finding.h"
+#include "harness/verdict/waiver_ledger.h"
 
 namespace squall::scenarios {
 
+struct CheckCounts {
+  std::uint64_t compared = 0;  // enforced comparisons
+  std::uint64_t waived = 0;
+  std::uint64_t waived_by_faults = 0;  // those of `waived` whose rule has that basis
+  std::uint64_t violations = 0;
+  std::uint64_t anomalies = 0;  // waived comparisons that failed
+  bool is_used = false;
+};
+
 class CheckList {
  public:
-  explicit CheckList(Check::Reporter reporter) : reporter_{std::move(reporter)} {}
+  static constexpr std::size_t findings_kept = 20;
 
-  Check* adopt(std::unique_ptr<Check> check) {
-    check->set_reporter(reporter_);
-    return checks_.emplace_back(std::move(check)).get();
-  }
-  template <class Concrete, class... Arguments>
-  Concrete* add(Arguments&&... arguments) {
-    return static_cast<Concrete*>(adopt(std::make_unique<Concrete>(std::forward<Arguments>(arguments)...)));
-  }
-  [[nodiscard]] std::span<const std::unique_ptr<Check>> checks() const { return checks_; }
+  explicit CheckList(std::function<Instant()> clock = [] { return Instant{}; }) : clock_{std::move(clock)} {}
+  CheckList(const CheckList&) = delete;
+  CheckList& operator=(const CheckList&) = delete;
+
+  [[nodiscard]] Instant now() const { return clock_(); }
+  [[nodiscard]] WaiverLedger& waivers() { return waivers_; }
+  [[nodiscard]] const WaiverLedger& waivers() const { return waivers_; }
+  [[nodiscard]] const CheckCounts& counts(const CheckInfo& check) const { return counts_[check.index]; }
+  // The first violations.
+  [[nodiscard]] const std::vector<Finding>& findings() const { return findings_; }
+  void on_first_finding(std::function<void()> callback) { on_first_ = std::move(callback); }
 
  private:
-  Check::Reporter reporter_;
-  std::vector<std::unique_ptr<Check>> checks_;
+  friend class Check;
+
+  std::function<Instant()> clock_;
+  WaiverLedger waivers_;
+  std::vector<CheckCounts> counts_ = std::vector<CheckCounts>(all_checks().size());
+  std::vector<Finding> findings_;
+  std::function<void()> on_first_;
 };
 
 }  // namespace squall::scenarios

@@ -100,13 +100,20 @@ std::map<EventName, std::uint64_t> Timeline::counts() const {
   return happened;
 }
 
-void Timeline::add(Instant at, EntryKind kind, std::string text, std::string node, Duration lasts, FaultId fault) {
+TimelineEntry& Timeline::add(Instant at, EntryKind kind, std::string text, std::string node, Duration lasts, FaultId fault) {
   if (kind != EntryKind::event) recent_ = {};
   if (kind == EntryKind::event && entries_.size() >= entries_max) {
     ++entries_.back().left_out;
-    return;
+    return discarded_;
   }
   entries_.push_back({at, kind, std::move(text), lasts, std::move(node), fault});
+  return entries_.back();
+}
+
+TimelineEntry& Timeline::add_fault(Instant at, const std::string& name, std::string_view text, Duration lasts, FaultId fault) {
+  TimelineEntry& entry = add(at, EntryKind::fault, fmt::format("{}: {}", name, text), {}, lasts, fault);
+  entry.fault_name = name;
+  return entry;
 }
 
 void Timeline::event(const runtime::ProductEvent& event) {

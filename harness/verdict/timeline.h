@@ -20,6 +20,9 @@ enum class EntryKind : std::uint8_t { phase, fault, heal, event, finding };
 enum class Weight : std::uint8_t { node, replica, routine };
 inline constexpr std::size_t weights = 3;
 
+// Marks the entries that code looks for.
+enum class EntryCode : std::uint8_t { other, workloads_start, healed, core_isolated, no_target, fatal_error, start_failed };
+
 struct TimelineEntry {
   Instant at;
   EntryKind kind{};
@@ -29,6 +32,8 @@ struct TimelineEntry {
   FaultId fault = 0;           // in the ledger
   Weight weight{};             // of an event
   std::uint64_t left_out = 0;  // events between this entry and the next that were too many to keep
+  EntryCode code{};
+  std::string fault_name{};
 };
 
 // One product event, kept for a trace file.
@@ -43,7 +48,9 @@ class Timeline {
  public:
   explicit Timeline(bool keep_all_events);
 
-  void add(Instant at, EntryKind kind, std::string text, std::string node = {}, Duration lasts = {}, FaultId fault = 0);
+  TimelineEntry& add(Instant at, EntryKind kind, std::string text, std::string node = {}, Duration lasts = {},
+                     FaultId fault = 0);
+  TimelineEntry& add_fault(Instant at, const std::string& name, std::string_view text, Duration lasts = {}, FaultId fault = 0);
   // Sets the duration of an entry whose end was unknown when it was added.
   void end(std::size_t entry, Instant at) { entries_[entry].lasts = at - entries_[entry].at; }
   void event(const runtime::ProductEvent& event);
@@ -62,6 +69,7 @@ class Timeline {
  private:
   bool keep_all_events_;
   std::vector<TimelineEntry> entries_;
+  TimelineEntry discarded_;            // what `add` returns for an event that is only counted
   std::vector<std::uint64_t> counts_;  // by the value of the name
   std::vector<TracedEvent> traced_;
   std::array<std::uint64_t, weights> events_{};  // by weight

@@ -138,6 +138,11 @@ const char* const gather_numbers_sql =
     "UNION ALL SELECT 'count', key, value FROM json_each(?1, '$.counts') "
     "UNION ALL SELECT 'seconds', key, value FROM json_each(?1, '$.latency') "
     "UNION ALL SELECT 'check', json_extract(value, '$.name'), json_extract(value, '$.compared') FROM json_each(?1, '$.checks') "
+    "UNION ALL SELECT kind, name, count FROM (WITH safety AS MATERIALIZED (SELECT value ->> 'name' AS name, value AS one "
+    "FROM json_each(?1, '$.checks') WHERE value ->> 'kind' = 'safety') "
+    "SELECT 'anomalies' AS kind, name, one ->> 'anomalies' AS count FROM safety "
+    "UNION ALL SELECT 'wholly waived by ' || (one ->> 'wholly_waived_by'), name, one ->> 'waived' FROM safety) "
+    "WHERE kind IS NOT NULL "
     "UNION ALL SELECT 'point', key, value FROM json_each(?2)) WHERE value <> 0 OR ?3";
 const char* const insert_names_sql =
     "INSERT OR IGNORE INTO name (kind, text) SELECT kind, text FROM number "

@@ -1,6 +1,7 @@
 #include "reports/run/cluster_report.h"
 #include "reports/run/impact_report.h"
 #include "reports/run/json.h"
+#include "reports/run/waiver_report.h"
 
 namespace squall::scenarios {
 namespace {
@@ -164,10 +165,6 @@ Json link_impact_json(const std::optional<LinkImpact>& link) {
                        {"recovery_s", link->recovery_time ? seconds_json(*link->recovery_time) : Json{}},
                        {"initial_copy_s", link->initial_copy_time ? seconds_json(*link->initial_copy_time) : Json{}},
                        {"mirrors", Json::array(link->mirrors, mirror_impact_json)}});
-}
-
-Json waiver_json(const Waiver& one) {
-  return Json::object({{"checks", Json::array(one.checks)}, {"subject", one.subject}, {"reason", one.reason}});
 }
 
 Json explanation_step_json(const ExplanationStep& step) {

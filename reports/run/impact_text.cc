@@ -11,6 +11,7 @@
 #include "harness/verdict/timeline.h"
 #include "reports/run/cluster_report.h"
 #include "reports/run/impact_report.h"
+#include "reports/run/waiver_report.h"
 
 namespace squall::scenarios {
 namespace {
@@ -340,6 +341,7 @@ class ImpactPrinter {
       }
       text_ += fmt::format("  {}: {}\n", printable(one.subject), one.reason);
       for (const std::string& line : wrap_items({one.checks.begin(), one.checks.end()})) text_ += "    " + line + "\n";
+      text_ += waiver_records_text(one, detail_ == Detail::full);
     }
     text_ += "\n";
   }

@@ -8,16 +8,17 @@
 #include "reports/run/real_run_report.h"
 #include "reports/run/report.h"
 #include "reports/run/tier_report.h"
+#include "reports/run/waiver_report.h"
 
 namespace squall::scenarios {
 namespace {
 
 Json check_json(const CheckResult& check) {
-  return Json::object({{"name", check.name}, {"compared", check.compared}, {"violations", check.violations}});
-}
-
-Json finding_json(const Finding& finding) {
-  return Json::object({{"check", finding.check}, {"what", finding.what}, {"at_s", seconds_json(finding.at)}});
+  Json json = Json::object(
+      {{"name", check.name}, {"compared", check.compared}, {"violations", check.violations}, {"waived", check.waived}});
+  if (check.waived > 0) json.add({{"anomalies", check.anomalies}, {"kind", check.is_safety ? "safety" : "liveness"}});
+  if (check.is_wholly_waived) json.add("wholly_waived_by", check.is_wholly_waived_by_faults ? "fault" : "workload");
+  return json;
 }
 
 Json counts_json(const RunResult& result) {

@@ -56,4 +56,7 @@ struct ReportOptions {
 // Chrome's trace format, which Perfetto opens: a track per node, faults as spans, product events as moments.
 [[nodiscard]] std::string trace_report(const RunResult& result);
 
+// For a verdict line: the permitted anomalies of safety checks, and those that were wholly waived. Empty, or starts with "; ".
+[[nodiscard]] std::string waiver_clauses(std::span<const CheckResult> checks);
+
 }  // namespace squall::scenarios

@@ -2,11 +2,24 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/plural.h"
+#include "reports/run/report.h"
 
 namespace squall::tools {
 
-void SeedsImpact::add(std::uint64_t seed, const scenarios::Impact& impact) {
+void SeedsImpact::add(std::uint64_t seed, const scenarios::RunResult& result) {
+  for (const scenarios::CheckResult& check : result.checks) {
+    if (check.waived == 0) continue;
+    if (const auto total = std::ranges::find(waived_, check.name, &scenarios::CheckResult::name); total != waived_.end()) {
+      total->anomalies += check.anomalies;
+      total->is_wholly_waived = total->is_wholly_waived || check.is_wholly_waived;
+    } else {
+      waived_.push_back(check);
+    }
+  }
+  const scenarios::Impact& impact = result.impact;
   scale_ = impact.scale;
   acked_ += impact.records_acked + impact.records_preloaded;
   lost_ += impact.records_lost;
@@ -60,7 +73,7 @@ void SeedsImpact::add(std::uint64_t seed, const scenarios::Impact& impact) {
 }
 
 std::string SeedsImpact::summary() const {
-  if (cutovers_.count == 0) return source_summary();
+  if (cutovers_.count == 0) return source_summary() + scenarios::waiver_clauses(waived_);
   std::string text = fmt::format("the {} lost {}", cutovers_.has_failover ? "failovers" : "promotions",
                                  counted(cutovers_.lost, "committed record"));
   if (cutovers_.lost > 0) text += fmt::format(" (worst: seed {})", cutovers_.lost_max_seed);
@@ -68,7 +81,7 @@ std::string SeedsImpact::summary() const {
     text += fmt::format("; longest recovery {} (seed {})", scenarios::show_rounded(cutovers_.recovery_max),
                         cutovers_.recovery_max_seed);
   }
-  return text + "; at the source: " + source_summary();
+  return text + "; at the source: " + source_summary() + scenarios::waiver_clauses(waived_);
 }
 
 std::string SeedsImpact::source_summary() const {

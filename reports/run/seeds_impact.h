@@ -3,14 +3,15 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
-#include "harness/verdict/impact/impact.h"
+#include "harness/runner/runner.h"
 
 namespace squall::tools {
 
 class SeedsImpact {
  public:
-  void add(std::uint64_t seed, const scenarios::Impact& impact);
+  void add(std::uint64_t seed, const scenarios::RunResult& result);
   // For example "6400 of 10004 acknowledged records lost (worst: seed 2); longest write outage 10.2s (seed 1)".
   [[nodiscard]] std::string summary() const;
 
@@ -29,6 +30,7 @@ class SeedsImpact {
   };
 
   Cutovers cutovers_;
+  std::vector<scenarios::CheckResult> waived_;  // wholly waived if that is so in any run
   std::int64_t acked_ = 0;
   std::int64_t lost_ = 0;
   std::int64_t expired_ = 0;

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/plural.h"
-#include "harness/runner/check_set.h"
+#include "harness/verdict/catalogue.h"
 #include "harness/verdict/impact/explain.h"
 #include "reports/run/impact_report.h"
 #include "reports/run/real_run_report.h"
@@ -31,14 +31,17 @@ std::string headline(const RunResult& result) {
                                ? ""
                                : "; " + summary_of(impact);
   const bool has_loss = impact.records_lost > 0 || (impact.link && impact.link->records_lost > 0);
+  const auto has_anomaly = [](const CheckResult& check) { return check.is_safety && check.anomalies > 0; };
   const auto is_cleaning = [](const auto& event) { return event.first == "log-cleaned"; };
   const bool is_uncompacted =
       !result.real && impact.tables && impact.tables->complete && std::ranges::none_of(result.event_counts, is_cleaning);
   switch (result.verdict) {
     case Verdict::held:
-      return has_loss || (impact.tables && impact.tables->keys_lost > 0)
-                 ? "passed, with permitted loss: " + summary_of(impact)
-                 : "passed: no violation" + cost + (is_uncompacted ? "; nothing was compacted (see the note)" : "");
+      if (has_loss || (impact.tables && impact.tables->keys_lost > 0) ||
+          (impact.transactions && impact.transactions->torn + impact.transactions->lost > 0))
+        return "passed, with permitted loss: " + summary_of(impact) + waiver_clauses(result.checks);
+      return (std::ranges::any_of(result.checks, has_anomaly) ? "passed, with permitted anomalies" : "passed: no violation") +
+             cost + (is_uncompacted ? "; nothing was compacted (see the note)" : "") + waiver_clauses(result.checks);
     case Verdict::failed: return fmt::format("FAILED: {}{}", result.findings.front().check, has_loss ? cost : "");
     case Verdict::did_nothing: return "INCONCLUSIVE: a minimum-activity requirement is not met" + cost;
     case Verdict::interrupted: return fmt::format("interrupted at {}, as requested", show_time(Instant{result.virtual_time}));
@@ -238,11 +241,17 @@ std::string counts_text(const RunResult& result, const ReportOptions& options) {
   if (tally.corruption_detected > 0)
     text += fmt::format("  corruption     detected {}\n", counted(tally.corruption_detected, "time"));
   std::uint64_t compared = 0;
-  for (const CheckResult& check : result.checks) compared += check.compared;
-  text += fmt::format("  checks         {} comparisons by {} checks\n", compared, result.checks.size());
+  std::uint64_t waived = 0;
+  for (const CheckResult& check : result.checks) {
+    compared += check.compared;
+    waived += check.waived;
+  }
+  text += fmt::format("  checks         {} comparisons by {} checks{}\n", compared, result.checks.size(),
+                      waived == 0 ? "" : fmt::format("; {} more were waived", waived));
   if (options.verbose) {
     for (const CheckResult& check : result.checks) {
-      text += fmt::format("    {:<25} {:>9}  {}\n", check.name, check.compared, check.property);
+      text += fmt::format("    {:<25} {:>9}  {}{}\n", check.name, check.compared,
+                          check.waived == 0 ? "" : fmt::format("(and {} waived) ", check.waived), check.property);
     }
     text += struck_table(sum_up(result.faults));
     if (!result.real) text += "server events\n";
@@ -262,10 +271,9 @@ std::string failure(const RunResult& result) {
   const std::size_t shown = std::min<std::size_t>(5, result.findings.size());
   for (std::size_t at = 0; at < shown; ++at) {
     const Finding& finding = result.findings[at];
-    const std::vector<CheckInfo> known = all_checks();
-    const auto check = std::ranges::find(known, finding.check, &CheckInfo::name);
-    text += fmt::format("violation of {}\n", finding.check);
-    if (check != known.end()) text += fmt::format("  expected: {}\n", check->property);
+    const CheckInfo* const check = find_check(finding.check);
+    text += fmt::format("violation of {}{}\n", finding.check, finding.cluster.empty() ? "" : " at the " + finding.cluster);
+    if (check != nullptr) text += fmt::format("  expected: {}\n", check->property);
     text += fmt::format("  at {}: {}\n", show_time(finding.at), printable(finding.what));
   }
   if (result.findings.size() > shown) text += fmt::format("  and {} more\n", result.findings.size() - shown);
@@ -302,6 +310,17 @@ std::string states(const RunResult& result, bool whole) {
 }
 
 }  // namespace
+
+std::string waiver_clauses(std::span<const CheckResult> checks) {
+  std::vector<std::string> anomalies;
+  std::vector<std::string_view> unenforced;
+  for (const CheckResult& check : checks) {
+    if (check.is_safety && check.anomalies > 0) anomalies.push_back(fmt::format("{} in {}", check.anomalies, check.name));
+    if (check.is_safety && check.is_wholly_waived) unenforced.emplace_back(check.name);
+  }
+  return (anomalies.empty() ? "" : fmt::format("; anomalies: {}", fmt::join(anomalies, ", "))) +
+         (unenforced.empty() ? "" : fmt::format("; wholly waived: {}", fmt::join(unenforced, ", ")));
+}
 
 std::string struck_table(std::span<const StruckKind> kinds) {
   if (kinds.empty()) return "";

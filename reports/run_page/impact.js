@@ -118,5 +118,6 @@ function impactSection(impact) {
     impactPanel("rebalances", "Rebalances", impact.rebalances,
       [["Group", "group"], ["Reason", "reason"], ["Count", "count", integer], ["First", "first_s", clock]]),
     ...loadPanels(impact),
-    impactPanel("waived", "Waived checks", impact.waived, [["Checks", row => row.checks.join(", ")], ["Subject", "subject"], ["Reason", "reason"]], true)));
+    impactPanel("waived", "Waived checks", impact.waived, [["Checks", row => row.checks.join(", ")], ["Subject", "subject"], ["Reason", "reason"],
+      ["Rule", "rule"], ["First cause", row => row.records?.[0].cause], ["Comparisons", "comparisons", integer], ["Anomalies", "anomalies", integer]], true)));
 }

@@ -18,8 +18,12 @@ function verdictCard(run) {
   else if (impact.records_lost) losses.push(`${impact.complete ? "" : "at least "}${counted(impact.records_lost, "acknowledged record")} lost${where}`);
   if (impact.records_expired) losses.push(`${counted(impact.records_expired, "record")} expired unread${where}`);
   if (impact.records_skipped) losses.push(`${counted(impact.records_skipped, "record")} skipped by an offset reset${where}`);
+  const safety = run.checks.filter(check => check.kind === "safety");
+  const anomalies = safety.filter(check => check.anomalies).map(check => `${check.anomalies} in ${check.name}`);
+  const unenforced = safety.filter(check => check.wholly_waived_by).map(check => check.name);
+  if (anomalies.length && !losses.length) losses.push("permitted anomalies");
   const passed = run.verdict === "held";
-  const tone = run.verdict === "failed" ? "bad" : passed && !losses.length ? "good" : "warning";
+  const tone = run.verdict === "failed" ? "bad" : passed && !losses.length && !unenforced.length ? "good" : "warning";
   const details = [
     ...run.findings.map(finding => `${finding.check} at ${clock(finding.at_s)}: ${finding.what}`),
     ...run.gates.map(gate => `Minimum activity not met: ${gate}`),
@@ -27,6 +31,8 @@ function verdictCard(run) {
   ];
   if (passed && link?.records_lost) details.push("A link is asynchronous, so a failover may lose records. To fail the run on it, set failover_lost_max = 0 under [expect].");
   else if (passed && impact.records_lost) details.push("Kafka permits this loss with these settings and faults. To fail the run on it, set lost_max = 0 under [expect].");
+  if (anomalies.length) details.push(`Permitted anomalies: ${anomalies.join(", ")}.`);
+  if (unenforced.length) details.push(`Wholly waived: ${unenforced.join(", ")}.`);
   if (!impact.complete) details.push("The run stopped before the final read, so the counts of lost and duplicated records are lower bounds.");
   if (run.replay) details.push(`Replay: ${run.replay.message}.`);
   return make("div", {id: "verdict", class: `card ${tone}`},
@@ -56,7 +62,8 @@ function checksSection(checks) {
   const failed = checks.filter(check => check.violations > 0).length;
   return section("checks", "Checks", make("details", {class: "card"},
     make("summary", {}, `${exercised} of ${checks.length} checks were exercised, ${failed} failed`),
-    dataTable(checks, [["Check", "name"], ["Comparisons", "compared", integer], ["Violations", "violations", integer]], check => check.violations ? "bad" : "")));
+    dataTable(checks, [["Check", "name"], ["Comparisons", "compared", integer], ["Waived", "waived", integer], ["Violations", "violations", integer]],
+      check => check.violations ? "bad" : "")));
 }
 
 // The download is the embedded text itself: a round trip through JavaScript numbers would round 64-bit seeds.

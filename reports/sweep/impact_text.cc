@@ -258,6 +258,12 @@ std::string list_lines(JsonView summary) {
     }
     text += fmt::format("  waived in {}: {}: {}\n", runs(one), fmt::join(checks, ", "), printable(text_of(one, "reason")));
   }
+  text += list_line("permitted anomalies", summary["anomalies"], [&](JsonView one) {
+    return fmt::format("{} ({} in {})", text_of(one, "name"), integer_of(one, "count"), runs(one));
+  });
+  text += list_line("wholly waived", summary["wholly_waived"], [&](JsonView one) {
+    return fmt::format("{} ({}, {} by faults)", text_of(one, "name"), runs(one), integer_of(one, "runs_by_fault"));
+  });
   return text + list_line("notes", summary["notes"], [](JsonView one) { return text_of(one, "text"); });
 }
 
@@ -286,6 +292,10 @@ std::string loss_clause(JsonView summary) {
         std::pair{"aborted_reads", "aborted read"}, std::pair{"table_keys_lost", "lost table key"}}) {
     if (integer_of(summary, key) > 0) text += "; " + counted(integer_of(summary, key), noun);
   }
+  if (const std::size_t checks = summary["anomalies"].elements().size(); checks > 0 && text.empty())
+    text = "; permitted anomalies in " + counted(checks, "check");
+  if (const std::size_t checks = summary["wholly_waived"].elements().size(); checks > 0)
+    text += fmt::format("; {} wholly waived in at least one run", counted(checks, "safety check"));
   return text;
 }
 

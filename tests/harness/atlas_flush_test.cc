@@ -15,7 +15,7 @@ struct AtlasFlushTest : testing::Test {
   AtlasFlushTest() {
     view.view->in_sync = {broker};
     atlas.look_through(view);
-    PartitionHistory& partition = checks.history().partition(id);
+    PartitionHistory& partition = histories.partition(id);
     for (int offset = 0; offset < 30; ++offset) {
       partition.note(offset, 0, partition.next_sequence(0), Slot::acknowledged);
       partition.note_acknowledged_until(at(offset), offset + 1);
@@ -26,7 +26,7 @@ struct AtlasFlushTest : testing::Test {
   static Instant at(int second) { return Instant{std::chrono::seconds{second}}; }
   std::int64_t last_guaranteed_at_power_cut(int second) {
     atlas.struck(Harm::unsynced, broker, at(second));
-    return checks.history().partition(id).excused_from() - 1;
+    return histories.partition(id).excused_from() - 1;
   }
 
   static constexpr NodeId broker{1};
@@ -35,10 +35,11 @@ struct AtlasFlushTest : testing::Test {
                           .parse()
                           .value();
   Plan plan = make_plan(scenario, 1);
-  CheckSet checks{AvailabilityBounds{}};
+  CheckList checks;
+  History histories;
   FakeView view;
-  Atlas atlas{plan, checks};
-  PartitionId id = checks.history().partition_id("orders", 0);
+  Atlas atlas{plan, histories, checks};
+  PartitionId id = histories.partition_id("orders", 0);
 };
 
 TEST_F(AtlasFlushTest, TimeSinceTheFirstCrashDoesNotCount) {

@@ -28,10 +28,11 @@ struct AtlasRepairTest : testing::Test {
                      "x.toml", "x")
           .value();
   Plan plan = make_plan(scenario, 1);
-  CheckSet checks{AvailabilityBounds{}};
+  CheckList checks;
+  History histories;
   FakeView view;
-  Atlas atlas{plan, checks};
-  PartitionId id = checks.history().partition_id("orders", 0);
+  Atlas atlas{plan, histories, checks};
+  PartitionId id = histories.partition_id("orders", 0);
 };
 
 TEST_F(AtlasRepairTest, CorruptionReturnsWithARestoredSegment) {
@@ -48,7 +49,7 @@ TEST_F(AtlasRepairTest, CorruptionReturnsWithARestoredSegment) {
 }
 
 TEST_F(AtlasRepairTest, ViewThatWentBackIsNoProofOfCatchingUp) {
-  PartitionHistory& history = checks.history().partition(id);
+  PartitionHistory& history = histories.partition(id);
   history.note(0, 0, history.next_sequence(0), Slot::acknowledged);
   atlas.struck(Harm::unsynced, NodeId{1}, at(2));
   atlas.recovered(NodeId{1}, at(3));
@@ -64,7 +65,7 @@ TEST_F(AtlasRepairTest, ViewThatWentBackIsNoProofOfCatchingUp) {
 }
 
 TEST_F(AtlasRepairTest, ViewFromBeforeAPowerCutIsNoProofOfCatchingUp) {
-  PartitionHistory& history = checks.history().partition(id);
+  PartitionHistory& history = histories.partition(id);
   history.note(0, 0, history.next_sequence(0), Slot::acknowledged);
   view.view = PartitionView{
       .leader = NodeId{1}, .replicas = {NodeId{1}, NodeId{3}}, .in_sync = {NodeId{1}, NodeId{3}}, .partition_epoch = 0};
@@ -114,10 +115,10 @@ TEST_F(AtlasRepairTest, MetadataIsGuaranteedUntilAMajorityIsDamagedAtOnce) {
   atlas.damaged_at(NodeId{101}, corruption, Offset{0}, at(1));
   atlas.metadata_repaired(NodeId{101});
   atlas.damaged_at(NodeId{102}, corruption, Offset{0}, at(2));
-  EXPECT_FALSE(checks.metadata().destroyed());
+  EXPECT_FALSE(atlas.metadata_destroyed());
   EXPECT_FALSE(atlas.may_lose_metadata());
   atlas.damaged_at(NodeId{103}, corruption, Offset{0}, at(3));
-  EXPECT_TRUE(checks.metadata().destroyed());
+  EXPECT_TRUE(atlas.metadata_destroyed());
 }
 
 TEST_F(AtlasRepairTest, ControllerWithALostWriteOutsideItsBatchesIsNeverRepaired) {
@@ -126,7 +127,7 @@ TEST_F(AtlasRepairTest, ControllerWithALostWriteOutsideItsBatchesIsNeverRepaired
   EXPECT_FALSE(atlas.has_undetectable_metadata_damage(NodeId{102}));
   atlas.metadata_repaired(NodeId{101});
   atlas.damaged_at(NodeId{102}, {.log = "__cluster_metadata-0"}, Offset{0}, at(2));
-  EXPECT_TRUE(checks.metadata().destroyed());
+  EXPECT_TRUE(atlas.metadata_destroyed());
 }
 
 TEST_F(AtlasRepairTest, OnlyZooKeeperModeCannotRepairARangeThatBeginsBelowTheLogStart) {
@@ -165,7 +166,7 @@ TEST_F(AtlasRepairTest, PowerCutThatKeepsACorruptPayloadWaivesNothingAfterTheRep
   is_on_disk = false;
   atlas.look(at(3));
   atlas.leads(id, NodeId{3}, at(5), true);
-  EXPECT_FALSE(checks.history().partition(id).excused(at(3), 5));
+  EXPECT_FALSE(histories.partition(id).excused(at(3), 5));
 }
 
 TEST_F(AtlasRepairTest, PowerCutThatRemovesACorruptTailIsNoRepair) {
@@ -177,7 +178,7 @@ TEST_F(AtlasRepairTest, PowerCutThatRemovesACorruptTailIsNoRepair) {
     return Survivors{{id, {.end = 3, .intact = false}}};
   });
   atlas.look(at(3));
-  const PartitionHistory& history = checks.history().partition(id);
+  const PartitionHistory& history = histories.partition(id);
   atlas.leads(id, NodeId{2}, at(4));
   EXPECT_FALSE(history.excused(at(3), 5)) << "an intact replica leads";
   atlas.leads(id, NodeId{3}, at(5), true);

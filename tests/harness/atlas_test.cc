@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "harness/features/groups/history/group_checks.h"
 #include "tests/harness/fake_view.h"
 
 namespace squall::scenarios {
@@ -37,23 +38,24 @@ struct AtlasTest : testing::Test {
   explicit AtlasTest(const std::string& config = "", const std::string& of_brokers = "")
       : plan{cluster_plan(config, of_brokers)} {
     atlas.look_through(view);
-    id = checks.history().partition_id("orders", 0);
-    PartitionHistory& partition = checks.history().partition(id);
+    id = histories.partition_id("orders", 0);
+    PartitionHistory& partition = histories.partition(id);
     for (std::int64_t offset = 0; offset < 10; ++offset) {
       partition.note(offset, 0, partition.next_sequence(0), Slot::acknowledged);
     }
     partition.note_acknowledged_until(at_second(1), 10);
   }
   // Whether the records acknowledged so far are still demanded.
-  bool demanded() { return checks.history().partition(id).end() == 10; }
-  bool excused(int second) { return checks.history().partition(id).excused(at_second(second), 20); }
+  bool demanded() { return histories.partition(id).end() == 10; }
+  bool excused(int second) { return histories.partition(id).excused(at_second(second), 20); }
   void cut(std::int32_t broker, int second) { atlas.struck(Harm::unsynced, NodeId{broker}, at_second(second)); }
   void back(std::int32_t broker, int second) { atlas.recovered(NodeId{broker}, at_second(second)); }
 
   Plan plan;
-  CheckSet checks{AvailabilityBounds{}};
+  CheckList checks;
+  History histories;
   FakeView view;
-  Atlas atlas{plan, checks};
+  Atlas atlas{plan, histories, checks};
   PartitionId id = 0;
 };
 
@@ -67,7 +69,7 @@ TEST_F(AtlasTest, DemandsEverythingWhileOneCleanReplicaIsInSync) {
 struct ReturnedReplicaAtlasTest : AtlasTest {
   // Broker 1 leads epoch 1 and loses power. A view of `epoch` lists it in the ISR, and later it is elected uncleanly.
   void elect_after_view_of(std::int32_t epoch) {
-    checks.history().partition(id).note_leader(at_second(1), 1);
+    histories.partition(id).note_leader(at_second(1), 1);
     cut(1, 2);
     back(1, 3);
     view.view->leader = NodeId{3};
@@ -295,15 +297,11 @@ TEST_F(AtlasTest, ElectionWaiverSeesADeposedLeaderBeforeTheViewShowsTheElection)
 }
 
 TEST_F(AtlasTest, MetadataIsDemandedUntilAMajorityOfControllersIsWiped) {
-  checks.metadata().created("orders", 1);
   atlas.struck(Harm::stored, NodeId{1}, at_second(2));
   atlas.struck(Harm::stored, NodeId{101}, at_second(2));
-  checks.metadata().listed("orders", std::nullopt, at_second(3));
-  EXPECT_EQ(checks.findings().size(), 1U);
+  EXPECT_FALSE(atlas.metadata_destroyed());
   atlas.struck(Harm::stored, NodeId{102}, at_second(4));
-  checks.metadata().created("orders", 1);
-  checks.metadata().listed("orders", std::nullopt, at_second(5));
-  EXPECT_EQ(checks.findings().size(), 1U);
+  EXPECT_TRUE(atlas.metadata_destroyed());
 }
 
 TEST_F(AtlasTest, WhatNobodyCanTellIsWhatWasLastSeen) {
@@ -388,7 +386,7 @@ TEST_F(AtlasTest, PowerCutWaivesOnlyWhatAnElectableReplicaLost) {
   for (const auto& [broker, end] : {std::pair{1, 8}, std::pair{2, 6}, std::pair{3, 9}}) {
     atlas.struck(Harm::unsynced, NodeId{broker}, at_second(2), [&, kept = end] { return Survivors{{id, {.end = kept}}}; });
   }
-  EXPECT_EQ(checks.history().partition(id).excused_from(), 6);
+  EXPECT_EQ(histories.partition(id).excused_from(), 6);
 }
 
 TEST_F(AtlasTest, PowerCutThatDropsNothingWaivesNothing) {
@@ -399,7 +397,7 @@ TEST_F(AtlasTest, PowerCutThatDropsNothingWaivesNothing) {
 }
 
 TEST_F(AtlasTest, LaterWaiverDoesNotReachDownToAnEarlierOne) {
-  PartitionHistory& partition = checks.history().partition(id);
+  PartitionHistory& partition = histories.partition(id);
   partition.excuse(2, at_second(3));
   partition.excuse(8, at_second(9));
   EXPECT_TRUE(partition.excused(at_second(2), 5));
@@ -408,7 +406,7 @@ TEST_F(AtlasTest, LaterWaiverDoesNotReachDownToAnEarlierOne) {
 }
 
 TEST_F(AtlasTest, OnlyALogThatRestartsAtALogStartForgetsItsProducers) {
-  PartitionHistory& partition = checks.history().partition(id);
+  PartitionHistory& partition = histories.partition(id);
   partition.note_log_start(4);
   partition.note_truncation(6);
   EXPECT_EQ(partition.producers_unknown_below(), 0);
@@ -454,7 +452,7 @@ TEST_F(UncleanAtlasTest, EverythingIsDemandedUntilAReplicaOutOfSyncLeads) {
 
 TEST_F(UncleanAtlasTest, UncleanLeaderMustKeepWhatIsBelowItsHighWatermark) {
   atlas.leads(id, NodeId{2}, at_second(20), true, [] { return 7; });
-  EXPECT_EQ(checks.history().partition(id).excused_from(), 7);
+  EXPECT_EQ(histories.partition(id).excused_from(), 7);
 }
 
 TEST_F(UncleanAtlasTest, WaiverAppliesAgainWhileALateLeaderOfAnEarlierEpochServes) {
@@ -465,7 +463,7 @@ TEST_F(UncleanAtlasTest, WaiverAppliesAgainWhileALateLeaderOfAnEarlierEpochServe
   EXPECT_FALSE(excused(22)) << "a later leader must keep everything";
   atlas.leads(id, NodeId{1}, at_second(23), false, seven, LeaderEpoch{1});
   EXPECT_TRUE(excused(24));
-  EXPECT_EQ(checks.history().partition(id).excused_from(), 7);
+  EXPECT_EQ(histories.partition(id).excused_from(), 7);
   atlas.look(at_second(25));
   EXPECT_FALSE(excused(25));
 }
@@ -509,33 +507,34 @@ TEST_F(UncleanAtlasTest, AnUncleanElectionIsExcusedUntilTheLeaderOfBeforeKnowsOf
 // What a group is and has committed is demanded for as long as a sound replica has it: then each of these is noticed.
 struct GroupAtlasTest : AtlasTest {
   explicit GroupAtlasTest(const std::string& of_brokers = "") : AtlasTest{"", of_brokers} {
-    checks.history().place_group("billing", checks.history().partition_id(offsets_topic, 7));
+    histories.place_group("billing", histories.partition_id(offsets_topic, 7));
   }
   void given(std::string_view member, std::int32_t generation, const std::vector<PartitionId>& partitions) {
-    checks.groups().one_owner->given(checks.history(), "billing", member, generation, partitions, at_second(40), joined);
-    checks.groups().released->given(checks.history(), "billing", member, generation, partitions, at_second(40), joined);
-    checks.groups().generations->given("billing", member, generation, at_second(40), joined);
+    groups.one_owner.given(histories, "billing", member, generation, partitions, at_second(40), joined);
+    groups.released.given(histories, "billing", member, generation, partitions, at_second(40), joined);
+    groups.generations.given("billing", member, generation, at_second(40), joined);
   }
   std::set<std::string_view> noticed() {
     given("a", 7, {id});
     given("b", 7, {id});
     given("a", 7, {});
-    checks.groups().generations->asks("billing", "c");
+    groups.generations.asks("billing", "c");
     given("c", 6, {});
     GroupCommit commit{.group = "billing", .partition = id, .generation = 7, .offset = 3, .at = at_second(41)};
-    checks.groups().commits->sent(commit);
-    checks.groups().commits->done(checks.history(), commit);
-    checks.groups().commits->found(checks.history(), {.group = "billing",
-                                                      .partition = id,
-                                                      .generation = 7,
-                                                      .offset = -1,
-                                                      .asked = at_second(42),
-                                                      .at = at_second(43),
-                                                      .joined = joined});
+    groups.commits.sent(commit);
+    groups.commits.done(histories, commit);
+    groups.commits.found(histories, {.group = "billing",
+                                     .partition = id,
+                                     .generation = 7,
+                                     .offset = -1,
+                                     .asked = at_second(42),
+                                     .at = at_second(43),
+                                     .joined = joined});
     std::set<std::string_view> names;
     for (const Finding& finding : checks.findings()) names.insert(finding.check);
     return names;
   }
+  GroupChecks groups{checks, histories};
   Instant joined{};  // of all members
   const std::set<std::string_view> all{"one_owner_a_generation", "released_before_given", "generations_grow", "commits_kept"};
 };
@@ -558,16 +557,16 @@ TEST_F(GroupAtlasTest, ChecksStartAgainForMembersThatJoinAfterALoss) {
   for (const std::int32_t broker : {1, 2, 3}) cut(broker, 2);
   back(1, 3);
   joined = at_second(4);
-  checks.groups().generations->asks("billing", "b");
+  groups.generations.asks("billing", "b");
   given("b", 1, {id});
-  checks.groups().released->let_go("billing", "b", std::vector{id});
+  groups.released.let_go("billing", "b", std::vector{id});
   EXPECT_TRUE(checks.findings().empty());
   EXPECT_EQ(noticed(), all);
 }
 
 TEST_F(GroupAtlasTest, ChecksStartAgainAfterTheGroupIsDeleted) {
   given("a", 9, {});
-  checks.history().group_deleted("billing", at_second(3));
+  histories.group_deleted("billing", at_second(3));
   joined = at_second(4);
   given("a", 1, {});
   EXPECT_TRUE(checks.findings().empty());
@@ -578,7 +577,7 @@ TEST_F(GroupAtlasTest, ALeaderThatLostPowerAndLeadsAloneMayHaveLostItsGroups) {
   view.view->in_sync = {NodeId{1}, NodeId{3}};
   cut(1, 2);
   view.view->in_sync = {NodeId{1}};
-  atlas.leads(checks.history().partition_id(offsets_topic, 7), NodeId{1}, at_second(20));
+  atlas.leads(histories.partition_id(offsets_topic, 7), NodeId{1}, at_second(20));
   EXPECT_TRUE(noticed().empty());
 }
 

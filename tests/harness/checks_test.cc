@@ -5,9 +5,8 @@
 #include <chrono>
 #include <set>
 
+#include "harness/features/records/history/history_checks.h"
 #include "harness/model/payload.h"
-#include "harness/runner/check_set.h"
-#include "harness/runner/node_checks.h"
 
 namespace squall::scenarios {
 namespace {
@@ -22,10 +21,10 @@ Instant at(int second) { return Instant{seconds{second}}; }
 class ChecksTest : public testing::Test {
  protected:
   ChecksTest() {
-    partition = checks.history().partition_id("orders", 0);
+    partition = all.partition_id("orders", 0);
     history().set_idempotent(0);
   }
-  PartitionHistory& history() { return checks.history().partition(partition); }
+  PartitionHistory& history() { return all.partition(partition); }
 
   void send(int count, ClientId client = 0) {
     for (int one = 0; one < count; ++one) static_cast<void>(history().next_sequence(client));
@@ -59,12 +58,18 @@ class ChecksTest : public testing::Test {
   }
   std::vector<std::string_view> broken() const {
     std::vector<std::string_view> names;
-    for (const Finding& finding : checks.findings()) names.push_back(finding.check);
+    for (const Finding& finding : list.findings()) names.push_back(finding.check);
     return names;
   }
 
-  CheckSet checks{AvailabilityBounds{
-      .after_heal = seconds{5}, .latency_max = seconds{2}, .unavailable_max = seconds{3}, .controller_failover = std::nullopt}};
+  CheckList list;
+  History all;
+  Tally tally;
+  HistoryChecks checks{list, all, tally,
+                       AvailabilityBounds{.after_heal = seconds{5},
+                                          .latency_max = seconds{2},
+                                          .unavailable_max = seconds{3},
+                                          .controller_failover = std::nullopt}};
   PartitionId partition = 0;
   ReadSession reader;
 };
@@ -81,7 +86,7 @@ TEST_F(ChecksTest, AFaithfulRunBreaksNothingAndComparesMuch) {
   EXPECT_THAT(broken(), IsEmpty());
   for (const std::string_view name : {"acknowledged_survive", "no_duplicates", "order_kept", "bytes_intact", "nothing_invented",
                                       "reads_stable", "offsets_dense", "watermarks_monotonic", "timestamps_kept"}) {
-    EXPECT_GT(checks.named(name).compared(), 0U) << name;
+    EXPECT_GT(list.counts(*find_check(name)).compared, 0U) << name;
   }
 }
 
@@ -126,7 +131,7 @@ TEST_P(LookupTest, AnswersOfListOffsetsAreComparedWithWhatWasAcknowledged) {
     return;
   }
   ASSERT_THAT(broken(), ElementsAre("offsets_for_times"));
-  EXPECT_THAT(checks.findings()[0].what, HasSubstr(GetParam().wrong));
+  EXPECT_THAT(list.findings()[0].what, HasSubstr(GetParam().wrong));
 }
 
 INSTANTIATE_TEST_SUITE_P(
@@ -180,7 +185,7 @@ TEST_F(ChecksTest, AnAcknowledgedRecordThatTheSweepDoesNotMeetIsLost) {
   read({record(0, 0)}, sweep, 3, true);
   checks.finish(at(4));
   ASSERT_THAT(broken(), ElementsAre("acknowledged_survive"));
-  EXPECT_THAT(checks.findings()[0].what,
+  EXPECT_THAT(list.findings()[0].what,
               HasSubstr("record 1 of client 1 (offset 1 of orders/0) was acknowledged and is missing"));
 }
 
@@ -232,7 +237,7 @@ TEST_F(ChecksTest, AnEarlierRecordAfterALaterOneIsOutOfOrder) {
 
 TEST_F(ChecksTest, WithItsRecordsAPartitionMayLoseTheOrderOfWhatWasUnderWay) {
   send(3);
-  checks.history().partition(partition).excuse(0, Instant{});
+  all.partition(partition).excuse(0, Instant{});
   send(2);
   read({record(0, 1), record(1, 0), record(2, 2)}, reader);
   EXPECT_THAT(broken(), IsEmpty());
@@ -243,7 +248,7 @@ TEST_F(ChecksTest, WithItsRecordsAPartitionMayLoseTheOrderOfWhatWasUnderWay) {
 TEST_F(ChecksTest, OnlyUnseenRecordsOfAnUnfencedProducerIdMayArriveLate) {
   send(2);
   read({record(0, 0)}, reader);
-  PartitionHistory& history = checks.history().partition(partition);
+  PartitionHistory& history = all.partition(partition);
   history.note_unfenced_producer_id(0);
   EXPECT_FALSE(history.order_excused(0, 0));
   send(3);
@@ -265,7 +270,7 @@ TEST_F(ChecksTest, OneChangedByteIsCaught) {
 }
 
 TEST_F(ChecksTest, AnOutsideRecordMayLieBetweenAcknowledgedRecordsButNotReplaceOne) {
-  checks.history().allow_outside_records();
+  all.allow_outside_records();
   const auto outside = [this](std::int64_t offset) {
     ObservedRecord observed{.offset = offset, .timestamp_ms = 5, .tag = {}};
     checks.identify(partition, as_bytes("from an application"), observed);
@@ -298,15 +303,15 @@ TEST_F(ChecksTest, ARecordThatWasNeverSentIsInvented) {
 }
 
 TEST_F(ChecksTest, ARecordOfAnotherPartitionIsInventedHere) {
-  const PartitionId other = checks.history().partition_id("orders", 1);
-  static_cast<void>(checks.history().partition(other).next_sequence(0));
+  const PartitionId other = all.partition_id("orders", 1);
+  static_cast<void>(all.partition(other).next_sequence(0));
   std::vector<std::uint8_t> payload(64);
   write_payload(payload, {.partition = other, .timestamp_ms = 5});
   ObservedRecord strayed{.offset = 0, .timestamp_ms = 5, .tag = {}};
   checks.identify(partition, payload, strayed);
   read({strayed}, reader);
   ASSERT_THAT(broken(), ElementsAre("nothing_invented"));
-  EXPECT_THAT(checks.findings()[0].what, HasSubstr("sent to orders/1"));
+  EXPECT_THAT(list.findings()[0].what, HasSubstr("sent to orders/1"));
 }
 
 TEST_F(ChecksTest, AnOffsetThatLaterShowsAnotherRecordIsUnstable) {
@@ -346,7 +351,7 @@ TEST_F(ChecksTest, ReadingAboveTheHighWatermarkIsCaught) {
 }
 
 TEST_F(ChecksTest, AStaleHighWatermarkMayTrailTheRecordsButNotGoBack) {
-  checks.history().allow_stale_high_watermarks();
+  all.allow_stale_high_watermarks();
   send(3);
   read({record(0, 0), record(1, 1)}, reader, 2, false, 1);
   EXPECT_THAT(broken(), IsEmpty());
@@ -362,18 +367,6 @@ TEST_F(ChecksTest, AnotherTimestampIsCaught) {
   EXPECT_THAT(broken(), ElementsAre("timestamps_kept"));
 }
 
-TEST_F(ChecksTest, TopicsThatVanishReturnOrShrinkAreCaught) {
-  checks.metadata().created("a", 2);
-  checks.metadata().listed("a", std::nullopt, at(1));
-  checks.metadata().deleted("b");
-  checks.metadata().listed("b", 1, at(2));
-  checks.metadata().created("c", 4);
-  checks.metadata().listed("c", 3, at(3));
-  checks.metadata().uncertain("d");
-  checks.metadata().listed("d", 3, at(3));
-  EXPECT_THAT(broken(), ElementsAre("metadata_durable", "metadata_durable", "metadata_durable"));
-}
-
 TEST_F(ChecksTest, BoundsOnTimeAreJudged) {
   send(1);
   checks.acked(
@@ -387,32 +380,13 @@ TEST_F(ChecksTest, BoundsOnTimeAreJudged) {
 }
 
 TEST_F(ChecksTest, OnlyANewLeaderMayHaveMissedADeletedRecord) {
-  PartitionHistory& records = checks.history().partition(checks.history().partition_id("retained", 0));
+  PartitionHistory& records = all.partition(all.partition_id("retained", 0));
   records.note_log_start(5);
   EXPECT_FALSE(records.may_have_missed_deleted_record(at(1), 4));
   records.note_leader(at(2), 1);
   EXPECT_TRUE(records.may_have_missed_deleted_record(at(1), 4));
   EXPECT_FALSE(records.may_have_missed_deleted_record(at(1), 5));
   EXPECT_FALSE(records.may_have_missed_deleted_record(at(3), 4));
-}
-
-TEST_F(ChecksTest, WhatAStoppedProcessLeavesBehindIsALeak) {
-  checks.nodes().leaks->stopped("broker-1", {}, at(1));
-  EXPECT_THAT(broken(), IsEmpty());
-  checks.nodes().leaks->stopped("broker-1", {.fibers = 1}, at(1));
-  checks.nodes().leaks->never_stopped("client-1", at(1));
-  EXPECT_THAT(broken(), ElementsAre("nothing_leaks", "nothing_leaks"));
-}
-
-TEST_F(ChecksTest, ANodeThatComesBackInAnotherClusterIsFound) {
-  checks.nodes().identity->started("broker-1", "first", at(1));
-  checks.nodes().identity->started("broker-1", "first", at(2));
-  EXPECT_THAT(broken(), IsEmpty());
-  checks.nodes().identity->started("broker-1", "second", at(3));
-  EXPECT_THAT(broken(), ElementsAre("identity_kept"));
-  checks.nodes().identity->forget();
-  checks.nodes().identity->started("broker-1", "third", at(4));
-  EXPECT_THAT(broken(), ElementsAre("identity_kept"));
 }
 
 TEST_F(ChecksTest, WhatAFaultMayDestroyIsExcusedAndNothingElse) {
@@ -427,7 +401,7 @@ TEST_F(ChecksTest, WhatAFaultMayDestroyIsExcusedAndNothingElse) {
   read({record(0, 0), record(1, 1), record(2, 4)}, sweep, 7, true);
   checks.finish(at(8));
   EXPECT_THAT(broken(), IsEmpty());
-  EXPECT_EQ(checks.tally().records_excused, 2U);
+  EXPECT_EQ(tally.records_excused, 2U);
 }
 
 TEST_F(ChecksTest, ReadThatReachesIntoAWaiverIsCheckedBelowIt) {
@@ -466,14 +440,6 @@ TEST_F(ChecksTest, WhatWasAskedForBeforeTheFaultEndedSaysNothing) {
   EXPECT_THAT(broken(), IsEmpty());
 }
 
-TEST(Gates, AnEmptyRunCannotPass) {
-  const Tally nothing;
-  EXPECT_EQ(closed_gates({.faults_min = 1, .operations_min = 1}, nothing, 0).size(), 4U);
-  Tally enough;
-  enough.records_acked = enough.records_read = enough.operations = 1;
-  EXPECT_THAT(closed_gates({.faults_min = 1, .operations_min = 1}, enough, 1), IsEmpty());
-}
-
 TEST_F(ChecksTest, AConsumerIsNotThrownOutOfWhatItHasRead) {
   send(4);
   ack(0, 4, 0);
@@ -495,28 +461,11 @@ TEST_F(ChecksTest, DeletionMayOvertakeAConsumerAndAFaultThatIsExcusedMayThrowItO
 
 TEST(CheckList, ListsEachCheckOnceWithADescription) {
   std::set<std::string_view> listed;
-  for (const CheckInfo& check : all_checks()) {
-    EXPECT_TRUE(listed.insert(check.name).second) << check.name;
-    EXPECT_THAT(std::string{check.property}, testing::EndsWith(".")) << check.name;
+  for (const CheckInfo* check : all_checks()) {
+    EXPECT_TRUE(listed.insert(check->name).second) << check->name;
+    EXPECT_THAT(std::string{check->property}, testing::EndsWith(".")) << check->name;
   }
-  const CheckSet set{AvailabilityBounds{}};
-  for (const Check* check : set.checks()) EXPECT_TRUE(listed.contains(check->name())) << check->name();
-  // Sweeps write these names into their results without a `CheckSet`.
-  EXPECT_THAT(listed, testing::IsSupersetOf({"process_ends", "harness", "gate"}));
-}
-
-TEST(CheckList, ARunCannotReportAnUnlistedCheck) {
-  CheckSet set{AvailabilityBounds{}};
-  for (const CheckInfo& check : all_checks()) set.report({check.name, "accepted", at(1)});
-  EXPECT_EQ(set.findings().size(), CheckSet::findings_kept);
-  EXPECT_DEATH(set.report({"unlisted", "rejected", at(1)}), "lists every check");
-}
-
-TEST(CheckList, HistoryChecksAndNodeChecksAreSeparateSets) {
-  const CheckSet set{AvailabilityBounds{}};
-  EXPECT_EQ(set.checks().size(), set.history_checks().size() + set.nodes().list.checks().size());
-  EXPECT_FALSE(set.inspects_nodes(set.named("acknowledged_survive")));
-  EXPECT_TRUE(set.inspects_nodes(set.named("replicas_equal")));
+  EXPECT_THAT(listed, testing::IsSupersetOf({"acknowledged_survive", "stays_available"}));
 }
 
 }  // namespace

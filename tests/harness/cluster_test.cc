@@ -4,7 +4,7 @@
 
 #include <set>
 
-#include "harness/runner/check_set.h"
+#include "harness/features/records/history/history_checks.h"
 #include "harness/scenario/plan/node_config.h"
 #include "harness/scenario/plan/plan.h"
 #include "harness/targets/cluster_view.h"
@@ -257,8 +257,8 @@ TEST(StaysAvailable, AFailoverCountsWhileEnoughControllersAreUp) {
   const auto at = [](int second) { return Instant{seconds{second}}; };
   AvailabilityBounds bounds;
   bounds.controller_failover = seconds{4};
-  CheckSet checks{bounds};
-  StaysAvailable& availability = checks.availability();
+  CheckList checks;
+  StaysAvailable availability{checks, bounds};
   availability.controlled(true, true, at(0));
   availability.controlled(false, true, at(1));
   availability.controlled(true, true, at(5));
@@ -277,8 +277,8 @@ TEST(StaysAvailable, DemandsNothingWhileTooFewNodesAreUp) {
   const auto at = [](int second) { return Instant{seconds{second}}; };
   AvailabilityBounds bounds;
   bounds.unavailable_max = seconds{5};
-  CheckSet checks{bounds};
-  StaysAvailable& availability = checks.availability();
+  CheckList checks;
+  StaysAvailable availability{checks, bounds};
   availability.sending(0, at(0));
   availability.acknowledged(0, at(1));
   availability.possible(false, at(2));
@@ -294,8 +294,9 @@ TEST(StaysAvailable, DemandsNothingWhileTooFewNodesAreUp) {
 TEST(StaysAvailable, MeanAndLongestLatencyAreOfTheSameBatches) {
   using std::chrono::seconds;
   const auto at = [](int second) { return Instant{seconds{second}}; };
-  const History history{};
-  StaysAvailable availability{AvailabilityBounds{}};
+  const PartitionHistory history{"orders", 0};
+  CheckList checks;
+  StaysAvailable availability{checks, AvailabilityBounds{}};
   availability.on_acked(history, {.sent = at(1), .at = at(2)});
   availability.on_acked(history, {.sent = at(1), .at = at(4)});
   availability.on_acked(history, {.sent = at(1), .at = at(9), .probe = true});

@@ -1,12 +1,12 @@
 // The checks of consumer groups: each is shown a violation of its property, and what looks like one and is none.
+#include "harness/features/groups/history/group_checks.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <array>
 #include <chrono>
 #include <optional>
-
-#include "harness/runner/check_set.h"
 
 namespace squall::scenarios {
 namespace {
@@ -23,44 +23,37 @@ Instant moment(int second) { return Instant{seconds{second}}; }
 class GroupChecksTest : public testing::Test {
  protected:
   GroupChecksTest() {
-    first = checks.history().partition_id("orders", 0);
-    second = checks.history().partition_id("orders", 1);
+    first = history.partition_id("orders", 0);
+    second = history.partition_id("orders", 1);
   }
   void given(std::string_view member, int generation, const std::vector<PartitionId>& partitions) {
-    checks.groups().one_owner->given(checks.history(), billing, member, generation, partitions, moment(1));
-    checks.groups().released->given(checks.history(), billing, member, generation, partitions, moment(1));
-    checks.groups().generations->given(billing, member, generation, moment(1));
+    groups.one_owner.given(history, billing, member, generation, partitions, moment(1));
+    groups.released.given(history, billing, member, generation, partitions, moment(1));
+    groups.generations.given(billing, member, generation, moment(1));
   }
   void let_go(std::string_view member, const std::vector<PartitionId>& partitions) {
-    checks.groups().released->let_go(billing, member, partitions);
+    groups.released.let_go(billing, member, partitions);
   }
   // Without an answer if `done` is not given.
   void commit(std::int64_t offset, int sent, std::optional<int> done, int generation = 1) {
     GroupCommit told{.group = billing, .partition = first, .generation = generation, .offset = offset, .at = moment(sent)};
-    checks.groups().commits->sent(told);
+    groups.commits.sent(told);
     if (!done) return;
     told.at = moment(*done);
-    checks.groups().commits->done(checks.history(), told);
+    groups.commits.done(history, told);
   }
   void found(std::int64_t offset, int asked, int generation = 1) {
-    checks.groups().commits->found(checks.history(), {.group = billing,
-                                                      .partition = first,
-                                                      .generation = generation,
-                                                      .offset = offset,
-                                                      .asked = moment(asked),
-                                                      .at = moment(asked + 1)});
+    groups.commits.found(history, {.group = billing,
+                                   .partition = first,
+                                   .generation = generation,
+                                   .offset = offset,
+                                   .asked = moment(asked),
+                                   .at = moment(asked + 1)});
   }
   // `count` records, acknowledged from offset 0 on.
   void write(std::uint32_t count) {
-    PartitionHistory& history = checks.history().partition(first);
-    for (std::uint32_t one = 0; one < count; ++one) static_cast<void>(history.next_sequence(0));
-    checks.acked({.partition = first,
-                  .client = 0,
-                  .first_sequence = 0,
-                  .count = count,
-                  .base_offset = 0,
-                  .sent = moment(1),
-                  .at = moment(1)});
+    for (std::uint32_t one = 0; one < count; ++one) static_cast<void>(history.partition(first).next_sequence(0));
+    history.partition(first).note(0, 0, 0, Slot::acknowledged, count);
   }
   std::vector<std::string_view> broken() const {
     std::vector<std::string_view> names;
@@ -68,7 +61,9 @@ class GroupChecksTest : public testing::Test {
     return names;
   }
 
-  CheckSet checks{AvailabilityBounds{}};
+  CheckList checks;
+  History history;
+  GroupChecks groups{checks, history};
   PartitionId first = 0;
   PartitionId second = 0;
 };
@@ -101,7 +96,7 @@ TEST_F(GroupChecksTest, WhoWasThrownOutMayHoldOnForAWhile) {
   given("a", 1, {first});
   given("b", 2, {first});
   let_go("a", {first});
-  checks.groups().released->joined_anew(billing, "a");
+  groups.released.joined_anew(billing, "a");
   given("a", 3, {second});
   EXPECT_THAT(broken(), IsEmpty());
 }
@@ -126,7 +121,7 @@ TEST_F(GroupChecksTest, WhoIsStillAMemberInALaterEpochHadNotBeenThrownOut) {
 TEST_F(GroupChecksTest, UpgradeExemptsOnlyOwnersFromEarlierGenerations) {
   given("a", 1, {first});
   given("b", 2, {second});
-  checks.groups().released->upgraded(billing, 2);
+  groups.released.upgraded(billing, 2);
   given("c", 3, {first, second});
   given("a", 3, {});
   EXPECT_THAT(broken(), IsEmpty());
@@ -137,7 +132,7 @@ TEST_F(GroupChecksTest, UpgradeExemptsOnlyOwnersFromEarlierGenerations) {
 TEST_F(GroupChecksTest, OnlyAnEvictedOwnerNeedNotRevoke) {
   given("a#1.1", 1, {first});
   given("b#1.1", 1, {second});
-  checks.groups().released->evicted(billing, "a");
+  groups.released.evicted(billing, "a");
   given("c#1.1", 2, {first, second});
   given("a#1.1", 2, {});
   EXPECT_THAT(broken(), IsEmpty());
@@ -147,10 +142,10 @@ TEST_F(GroupChecksTest, OnlyAnEvictedOwnerNeedNotRevoke) {
 
 TEST_F(GroupChecksTest, AGenerationThatFallsIsNoticed) {
   given("a", 7, {});
-  checks.groups().generations->asks(billing, "b");
+  groups.generations.asks(billing, "b");
   given("b", 6, {});
   EXPECT_THAT(broken(), ElementsAre("generations_grow"));
-  EXPECT_EQ(checks.groups().generations->generations(billing), 1U);
+  EXPECT_EQ(groups.generations.generations(billing), 1U);
 }
 
 TEST_F(GroupChecksTest, ACommitThatWentBackIsNoticed) {
@@ -210,28 +205,28 @@ TEST_F(GroupChecksTest, ACommitBeyondTheLogIsNoticed) {
 
 TEST_F(GroupChecksTest, ACommitBeyondWhatWasProcessedIsNoticed) {
   write(10);
-  DeliveredAtLeastOnce& delivered = *checks.groups().delivered;
+  DeliveredAtLeastOnce& delivered = groups.delivered;
   delivered.begins(billing, first, 0);
   delivered.processed(billing, first, 0, 4);
   delivered.processed(billing, first, 3, 6);
   EXPECT_EQ(delivered.repeated(billing), 1U);
   EXPECT_EQ(delivered.frontier(billing, first), 6);
-  delivered.committed(checks.history(), billing, first, 6, moment(2));
+  delivered.committed(history, billing, first, 6, moment(2));
   EXPECT_THAT(broken(), IsEmpty());
-  delivered.committed(checks.history(), billing, first, 8, moment(3));
+  delivered.committed(history, billing, first, 8, moment(3));
   EXPECT_THAT(broken(), ElementsAre("delivered_at_least_once"));
 }
 
 TEST_F(GroupChecksTest, DeliveryCheckHandlesOffsetsFromACorruptBatch) {
   constexpr std::int64_t corrupt = std::int64_t{1} << 60;
   write(3);
-  DeliveredAtLeastOnce& delivered = *checks.groups().delivered;
+  DeliveredAtLeastOnce& delivered = groups.delivered;
   delivered.processed(billing, first, 0, 1);
   delivered.processed(billing, first, corrupt, corrupt + 2);
   delivered.processed(billing, first, 2, corrupt + 1);
   EXPECT_EQ(delivered.repeated(billing), 1U);
   EXPECT_EQ(delivered.frontier(billing, first), 1);
-  delivered.committed(checks.history(), billing, first, corrupt, moment(2));
+  delivered.committed(history, billing, first, corrupt, moment(2));
   EXPECT_THAT(broken(), ElementsAre("delivered_at_least_once"));
   delivered.processed(billing, first, 1, 2);
   EXPECT_EQ(delivered.frontier(billing, first), corrupt + 2);
@@ -239,29 +234,29 @@ TEST_F(GroupChecksTest, DeliveryCheckHandlesOffsetsFromACorruptBatch) {
 
 TEST_F(GroupChecksTest, ARecordThatNobodyProcessedIsNoticedAtTheEnd) {
   write(3);
-  DeliveredAtLeastOnce& delivered = *checks.groups().delivered;
+  DeliveredAtLeastOnce& delivered = groups.delivered;
   delivered.begins(billing, first, 0);
   delivered.processed(billing, first, 0, 1);
   delivered.processed(billing, first, 2, 3);
-  delivered.ended(checks.history(), billing, first, moment(9));
+  delivered.ended(history, billing, first, moment(9));
   EXPECT_THAT(broken(), ElementsAre("delivered_at_least_once"));
   EXPECT_THAT(checks.findings()[0].what, HasSubstr("offset 1 of orders/0"));
 }
 
 TEST_F(GroupChecksTest, DeliveryIsWaivedOnlyWhileALossIsPermitted) {
   write(10);
-  checks.history().partition(first).excuse(5, end_of_time);
-  checks.groups().delivered->processed(billing, first, 0, 5);
-  checks.groups().delivered->committed(checks.history(), billing, first, 8, moment(2));
+  history.partition(first).excuse(5, end_of_time);
+  groups.delivered.processed(billing, first, 0, 5);
+  groups.delivered.committed(history, billing, first, 8, moment(2));
   EXPECT_THAT(broken(), IsEmpty());
-  checks.history().partition(first).end_excuse(moment(3));
-  checks.history().partition(first).note(5, 0, 5, Slot::acknowledged);
-  checks.groups().delivered->committed(checks.history(), billing, first, 8, moment(4));
+  history.partition(first).end_excuse(moment(3));
+  history.partition(first).note(5, 0, 5, Slot::acknowledged);
+  groups.delivered.committed(history, billing, first, 8, moment(4));
   EXPECT_THAT(broken(), ElementsAre("delivered_at_least_once"));
 }
 
 TEST_F(GroupChecksTest, CommitMayReachAResetPositionButNotExceedIt) {
-  checks.groups().commits->position_reset(first, 10);
+  groups.commits.position_reset(first, 10);
   commit(10, 1, 2);
   found(10, 3);
   EXPECT_THAT(broken(), IsEmpty());
@@ -272,11 +267,11 @@ TEST_F(GroupChecksTest, CommitMayReachAResetPositionButNotExceedIt) {
 
 TEST_F(GroupChecksTest, OnlyTheCommitOfAnEvictedFormerOwnerIsExemptFromTheOrderOfGenerations) {
   write(30);
-  CommitsKept& commits = *checks.groups().commits;
+  CommitsKept& commits = groups.commits;
   const GroupCommit zombie{.group = billing, .partition = first, .generation = 3, .offset = 10};
   commits.sent(zombie);
   commits.accepted_from_former_owner(zombie);
-  commits.done(checks.history(), zombie);
+  commits.done(history, zombie);
   commit(20, 5, 6, 2);
   found(20, 7, 4);
   EXPECT_THAT(broken(), IsEmpty());

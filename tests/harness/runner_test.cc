@@ -11,8 +11,12 @@
 #include <sstream>
 #include <string_view>
 
+#include "harness/engine/engine_checks.h"
+#include "harness/engine/supervisor.h"
+#include "harness/runner/gates.h"
 #include "harness/runner/run_scenario.h"
 #include "harness/scenario/plan/server_config.h"
+#include "harness/targets/node_inspector.h"
 #include "reports/run/report.h"
 #include "runtime/events.h"
 #include "tests/harness/scenario_file.h"
@@ -58,6 +62,22 @@ std::string what_broke(const RunResult& result) {
   for (const Finding& finding : result.findings) text += std::string{finding.check} + ": " + finding.what + "\n";
   for (const std::string& gate : result.gates) text += gate + "\n";
   return text;
+}
+
+TEST(Gates, AnEmptyRunCannotPass) {
+  EXPECT_EQ(closed_gates({.faults_min = 1, .operations_min = 1}, Tally{}, 0).size(), 4U);
+  Tally enough;
+  enough.records_acked = enough.records_read = enough.operations = 1;
+  EXPECT_THAT(closed_gates({.faults_min = 1, .operations_min = 1}, enough, 1), IsEmpty());
+}
+
+TEST(NothingLeaks, AFiberOfAnExitedProcessIsALeak) {
+  CheckList list;
+  const Check check{list, nothing_leaks_check};
+  check_leftovers(check, {}, "broker-1", {});
+  EXPECT_EQ(check.violations(), 0U);
+  check_leftovers(check, {}, "broker-1", {.fibers = 1});
+  EXPECT_EQ(check.violations(), 1U);
 }
 
 TEST(Runner, AQuietRunHoldsAndComparesWithEveryRecordCheck) {

@@ -37,13 +37,15 @@ class TableChecksTest : public testing::Test {
                      .at = at_second(second),
                      .is_final = is_final,
                      .records = std::move(records)});
-    return std::exchange(violations, {});
+    std::vector<std::string> violations;
+    while (reported < list.findings().size()) violations.emplace_back(list.findings()[reported++].check);
+    return violations;
   }
   static std::vector<std::string> only(const char* check) { return {check}; }
 
   const std::vector<std::string> none{};
-  std::vector<std::string> violations;
-  CheckList list{[this](const Finding& finding) { violations.emplace_back(finding.check); }};
+  std::size_t reported = 0;
+  CheckList list;
   History history;
   PartitionId id = history.partition_id("users", 0);
   TableRules rules{.delete_retention = std::chrono::seconds{10}};

@@ -46,6 +46,15 @@ class CheckTest(unittest.TestCase):
         self.assertIn(text, run.stdout)
 
 
+class Waivers(CheckTest):
+    def test_a_rule_needs_a_test_on_each_side(self):
+        self.write("harness/a.h", 'inline const WaiverRule lost_rule{\n    "lost", WaiverBasis::fault, "a", "b"};\n')
+        self.write("tests/a_test.cc", "TEST(InsideWaiver, lost) {}\n")
+        self.assert_finds("waivers", "add TEST(OutsideWaiver, lost)")
+        self.write("tests/b_test.cc", "TEST_F(LossOutsideWaiver, lost) {}\n")
+        self.assert_passes("waivers")
+
+
 class Layers(CheckTest):
     def test_accept_what_the_link_list_allows(self):
         self.assert_passes("layers")

@@ -97,8 +97,17 @@ def faults_page(squall: pathlib.Path) -> str:
 
 
 def checks_page(squall: pathlib.Path) -> str:
-    return page("Checks", "`squall list checks`", "[Scenarios](scenarios.md#the-checks) lists their exemptions.",
+    return page("Checks", "`squall list checks`", "[Waivers](waivers.md) explains when a check is not enforced.",
                 name_table(["Check", "Guarantee"], listed(squall, "checks")))
+
+
+def waiver_rules_page(squall: pathlib.Path) -> str:
+    rows = []
+    for entry in listed(squall, "waivers"):
+        basis, checks = entry.details[0].split(": ")
+        rows.append([f"`{entry.name}`", basis, entry.help, ", ".join(f"`{check}`" for check in checks.split())])
+    return page("Waiver rules", "`squall list waivers`", "See [Waivers](waivers.md). `check/code` covers only the findings with that code.",
+                table(["Rule", "Basis", "Reason", "Checks"], rows))
 
 
 def costs_page(squall: pathlib.Path) -> str:
@@ -167,6 +176,7 @@ def generate(squall: pathlib.Path, broker: pathlib.Path) -> dict[str, str]:
         "scenario-keys.md": keys_page(squall),
         "faults.md": faults_page(squall),
         "checks.md": checks_page(squall),
+        "waiver-rules.md": waiver_rules_page(squall),
         "costs.md": costs_page(squall),
         "options.md": options_page({"squall": squall, "squall-broker": broker, "squall-cluster": ROOT / "tools/cluster"}),
         "configuration.md": output_of(broker, "--print-config-reference"),

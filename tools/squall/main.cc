@@ -293,8 +293,8 @@ void add_shrink_options(CLI::App& command, squall::tools::ShrinkArguments& argum
 }
 
 void check_list_kind(const std::string& what) {
-  constexpr std::array<std::string_view, 8> kinds{"scenarios", "faults", "checks", "profiles",
-                                                  "costs",     "events", "keys",   "selectors"};
+  constexpr std::array<std::string_view, 9> kinds{"scenarios", "faults", "checks",    "profiles", "costs",
+                                                  "events",    "keys",   "selectors", "waivers"};
   if (std::ranges::find(kinds, what) != kinds.end()) return;
   throw CLI::ValidationError{fmt::format("cannot list \"{}\"{}", what, squall::scenarios::suggestion(what, kinds))};
 }
@@ -414,7 +414,8 @@ int main(int argc, char** argv) {
 
   std::string what;
   bool list_json = false;
-  CLI::App* list_app = app.add_subcommand("list", "list scenarios, faults, checks, profiles, costs, events, keys or selectors");
+  CLI::App* list_app =
+      app.add_subcommand("list", "list scenarios, faults, checks, waivers, profiles, costs, events, keys or selectors");
   list_app->footer("Exit codes: 0 the list was printed; 2 bad usage.");
   const CLI::Option* kind =
       list_app->add_option("what", what, "the kind to list (default: scenarios, faults, checks and profiles)");

@@ -5,14 +5,14 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/scenario/language/selector.h"
 
 namespace squall::scenarios {
 
 class DestinationRoles final : public Roles {
  public:
-  explicit DestinationRoles(const RunContext& run) : run_{run}, view_{*run.destination.view} {}
+  explicit DestinationRoles(const Cluster& cluster) : cluster_{cluster}, view_{*cluster.destination.view} {}
 
   [[nodiscard]] std::vector<std::size_t> brokers() const override {
     return nodes_where([](const ServerNode& one) { return one.plan->is_broker; });
@@ -25,7 +25,7 @@ class DestinationRoles final : public Roles {
   }
   [[nodiscard]] std::vector<std::size_t> standby_controllers() const override {
     return nodes_where([this](const ServerNode& one) {
-      return one.plan->is_controller && one.plan->id != view_.active_controller() && run_.target.has_process(one.node);
+      return one.plan->is_controller && one.plan->id != view_.active_controller() && cluster_.target.has_process(one.node);
     });
   }
   [[nodiscard]] std::vector<std::size_t> leader(std::string_view topic, std::int32_t partition) const override {
@@ -33,7 +33,7 @@ class DestinationRoles final : public Roles {
     return nodes_where([&](const ServerNode& one) { return known && one.plan->id == known->leader; });
   }
   [[nodiscard]] std::vector<std::size_t> coordinator(std::string_view group) const override {
-    return leader(offsets_topic, run_.destination.plan->offsets_partition_of(group));
+    return leader(offsets_topic, cluster_.destination.plan->offsets_partition_of(group));
   }
   [[nodiscard]] std::vector<std::size_t> followers(std::string_view topic, std::int32_t partition,
                                                    bool in_sync) const override {
@@ -51,13 +51,13 @@ class DestinationRoles final : public Roles {
   template <class Wanted>
   [[nodiscard]] std::vector<std::size_t> nodes_where(const Wanted& wanted) const {
     std::vector<std::size_t> nodes;
-    for (const ServerNode& server : run_.destination.servers) {
+    for (const ServerNode& server : cluster_.destination.servers) {
       if (wanted(server)) nodes.push_back(server.node);
     }
     return nodes;
   }
 
-  const RunContext& run_;
+  const Cluster& cluster_;
   const ClusterView& view_;
 };
 

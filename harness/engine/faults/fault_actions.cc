@@ -13,9 +13,9 @@ namespace squall::scenarios {
 namespace {
 
 // An ensemble flushes what it acknowledges; but any of its servers may be the only one of the next majority that has it.
-bool holds_last_copy(RunContext& run, NodeIndex node, Harm harm) {
-  if (const ServerNode* server = run.server_at(node)) return run.atlas.has_last_copy(harm, *server->plan, run.now());
-  return harm == Harm::stored && run.ensemble_at(node) != nullptr;
+bool holds_last_copy(Cluster& cluster, ClusterModel& model, NodeIndex node, Harm harm) {
+  if (const ServerNode* server = cluster.server_at(node)) return model.atlas.has_last_copy(harm, *server->plan, cluster.now());
+  return harm == Harm::stored && cluster.ensemble_at(node) != nullptr;
 }
 
 // The links between two sets of nodes, each once: from each of the one to each that is only in the other; if there are none
@@ -42,10 +42,10 @@ bool is_disk_fault(FaultKind kind) {
 }
 
 // The highest high watermark of the log on any running server.
-Offset committed_end(RunContext& run, std::string_view log) {
+Offset committed_end(Cluster& cluster, std::string_view log) {
   Offset end{0};
-  for (const ServerNode& server : run.servers) {
-    const ServerInspector* process = run.inspect(server);
+  for (const ServerNode& server : cluster.servers) {
+    const ServerInspector* process = cluster.inspect(server);
     if (process == nullptr) continue;
     for (const ReplicaStatus& replica : process->replicas()) {
       if (fmt::format("{}-{}", replica.topic, replica.partition) == log) end = std::max(end, replica.high_watermark);
@@ -54,16 +54,16 @@ Offset committed_end(RunContext& run, std::string_view log) {
   return end;
 }
 
-void note_stored_damage(RunContext& run, const ServerNode* server, const AppliedFault& fault) {
-  if (server == nullptr) return run.checks.znodes_damaged();
-  if (fault.watch_damage && run.plan.is_cluster()) {
-    return fault.watch_damage([&run, id = server->plan->id](std::optional<StoredDamage> damage) {
-      damage ? run.atlas.damaged_at(id, *std::move(damage), Offset{0}, run.now()) : run.atlas.damaged(id);
+void note_stored_damage(Cluster& cluster, ClusterModel& model, const ServerNode* server, const AppliedFault& fault) {
+  if (server == nullptr) return model.atlas.znodes_lost(/*is_corrupt=*/true);
+  if (fault.watch_damage && cluster.plan.is_cluster()) {
+    return fault.watch_damage([&cluster, &model, id = server->plan->id](std::optional<StoredDamage> damage) {
+      damage ? model.atlas.damaged_at(id, *std::move(damage), Offset{0}, cluster.now()) : model.atlas.damaged(id);
     });
   }
-  if (fault.damage.empty() || !run.plan.is_cluster()) return run.atlas.damaged(server->plan->id);
+  if (fault.damage.empty() || !cluster.plan.is_cluster()) return model.atlas.damaged(server->plan->id);
   for (const StoredDamage& damage : fault.damage) {
-    run.atlas.damaged_at(server->plan->id, damage, committed_end(run, damage.log), run.now());
+    model.atlas.damaged_at(server->plan->id, damage, committed_end(cluster, damage.log), cluster.now());
   }
 }
 
@@ -75,8 +75,8 @@ bool delays_flushes(FaultKind kind, bool on_kafka_server) {
 }
 
 // A placeholder stands for outside clients that have yet to connect. Only faults on links and requests apply to it.
-std::vector<NodeIndex> without_placeholders(const RunContext& run, std::vector<NodeIndex> nodes) {
-  for (const auto& client : run.outside_clients) {
+std::vector<NodeIndex> without_placeholders(const Cluster& cluster, std::vector<NodeIndex> nodes) {
+  for (const auto& client : cluster.outside_clients) {
     if (client->finished) std::erase(nodes, client->node);
   }
   return nodes;
@@ -93,25 +93,25 @@ std::vector<NodeIndex> random_subset(const std::vector<NodeIndex>& nodes, Random
 }
 
 // Such a client checks the cluster's metadata against each response, so it must get only the broker's own.
-bool runs_admin_workload(const RunContext& run, NodeIndex node) {
-  return std::ranges::any_of(run.clients, [&](const auto& client) {
-    return client->node == node && run.plan.workloads[client->workload].kind == WorkloadKind::admin;
+bool runs_admin_workload(const Cluster& cluster, NodeIndex node) {
+  return std::ranges::any_of(cluster.clients, [&](const auto& client) {
+    return client->node == node && cluster.plan.workloads[client->workload].kind == WorkloadKind::admin;
   });
 }
 
 // Whether the node has no process now, but will get one again.
-bool is_between_processes(RunContext& run, NodeIndex node) {
-  if (run.target.has_process(node) || run.target.incarnation(node) == 0) return false;
-  if (const ClientNode* client = run.client_at(node)) return client->keep_down;
-  const ServerNode* server = run.server_at(node);
+bool is_between_processes(Cluster& cluster, NodeIndex node) {
+  if (cluster.target.has_process(node) || cluster.target.incarnation(node) == 0) return false;
+  if (const ClientNode* client = cluster.client_at(node)) return client->keep_down;
+  const ServerNode* server = cluster.server_at(node);
   return server == nullptr || !server->absent;
 }
 
 // Such a fault has an effect only if it defers the node's start.
-AppliedFault extend_downtime(RunContext& run, const FaultSpec& spec, NodeIndex node, Duration lasts) {
+AppliedFault extend_downtime(Cluster& cluster, const FaultSpec& spec, NodeIndex node, Duration lasts) {
   return {.lasts = lasts,
-          .id = run.target.record_fault(fault_info(spec.kind).name, run.node_names[node]),
-          .description = fmt::format("{} is down already, and stays down for {}", run.node_names[node], show(lasts))};
+          .id = cluster.target.record_fault(fault_info(spec.kind).name, cluster.node_names[node]),
+          .description = fmt::format("{} is down already, and stays down for {}", cluster.node_names[node], show(lasts))};
 }
 
 std::string downtime_text(FaultKind kind, const std::string& node, Duration lasts) {
@@ -128,8 +128,8 @@ std::string downtime_text(FaultKind kind, const std::string& node, Duration last
 FaultScheduler::Injected FaultScheduler::inject(const FaultSpec& spec, Random& random) {
   Injected injected;
   if (spec.loses_region) {
-    run_.destination.source_lost_at = run_.now();
-    run_.destination.source_stays_off = true;
+    cluster_.destination.source_lost_at = cluster_.now();
+    cluster_.destination.source_stays_off = true;
   }
   if (spec.kind == FaultKind::reconnect_storm) {
     storm(spec, random, injected);
@@ -141,13 +141,14 @@ FaultScheduler::Injected FaultScheduler::inject(const FaultSpec& spec, Random& r
   }
   if (is_store_fault(spec.kind)) {
     std::vector<NodeIndex> brokers = spec.node ? roles_.select(*spec.node, random, firing_.node) : std::vector<NodeIndex>{};
-    std::erase_if(brokers,
-                  [this](NodeIndex node) { return run_.server_at(node) == nullptr || !run_.servers[node].plan->is_broker; });
+    std::erase_if(brokers, [this](NodeIndex node) {
+      return cluster_.server_at(node) == nullptr || !cluster_.servers[node].plan->is_broker;
+    });
     if (auto fault = injector_->inject_on_store(spec, brokers, random)) add_injected(*std::move(fault), injected);
     return injected;
   }
   if (!spec.from) {
-    std::vector<NodeIndex> nodes = without_placeholders(run_, roles_.select(*spec.node, random, firing_.node));
+    std::vector<NodeIndex> nodes = without_placeholders(cluster_, roles_.select(*spec.node, random, firing_.node));
     if (spec.kind == FaultKind::swizzle) nodes = random_subset(nodes, random);
     for (const NodeIndex node : nodes) inject_on_node(spec, node, random, injected);
     return injected;
@@ -166,23 +167,23 @@ void FaultScheduler::inject_on_requests(const FaultSpec& spec, Random& random, I
   // These also match the outside clients that connect later.
   const bool all_clients = spec.from->kind == Selector::Kind::all_clients;
   const bool by_prefix =
-      run_.plan.outside_clients && spec.from->kind == Selector::Kind::workload_clients && spec.from->topic.ends_with('*');
+      cluster_.plan.outside_clients && spec.from->kind == Selector::Kind::workload_clients && spec.from->topic.ends_with('*');
   if (scope.servers.empty() || (clients.empty() && !all_clients)) return;
   scope.has_client = [this, clients, all_clients, by_prefix, &spec](NodeIndex node) {
-    if (spec.kind == FaultKind::request_error && runs_admin_workload(run_, node)) return false;
-    if (by_prefix) return matches_wildcards(fmt::format("client({})", spec.from->topic), run_.node_names[node]);
+    if (spec.kind == FaultKind::request_error && runs_admin_workload(cluster_, node)) return false;
+    if (by_prefix) return matches_wildcards(fmt::format("client({})", spec.from->topic), cluster_.node_names[node]);
     if (!all_clients) return std::ranges::count(clients, node) > 0;
-    return node != run_.control && run_.server_at(node) == nullptr && run_.ensemble_at(node) == nullptr &&
-           !run_.destination.has_node(node);
+    return node != cluster_.control && cluster_.server_at(node) == nullptr && cluster_.ensemble_at(node) == nullptr &&
+           !cluster_.destination.has_node(node);
   };
   scope.from = by_prefix ? spec.from->to_string() : !all_clients && clients.size() == 1 ? firing_.from.front() : "clients";
   scope.to = scope.servers.size() == 1 ? firing_.to.front() : "brokers";
   scope.on_effect = [this, name = spec.name, shown = std::size_t{0}](NodeIndex client, NodeIndex server,
                                                                      std::optional<protocol::ErrorCode> error,
                                                                      const std::string& effect) mutable {
-    if (error) run_.quiet.error_injected(client, *error);
+    if (error) model_.quiet.error_injected(client, *error);
     if (shown++ >= Timeline::recent_kept) return;
-    run_.timeline.add(run_.now(), EntryKind::event, fmt::format("{} ({})", effect, name), run_.node_names[server]);
+    cluster_.timeline.add(cluster_.now(), EntryKind::event, fmt::format("{} ({})", effect, name), cluster_.node_names[server]);
   };
   if (auto fault = injector_->inject_on_requests(spec, scope, random)) add_injected(*std::move(fault), into);
 }
@@ -191,7 +192,7 @@ void FaultScheduler::add_injected(AppliedFault fault, Injected& into) {
   if (fault.busy_until) {
     fault.undo = [this, undo = std::move(fault.undo), busy_until = fault.busy_until] {
       undo();
-      if (const Instant until = busy_until(); until > run_.now()) run_.atlas.slowed(run_.now(), until);
+      if (const Instant until = busy_until(); until > cluster_.now()) model_.atlas.slowed(cluster_.now(), until);
     };
   }
   if (fault.undo) {
@@ -206,10 +207,10 @@ void FaultScheduler::add_injected(AppliedFault fault, Injected& into) {
 
 void FaultScheduler::inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
   const bool servers_only = fault_info(spec.kind).parameters.front().kind == ParameterKind::broker;
-  if (servers_only && run_.client_at(node) != nullptr) return;  // a rack may contain clients
-  if (spec.spare_last_copy && holds_last_copy(run_, node, fault_info(spec.kind).harm)) {
-    run_.timeline.add(run_.now(), EntryKind::fault,
-                      fmt::format("{} is skipped because it has the last intact copy", run_.node_names[node]));
+  if (servers_only && cluster_.client_at(node) != nullptr) return;  // a rack may contain clients
+  if (spec.spare_last_copy && holds_last_copy(cluster_, model_, node, fault_info(spec.kind).harm)) {
+    cluster_.timeline.add(cluster_.now(), EntryKind::fault,
+                          fmt::format("{} is skipped because it has the last intact copy", cluster_.node_names[node]));
     return;
   }
   switch (spec.kind) {
@@ -229,62 +230,62 @@ void FaultScheduler::inject_on_node(const FaultSpec& spec, NodeIndex node, Rando
 
 // Process, clock and disk faults. The atlas learns which guarantees they waive.
 void FaultScheduler::degrade_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
-  ServerNode* server = run_.server_at(node);
+  ServerNode* server = cluster_.server_at(node);
   if (is_disk_fault(spec.kind)) {
-    if (run_.client_at(node) != nullptr) return;
-    run_.settle_clients();
+    if (cluster_.client_at(node) != nullptr) return;
+    cluster_.settle_clients();
   }
   std::optional<AppliedFault> fault = injector_->inject_on_node(spec, node, random);
   if (!fault) return;
-  if (fault_info(spec.kind).harm == Harm::stored) note_stored_damage(run_, server, *fault);
-  run_.quiet.fault_target(spec.kind, node);
-  if (delays_flushes(spec.kind, server != nullptr)) run_.atlas.slowed(run_.now(), run_.now() + fault->lasts);
+  if (fault_info(spec.kind).harm == Harm::stored) note_stored_damage(cluster_, model_, server, *fault);
+  model_.quiet.fault_target(spec.kind, node);
+  if (delays_flushes(spec.kind, server != nullptr)) model_.atlas.slowed(cluster_.now(), cluster_.now() + fault->lasts);
   const bool fails_syncs =
       spec.kind == FaultKind::disk_eio || spec.kind == FaultKind::disk_fail_sync || spec.kind == FaultKind::fd_limit;
-  if (fails_syncs && server != nullptr) run_.atlas.sync_failed(server->plan->id);
+  if (fails_syncs && server != nullptr) model_.atlas.sync_failed(server->plan->id);
   if (fault->fails_syncs && server != nullptr) server->sync_faults.push_back(fault->id);
   add_injected(std::move(*fault), into);
 }
 
 void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
-  const Duration lasts =
-      spec.loses_region ? run_.begun + run_.scenario.run.duration - run_.now() : spec.value("for").draw_duration(random);
-  const bool was_down = !run_.target.has_process(node);
+  const Duration lasts = spec.loses_region ? cluster_.begun + cluster_.scenario.run.duration - cluster_.now()
+                                           : spec.value("for").draw_duration(random);
+  const bool was_down = !cluster_.target.has_process(node);
   // A node without power has no unsynced data left to lose.
-  const bool is_off_already = spec.kind == FaultKind::power_cut && run_.target.state(node) == ProcessState::powered_off;
+  const bool is_off_already = spec.kind == FaultKind::power_cut && cluster_.target.state(node) == ProcessState::powered_off;
   const Harm harm = is_off_already ? Harm::none : fault_info(spec.kind).harm;
-  ServerNode* server = run_.server_at(node);
-  if (was_down && !is_between_processes(run_, node)) return;
-  run_.settle_clients();
-  if (harm == Harm::stored && (server == nullptr || server->plan->is_controller)) run_.quiet.metadata_wiped();
+  ServerNode* server = cluster_.server_at(node);
+  if (was_down && !is_between_processes(cluster_, node)) return;
+  cluster_.settle_clients();
+  if (harm == Harm::stored && (server == nullptr || server->plan->is_controller)) model_.quiet.metadata_wiped();
   std::optional<FaultId> power_cut;
   if (server != nullptr) {
     server->wanted = false;
     server->serving = false;
     if (spec.kind != FaultKind::restart && (!was_down || harm != Harm::none))
-      run_.atlas.flushes_stopped(server->plan->id, run_.now());
-    run_.atlas.struck(harm, server->plan->id, run_.now(), [&] {
+      model_.atlas.flushes_stopped(server->plan->id, cluster_.now());
+    model_.atlas.struck(harm, server->plan->id, cluster_.now(), [&] {
       if (spec.kind != FaultKind::power_cut) return Survivors{};
-      const PowerCutSurvey survey{run_, *server};
+      const PowerCutSurvey survey{cluster_, model_, *server};
       power_cut = injector_->kill(spec, node, random);
       return survey.survivors();
     });
   }
-  if (EnsembleNode* one = run_.ensemble_at(node)) {
+  if (EnsembleNode* one = cluster_.ensemble_at(node)) {
     one->wanted = false;
-    if (harm == Harm::stored) run_.checks.forget_znodes();
+    if (harm == Harm::stored) model_.atlas.znodes_lost(/*is_corrupt=*/false);
   }
-  if (ServerNode* one = run_.destination.server_at(node)) one->wanted = one->serving = false;
-  if (ClientNode* client = run_.client_at(node)) {
+  if (ServerNode* one = cluster_.destination.server_at(node)) one->wanted = one->serving = false;
+  if (ClientNode* client = cluster_.client_at(node)) {
     if (client->finished) return;
     client->keep_down = true;
   }
-  AppliedFault fault{.lasts = lasts, .description = downtime_text(spec.kind, run_.node_names[node], lasts)};
+  AppliedFault fault{.lasts = lasts, .description = downtime_text(spec.kind, cluster_.node_names[node], lasts)};
   if (was_down && harm == Harm::none) {
-    fault = extend_downtime(run_, spec, node, lasts);
+    fault = extend_downtime(cluster_, spec, node, lasts);
   } else if (spec.kind == FaultKind::restart) {
-    fault.id = run_.record_effective_fault("restart", run_.node_names[node]);
-    run_.target.request_stop(node);
+    fault.id = cluster_.record_effective_fault("restart", cluster_.node_names[node]);
+    cluster_.target.request_stop(node);
   } else {
     fault.id = power_cut ? *power_cut : injector_->kill(spec, node, random);
   }
@@ -293,27 +294,27 @@ void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& rand
 }
 
 std::function<void()> FaultScheduler::keep_down(NodeIndex node, FaultId fault) {
-  return [this, node, release = run_.start_holds.hold(node, fault)] {
+  return [this, node, release = cluster_.start_holds.hold(node, fault)] {
     release();
     // A stop that is still under way ends in the supervisor's hands.
-    if (ServerNode* one = run_.server_at(node)) one->wanted = true;
-    if (EnsembleNode* one = run_.ensemble_at(node)) one->wanted = true;
-    if (ServerNode* one = run_.destination.server_at(node)) one->wanted = true;
-    start_again(run_, node);
+    if (ServerNode* one = cluster_.server_at(node)) one->wanted = true;
+    if (EnsembleNode* one = cluster_.ensemble_at(node)) one->wanted = true;
+    if (ServerNode* one = cluster_.destination.server_at(node)) one->wanted = true;
+    start_again(cluster_, node);
   };
 }
 
 // A pause outlasts the process that it freezes: the next one starts only after it.
 void FaultScheduler::pause_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
   std::optional<AppliedFault> fault;
-  if (is_between_processes(run_, node)) {
-    fault = extend_downtime(run_, spec, node, spec.value("for").draw_duration(random));
+  if (is_between_processes(cluster_, node)) {
+    fault = extend_downtime(cluster_, spec, node, spec.value("for").draw_duration(random));
   } else {
     fault = injector_->inject_on_node(spec, node, random);
     if (!fault) return;
-    if (run_.server_at(node) != nullptr) run_.atlas.slowed(run_.now(), run_.now() + fault->lasts);
+    if (cluster_.server_at(node) != nullptr) model_.atlas.slowed(cluster_.now(), cluster_.now() + fault->lasts);
   }
-  fault->undo = [resume = std::move(fault->undo), release = run_.start_holds.hold(node, fault->id)] {
+  fault->undo = [resume = std::move(fault->undo), release = cluster_.start_holds.hold(node, fault->id)] {
     if (resume) resume();
     release();
   };
@@ -321,17 +322,17 @@ void FaultScheduler::pause_node(const FaultSpec& spec, NodeIndex node, Random& r
 }
 
 void FaultScheduler::storm(const FaultSpec& spec, Random& random, Injected& into) {
-  const std::vector<NodeIndex> struck = without_placeholders(run_, roles_.select(*spec.node, random, firing_.node));
+  const std::vector<NodeIndex> struck = without_placeholders(cluster_, roles_.select(*spec.node, random, firing_.node));
   const auto rounds = static_cast<std::int64_t>(sample_count(spec, "rounds", random));
   if (struck.empty()) return;
   const FaultId fault =
-      run_.target.record_fault("reconnect-storm", struck.size() == 1 ? run_.node_names[struck.front()] : "clients");
+      cluster_.target.record_fault("reconnect-storm", struck.size() == 1 ? cluster_.node_names[struck.front()] : "clients");
   const auto cancelled = std::make_shared<bool>(false);
   const auto reset_all = [this, struck, fault, cancelled] {
     if (*cancelled) return;
     for (const NodeIndex client : struck) {
-      for (const ServerNode& server : run_.servers) injector_->reset_connections(client, server.node, fault);
-      for (const EnsembleNode& server : run_.ensemble) injector_->reset_connections(client, server.node, fault);
+      for (const ServerNode& server : cluster_.servers) injector_->reset_connections(client, server.node, fault);
+      for (const EnsembleNode& server : cluster_.ensemble) injector_->reset_connections(client, server.node, fault);
     }
   };
   reset_all();

@@ -9,14 +9,14 @@
 
 namespace squall::scenarios {
 
-FaultScheduler::FaultScheduler(RunContext& run, std::function<void(const Firing&)> on_fire)
-    : run_{run}, on_fire_{std::move(on_fire)} {
-  if (run.plan.outside_clients) run.plan.faults.reserve(run.plan.faults.size() + added_faults_max);
-  for (const FaultSpec& spec : run.plan.faults) arm(spec, "fault " + spec.name);
+FaultScheduler::FaultScheduler(Cluster& cluster, ClusterModel& model, CheckList& checks)
+    : cluster_{cluster}, model_{model}, steps_{cluster, model, checks} {
+  if (cluster.plan.outside_clients) cluster.plan.faults.reserve(cluster.plan.faults.size() + added_faults_max);
+  for (const FaultSpec& spec : cluster.plan.faults) arm(spec, "fault " + spec.name);
 }
 
 void FaultScheduler::arm(const FaultSpec& spec, const std::string& stream) {
-  Armed armed{.spec = &spec, .random = run_.target.fork_random(stream)};
+  Armed armed{.spec = &spec, .random = cluster_.target.fork_random(stream)};
   const bool again = spec.every.has_value() || spec.trigger != TriggerKind::at_time;
   armed.left = spec.times ? spec.times->draw(armed.random) : spec.every && again ? INT64_MAX : 1;
   armed_.push_back(armed);
@@ -26,15 +26,15 @@ void FaultScheduler::branch(std::uint64_t step) {
   std::vector<std::size_t> swarm;
   for (std::size_t index = 0; index < armed_.size(); ++index) {
     Armed& armed = armed_[index];
-    armed.random = run_.target.fork_random("fault " + armed.spec->name);
+    armed.random = cluster_.target.fork_random("fault " + armed.spec->name);
     if (armed.spec->of_swarm) swarm.push_back(index);
   }
   if (!started_ || swarm.empty()) return;
-  Random random = run_.target.fork_random(fmt::format("fault of a branch at {}", step));
+  Random random = cluster_.target.fork_random(fmt::format("fault of a branch at {}", step));
   const std::size_t index = swarm[random.below(swarm.size())];
   // From within a request, 16 us, to within an election, half a second: each doubling as often.
   const Duration delay = std::chrono::microseconds{16 << random.below(16)};
-  run_.target.after(delay, [this, index] { fire(index); });
+  cluster_.target.after(delay, [this, index] { fire(index); });
 }
 
 void FaultScheduler::start() {
@@ -79,20 +79,21 @@ bool FaultScheduler::fire(std::size_t index, EventNode event_node) {
   const FaultSpec& spec = *armed.spec;
   firing_ = {};
   firing_.fault = index;
-  firing_.at = run_.now() - run_.begun;
+  firing_.at = cluster_.now() - cluster_.begun;
   if (is_operator_step(spec.kind)) {
     start_step(index);
     return true;
   }
-  const std::size_t injected = run_.target.fault_statistics().injected();
+  const std::size_t injected = cluster_.target.fault_statistics().injected();
   const Injected strikes = inject(spec, armed.random);
-  run_.target.fault_statistics().name_after(injected, fault_info(spec.kind).name);
-  if (strikes.empty()) run_.timeline.add(run_.now(), EntryKind::fault, spec.name + ": no matching target");
+  cluster_.target.fault_statistics().name_after(injected, fault_info(spec.kind).name);
+  if (strikes.empty()) cluster_.timeline.add(cluster_.now(), EntryKind::fault, spec.name + ": no matching target");
   Duration longest{};
   for (const AppliedFault& one : strikes) {
     longest = std::max(longest, one.lasts);
-    run_.quiet.fault(spec.kind, run_.now(), one.lasts);
-    run_.timeline.add(run_.now(), EntryKind::fault, fmt::format("{}: {}", spec.name, one.description), {}, one.lasts, one.id);
+    model_.quiet.fault(spec.kind, cluster_.now(), one.lasts);
+    cluster_.timeline.add(cluster_.now(), EntryKind::fault, fmt::format("{}: {}", spec.name, one.description), {}, one.lasts,
+                          one.id);
     note_active(index, one);
   }
   firing_.lasts = longest;
@@ -130,9 +131,9 @@ void FaultScheduler::event(const runtime::ProductEvent& event) {
   if (event.name == runtime::EventName::node_started) filter_.node_started(event.node);
   if (awaits_events_) count(event);
   // A disk call that failed before the heal may return after it. The server then gets the restart that the heal gave others.
-  const bool fails_late = over_ && event.name == runtime::EventName::log_dir_failed && run_.quiet.had_disk_errors(event.node);
+  const bool fails_late = over_ && event.name == runtime::EventName::log_dir_failed && model_.quiet.had_disk_errors(event.node);
   if (fails_late && restarted_after_heal_.insert(event.node).second)
-    run_.target.after(Duration{}, [this, node = event.node] { run_.target.request_stop(node); });
+    cluster_.target.after(Duration{}, [this, node = event.node] { cluster_.target.request_stop(node); });
 }
 
 template <class Occurrence>
@@ -149,17 +150,17 @@ void FaultScheduler::count(const Occurrence& occurrence) {
 }
 
 void FaultScheduler::later(Duration lasts, std::function<void()> undo) {
-  run_.target.after(lasts, [this, undo = std::move(undo)] {
-    if (pending_starts_.contains(run_.now())) return waiting_ends_.push_back(undo);
+  cluster_.target.after(lasts, [this, undo = std::move(undo)] {
+    if (pending_starts_.contains(cluster_.now())) return waiting_ends_.push_back(undo);
     if (!over_) undo();
   });
 }
 
 void FaultScheduler::start_after(Duration delay, std::function<void()> start) {
-  run_.target.after(delay, [this, pending = pending_starts_.insert(run_.now() + delay), start = std::move(start)] {
+  cluster_.target.after(delay, [this, pending = pending_starts_.insert(cluster_.now() + delay), start = std::move(start)] {
     pending_starts_.erase(pending);
     start();
-    if (over_ || pending_starts_.contains(run_.now())) return;
+    if (over_ || pending_starts_.contains(cluster_.now())) return;
     for (const auto& undo : std::exchange(waiting_ends_, {})) undo();
   });
 }
@@ -171,9 +172,9 @@ void FaultScheduler::heal() {
 
 bool FaultScheduler::disk_filled(NodeIndex node) {
   if (!filled_disks_.insert(node).second) return false;
-  run_.quiet.fault(FaultKind::disk_capacity, run_.now(), over_ ? Duration{1} : Duration{});
-  run_.quiet.fault_target(FaultKind::disk_capacity, node);
-  run_.timeline.add(run_.now(), EntryKind::event, "its disk is full", run_.node_names[node]);
+  model_.quiet.fault(FaultKind::disk_capacity, cluster_.now(), over_ ? Duration{1} : Duration{});
+  model_.quiet.fault_target(FaultKind::disk_capacity, node);
+  cluster_.timeline.add(cluster_.now(), EntryKind::event, "its disk is full", cluster_.node_names[node]);
   if (over_) enlarge_filled_disks();
   return true;
 }
@@ -181,48 +182,48 @@ bool FaultScheduler::disk_filled(NodeIndex node) {
 // The other disks are likely to be nearly full too.
 void FaultScheduler::enlarge_filled_disks() {
   if (std::exchange(filled_disks_, {}).empty()) return;
-  for (const ServerNode& server : run_.servers) injector_->double_disk_sizes(server.node);
-  for (const ServerNode& server : run_.destination.servers) injector_->double_disk_sizes(server.node);
-  for (const EnsembleNode& server : run_.ensemble) injector_->double_disk_sizes(server.node);
-  run_.timeline.add(run_.now(), EntryKind::phase, "all disks are doubled in size");
+  for (const ServerNode& server : cluster_.servers) injector_->double_disk_sizes(server.node);
+  for (const ServerNode& server : cluster_.destination.servers) injector_->double_disk_sizes(server.node);
+  for (const EnsembleNode& server : cluster_.ensemble) injector_->double_disk_sizes(server.node);
+  cluster_.timeline.add(cluster_.now(), EntryKind::phase, "all disks are doubled in size");
 }
 
 void FaultScheduler::restore_cluster() {
-  run_.quiet.healed(run_.now());
-  run_.start_holds.clear();
-  run_.destination.source_stays_off = false;
+  model_.quiet.healed(cluster_.now());
+  cluster_.start_holds.clear();
+  cluster_.destination.source_stays_off = false;
   if (injector_ != nullptr) injector_->heal_network();
   const auto revive = [this](NodeIndex node) {
     if (injector_ != nullptr) injector_->heal_node(node);
   };
-  for (ServerNode& server : run_.servers) {
+  for (ServerNode& server : cluster_.servers) {
     revive(server.node);
     if (server.absent) continue;
     server.wanted = true;
-    if (!run_.target.has_process(server.node)) {
-      run_.target.restart(server.node);
+    if (!cluster_.target.has_process(server.node)) {
+      cluster_.target.restart(server.node);
     } else if (server.dir_failed) {
-      run_.target.request_stop(server.node);  // as an operator would, once the disk is well; the supervisor starts it again
+      cluster_.target.request_stop(server.node);  // as an operator would, once the disk is well; the supervisor starts it again
     }
   }
-  for (EnsembleNode& server : run_.ensemble) {
+  for (EnsembleNode& server : cluster_.ensemble) {
     revive(server.node);
     server.wanted = true;  // it may still be stopping
-    start_again(run_, server.node);
+    start_again(cluster_, server.node);
   }
-  for (ServerNode& server : run_.destination.servers) {
+  for (ServerNode& server : cluster_.destination.servers) {
     revive(server.node);
     server.wanted = true;
-    start_again(run_, server.node);
+    start_again(cluster_, server.node);
   }
   enlarge_filled_disks();
-  for (const auto& client : run_.clients) {
+  for (const auto& client : cluster_.clients) {
     revive(client->node);
-    if (!client->finished) start_again(run_, client->node);
+    if (!client->finished) start_again(cluster_, client->node);
   }
-  for (const auto& client : run_.outside_clients) {
+  for (const auto& client : cluster_.outside_clients) {
     revive(client->node);
-    start_again(run_, client->node);
+    start_again(cluster_, client->node);
   }
 }
 

@@ -12,11 +12,12 @@
 #include <utility>
 #include <vector>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/engine/faults/firing.h"
 #include "harness/engine/faults/node_roles.h"
 #include "harness/engine/faults/trigger_filter.h"
 #include "harness/engine/operator/operator_steps.h"
+#include "harness/model/cluster_model.h"
 #include "harness/targets/fault_injector.h"
 
 namespace squall::scenarios {
@@ -44,8 +45,8 @@ class FaultScheduler final {
  public:
   static constexpr std::size_t added_faults_max = 10'000;
 
-  // `on_fire` may be empty.
-  FaultScheduler(RunContext& run, std::function<void(const Firing&)> on_fire);
+  FaultScheduler(Cluster& cluster, ClusterModel& model, CheckList& checks);
+  void on_fire(std::function<void(const Firing&)> observer) { on_fire_ = std::move(observer); }
 
   // Faults at times are scheduled from `run.begun` on; events count from this call.
   void start();
@@ -139,11 +140,12 @@ class FaultScheduler final {
   // Runs `start` after `delay`, and before any `undo` of that instant.
   void start_after(Duration delay, std::function<void()> start);
 
-  RunContext& run_;
-  FaultInjector* injector_ = run_.target.fault_injector();  // null only if the plan has no fault that needs it
-  NodeRoles roles_{run_};
-  TriggerFilter filter_{run_};
-  OperatorSteps steps_{run_};
+  Cluster& cluster_;
+  ClusterModel& model_;
+  FaultInjector* injector_ = cluster_.target.fault_injector();  // null only if the plan has no fault that needs it
+  NodeRoles roles_{cluster_};
+  TriggerFilter filter_{cluster_};
+  OperatorSteps steps_;
   std::deque<Armed> armed_;  // as the plan's faults; a running step refers to its element
   std::vector<Active> active_;
   std::multiset<Instant> pending_starts_;

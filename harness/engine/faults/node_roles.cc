@@ -9,9 +9,9 @@ namespace squall::scenarios {
 template <class Wanted>
 std::vector<std::size_t> NodeRoles::servers_where(const Wanted& wanted) const {
   std::vector<std::size_t> list;
-  for (std::size_t at = 0; at < run_.servers.size(); ++at) {
-    if (run_.servers[at].plan->is_broker && run_.servers[at].absent) continue;  // not added yet, or removed
-    if (wanted(run_.servers[at])) list.push_back(at);
+  for (std::size_t at = 0; at < cluster_.servers.size(); ++at) {
+    if (cluster_.servers[at].plan->is_broker && cluster_.servers[at].absent) continue;  // not added yet, or removed
+    if (wanted(cluster_.servers[at])) list.push_back(at);
   }
   return list;
 }
@@ -22,30 +22,30 @@ std::vector<std::size_t> NodeRoles::brokers() const {
 
 std::vector<std::size_t> NodeRoles::numbered_broker(std::int32_t number) const {
   return servers_where(
-      [&](const ServerNode& one) { return one.plan->is_broker && one.plan->id == run_.plan.broker_id(number); });
+      [&](const ServerNode& one) { return one.plan->is_broker && one.plan->id == cluster_.plan.broker_id(number); });
 }
 
 std::vector<std::size_t> NodeRoles::numbered_controller(std::int32_t number) const {
-  return run_.plan.controller_count() == 0 ? numbered_broker(number) : Roles::numbered_controller(number);
+  return cluster_.plan.controller_count() == 0 ? numbered_broker(number) : Roles::numbered_controller(number);
 }
 
 std::vector<std::size_t> NodeRoles::controllers() const {
-  if (run_.plan.controller_count() == 0) return brokers();  // in ZooKeeper mode any broker may be the controller
+  if (cluster_.plan.controller_count() == 0) return brokers();  // in ZooKeeper mode any broker may be the controller
   return servers_where([](const ServerNode& one) { return one.plan->is_controller; });
 }
 
 std::vector<std::size_t> NodeRoles::rack(std::int32_t number) const {
   std::vector<std::size_t> list = servers_where([&](const ServerNode& one) { return one.plan->rack == number; });
-  for (std::size_t at = 0; at < run_.clients.size(); ++at) {
-    if (run_.plan.workloads[run_.clients[at]->workload].rack == number) list.push_back(run_.clients[at]->node);
+  for (std::size_t at = 0; at < cluster_.clients.size(); ++at) {
+    if (cluster_.plan.workloads[cluster_.clients[at]->workload].rack == number) list.push_back(cluster_.clients[at]->node);
   }
   return list;
 }
 
 std::vector<std::size_t> NodeRoles::clients() const {
-  std::vector<std::size_t> list(run_.clients.size());
-  for (std::size_t at = 0; at < list.size(); ++at) list[at] = run_.clients[at]->node;
-  for (const auto& client : run_.outside_clients) {
+  std::vector<std::size_t> list(cluster_.clients.size());
+  for (std::size_t at = 0; at < list.size(); ++at) list[at] = cluster_.clients[at]->node;
+  for (const auto& client : cluster_.outside_clients) {
     if (client->incarnations > 0) list.push_back(client->node);  // it has connected
   }
   return list;
@@ -53,38 +53,38 @@ std::vector<std::size_t> NodeRoles::clients() const {
 
 std::vector<std::size_t> NodeRoles::clients_of(std::string_view workload) const {
   std::vector<std::size_t> list;
-  for (std::size_t at = 0; at < run_.clients.size(); ++at) {
-    if (run_.plan.workloads[run_.clients[at]->workload].name == workload) list.push_back(run_.clients[at]->node);
+  for (std::size_t at = 0; at < cluster_.clients.size(); ++at) {
+    if (cluster_.plan.workloads[cluster_.clients[at]->workload].name == workload) list.push_back(cluster_.clients[at]->node);
   }
   return list;
 }
 
 std::vector<std::size_t> NodeRoles::active_controller() const {
-  const NodeId active = run_.view().active_controller();
+  const NodeId active = cluster_.view().active_controller();
   return servers_where([&](const ServerNode& one) { return one.plan->id == active; });
 }
 
 std::vector<std::size_t> NodeRoles::standby_controllers() const {
-  const NodeId active = run_.view().active_controller();
+  const NodeId active = cluster_.view().active_controller();
   std::vector<std::size_t> list = controllers();
   std::erase_if(list, [&](std::size_t at) {
-    const ServerNode& one = run_.servers[at];
-    return one.plan->id == active || !run_.target.has_process(one.node);
+    const ServerNode& one = cluster_.servers[at];
+    return one.plan->id == active || !cluster_.target.has_process(one.node);
   });
   return list;
 }
 
 std::vector<std::size_t> NodeRoles::leader(std::string_view topic, std::int32_t partition) const {
-  const auto known = run_.view().partition(topic, partition);
+  const auto known = cluster_.view().partition(topic, partition);
   return servers_where([&](const ServerNode& one) { return known && one.plan->id == known->leader; });
 }
 
 std::vector<std::size_t> NodeRoles::coordinator(std::string_view group) const {
-  return leader(offsets_topic, run_.plan.offsets_partition_of(group));
+  return leader(offsets_topic, cluster_.plan.offsets_partition_of(group));
 }
 
 std::vector<std::size_t> NodeRoles::followers(std::string_view topic, std::int32_t partition, bool in_sync) const {
-  const auto known = run_.view().partition(topic, partition);
+  const auto known = cluster_.view().partition(topic, partition);
   return servers_where([&](const ServerNode& one) {
     if (!known || one.plan->id == known->leader) return false;
     const std::vector<NodeId>& members = in_sync ? known->in_sync : known->replicas;
@@ -95,8 +95,8 @@ std::vector<std::size_t> NodeRoles::followers(std::string_view topic, std::int32
 template <class Wanted>
 std::vector<std::size_t> NodeRoles::zookeepers_where(const Wanted& wanted) const {
   std::vector<std::size_t> list;
-  for (std::size_t at = 0; at < run_.ensemble.size(); ++at) {
-    if (wanted(run_.ensemble[at])) list.push_back(run_.ensemble[at].node);
+  for (std::size_t at = 0; at < cluster_.ensemble.size(); ++at) {
+    if (wanted(cluster_.ensemble[at])) list.push_back(cluster_.ensemble[at].node);
   }
   return list;
 }
@@ -106,13 +106,13 @@ std::vector<std::size_t> NodeRoles::zookeepers() const {
 }
 
 std::vector<std::size_t> NodeRoles::zookeeper_leader() const {
-  const EnsembleNode* const leader = run_.ensemble_leader();
+  const EnsembleNode* const leader = cluster_.ensemble_leader();
   return zookeepers_where([&](const EnsembleNode& one) { return &one == leader; });
 }
 
 std::vector<std::size_t> NodeRoles::zookeeper_followers() const {
-  const EnsembleNode* const leader = run_.ensemble_leader();
-  return zookeepers_where([&](const EnsembleNode& one) { return &one != leader && run_.is_up(one); });
+  const EnsembleNode* const leader = cluster_.ensemble_leader();
+  return zookeepers_where([&](const EnsembleNode& one) { return &one != leader && cluster_.is_up(one); });
 }
 
 std::vector<std::size_t> NodeRoles::event_node() const {
@@ -122,11 +122,11 @@ std::vector<std::size_t> NodeRoles::event_node() const {
 std::vector<NodeIndex> NodeRoles::select(const Selector& selector, Random& random, std::vector<std::string>& names) const {
   std::vector<NodeIndex> nodes;
   std::vector<std::size_t> resolved =
-      selector.in_destination ? resolve(selector, DestinationRoles{run_}, random) : resolve(selector, *this, random);
-  if (run_.select_outside) run_.select_outside(selector, random, resolved);
+      selector.in_destination ? resolve(selector, DestinationRoles{cluster_}, random) : resolve(selector, *this, random);
+  if (cluster_.select_outside) cluster_.select_outside(selector, random, resolved);
   for (const std::size_t node : resolved) {
     nodes.push_back(static_cast<NodeIndex>(node));
-    names.push_back(run_.node_names[node]);
+    names.push_back(cluster_.node_names[node]);
   }
   return nodes;
 }

@@ -5,14 +5,14 @@
 #include <string>
 #include <vector>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/scenario/language/selector.h"
 
 namespace squall::scenarios {
 
 class NodeRoles final : private Roles {
  public:
-  explicit NodeRoles(const RunContext& run) : run_{run} {}
+  explicit NodeRoles(const Cluster& cluster) : cluster_{cluster} {}
 
   // The nodes that `selector` matches now. Appends their names to `names`.
   [[nodiscard]] std::vector<NodeIndex> select(const Selector& selector, Random& random, std::vector<std::string>& names) const;
@@ -41,7 +41,7 @@ class NodeRoles final : private Roles {
   template <class Wanted>
   [[nodiscard]] std::vector<std::size_t> zookeepers_where(const Wanted& wanted) const;
 
-  const RunContext& run_;
+  const Cluster& cluster_;
   std::optional<NodeIndex> event_node_;
 };
 

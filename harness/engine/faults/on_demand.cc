@@ -9,20 +9,20 @@
 namespace squall::scenarios {
 
 void FaultScheduler::note_active(std::size_t index, const AppliedFault& fault) {
-  if (!run_.plan.outside_clients) return;
+  if (!cluster_.plan.outside_clients) return;
   const FaultSpec& spec = *armed_[index].spec;
   const bool has_duration = std::ranges::any_of(spec.values, [](const auto& one) { return one.first == "for"; });
   const bool until_healed = fault.lasts == Duration{} && fault.cancel && (is_request_fault(spec.kind) || !has_duration);
   std::erase_if(active_, [this](const Active& one) { return !is_active(one); });
   active_.push_back({.armed = index,
-                     .since = run_.now(),
-                     .until = until_healed ? end_of_time : run_.now() + fault.lasts,
-                     .entry = run_.timeline.entries().size() - 1,
+                     .since = cluster_.now(),
+                     .until = until_healed ? end_of_time : cluster_.now() + fault.lasts,
+                     .entry = cluster_.timeline.entries().size() - 1,
                      .fault = fault});
 }
 
 bool FaultScheduler::is_active(const Active& one) const {
-  return run_.now() < one.until && !(one.fault.is_over && one.fault.is_over());
+  return cluster_.now() < one.until && !(one.fault.is_over && one.fault.is_over());
 }
 
 bool FaultScheduler::is_waiting(const Armed& armed) {
@@ -32,7 +32,7 @@ bool FaultScheduler::is_waiting(const Armed& armed) {
 
 std::vector<FaultStatus> FaultScheduler::statuses() const {
   std::vector<FaultStatus> list;
-  const auto& statistics = run_.target.fault_statistics().entries();
+  const auto& statistics = cluster_.target.fault_statistics().entries();
   for (const Active& one : active_) {
     if (!is_active(one)) continue;
     list.push_back({.spec = armed_[one.armed].spec,
@@ -60,9 +60,9 @@ std::optional<std::size_t> FaultScheduler::find(std::string_view name) const {
 }
 
 std::expected<Addition, std::string> FaultScheduler::add(FaultSpec spec) {
-  SQUALL_ASSERT(started_ && !over_ && run_.plan.outside_clients, "faults are added only while a cluster is served");
-  std::vector<FaultSpec>& faults = run_.plan.faults;
-  if (run_.plan.added_faults == added_faults_max) {
+  SQUALL_ASSERT(started_ && !over_ && cluster_.plan.outside_clients, "faults are added only while a cluster is served");
+  std::vector<FaultSpec>& faults = cluster_.plan.faults;
+  if (cluster_.plan.added_faults == added_faults_max) {
     return std::unexpected(fmt::format("a session takes at most {} faults; use `every` to repeat one", added_faults_max));
   }
   if (std::ranges::any_of(statuses(), [&](const FaultStatus& one) { return one.spec->name == spec.name; })) {
@@ -70,7 +70,7 @@ std::expected<Addition, std::string> FaultScheduler::add(FaultSpec spec) {
   }
   // The checks read the plan's faults. Its capacity was reserved, so references to them stay valid.
   faults.push_back(std::move(spec));
-  ++run_.plan.added_faults;
+  ++cluster_.plan.added_faults;
   const std::size_t index = armed_.size();
   arm(faults.back(), fmt::format("added fault {}", index));
   Armed& armed = armed_.back();
@@ -85,10 +85,10 @@ std::expected<Addition, std::string> FaultScheduler::add(FaultSpec spec) {
     return Addition{.state = is_waiting(armed) ? Addition::State::scheduled : Addition::State::skipped};
   }
   armed.left = 0;
-  const std::size_t first_entry = run_.timeline.entries().size();
+  const std::size_t first_entry = cluster_.timeline.entries().size();
   Addition addition{.state = fire(index) ? Addition::State::injected : Addition::State::no_target};
   addition.firing = firing_;
-  for (const TimelineEntry& entry : std::span{run_.timeline.entries()}.subspan(first_entry)) {
+  for (const TimelineEntry& entry : std::span{cluster_.timeline.entries()}.subspan(first_entry)) {
     const std::string prefix = added.name + ": ";
     if (entry.kind != EntryKind::fault) continue;
     addition.descriptions.push_back(entry.text.substr(entry.text.starts_with(prefix) ? prefix.size() : 0));
@@ -98,7 +98,7 @@ std::expected<Addition, std::string> FaultScheduler::add(FaultSpec spec) {
 
 void FaultScheduler::end_early(const Active& one) {
   if (one.fault.cancel) one.fault.cancel();
-  run_.timeline.end(one.entry, run_.now());
+  cluster_.timeline.end(one.entry, cluster_.now());
 }
 
 std::expected<bool, std::string> FaultScheduler::heal_one(std::string_view name) {
@@ -127,12 +127,13 @@ std::expected<bool, std::string> FaultScheduler::heal_one(std::string_view name)
   for (Active& one : active_) {
     if (!is_its(one)) continue;
     end_early(one);
-    one.until = run_.now();
+    one.until = cluster_.now();
   }
   if (!was_active && !was_waiting) return false;
   armed.withdrawn = true;
   steps_.make_optional(spec.name);
-  run_.timeline.add(run_.now(), EntryKind::heal, fmt::format("{}: {} on request", name, was_active ? "healed" : "cancelled"));
+  cluster_.timeline.add(cluster_.now(), EntryKind::heal,
+                        fmt::format("{}: {} on request", name, was_active ? "healed" : "cancelled"));
   if (was_active) follow(spec.name, true);
   return true;
 }
@@ -147,11 +148,11 @@ std::vector<std::string> FaultScheduler::heal_all() {
     end_early(one);
     note(armed_[one.armed]);
   }
-  for (std::size_t index = armed_.size() - run_.plan.added_faults; index < armed_.size(); ++index) {
+  for (std::size_t index = armed_.size() - cluster_.plan.added_faults; index < armed_.size(); ++index) {
     if (is_waiting(armed_[index])) note(armed_[index]);
     armed_[index].withdrawn = true;
   }
-  run_.timeline.add(run_.now(), EntryKind::heal, "all faults are healed on request");
+  cluster_.timeline.add(cluster_.now(), EntryKind::heal, "all faults are healed on request");
   restore_cluster();
   return names;
 }

@@ -16,20 +16,21 @@ constexpr std::int64_t surveyed_records_max = 100'000;
 
 }  // namespace
 
-PowerCutSurvey::PowerCutSurvey(RunContext& run, const ServerNode& server) : run_{run}, node_{server.node} {
-  const ServerInspector* process = run.inspect(server);
-  History& history = run.checks.history();
+PowerCutSurvey::PowerCutSurvey(Cluster& cluster, ClusterModel& model, const ServerNode& server)
+    : cluster_{cluster}, node_{server.node} {
+  const ServerInspector* process = cluster.inspect(server);
+  History& history = model.history;
   if (history.size() > surveyed_partitions_max) return;
   if (process == nullptr) {
-    if (run.inspector != nullptr && server.plan->is_broker) read_directories(server);
+    if (cluster.inspector != nullptr && server.plan->is_broker) read_directories(model, server);
     return;
   }
   for (ReplicaStatus& replica : process->replicas()) {
     const bool is_tracked = history.find(replica.topic, replica.partition) != nullptr;
     if (!is_tracked || replica.log_end.value() - replica.log_start.value() > surveyed_records_max) continue;
-    std::vector<StoredBatch> batches = run.inspector->stored_batches(node_, replica.path);
+    std::vector<StoredBatch> batches = cluster.inspector->stored_batches(node_, replica.path);
     const std::string_view name = std::string_view{replica.path}.substr(replica.path.rfind('/') + 1);
-    const bool has_hidden_batches = run.atlas.has_damage(name, server.plan->id) &&
+    const bool has_hidden_batches = model.atlas.has_damage(name, server.plan->id) &&
                                     !covers_offsets(batches, std::max(replica.log_start, replica.local_start), replica.log_end);
     replicas_.push_back({history.partition_id(replica.topic, replica.partition), std::move(replica.path), std::move(batches),
                          has_hidden_batches});
@@ -37,8 +38,8 @@ PowerCutSurvey::PowerCutSurvey(RunContext& run, const ServerNode& server) : run_
 }
 
 // For a server without a process that could list its replicas. A log that is in several directories is left out.
-void PowerCutSurvey::read_directories(const ServerNode& server) {
-  History& history = run_.checks.history();
+void PowerCutSurvey::read_directories(ClusterModel& model, const ServerNode& server) {
+  History& history = model.history;
   for (PartitionId id = 0; id < history.size(); ++id) {
     const PartitionHistory& partition = history.partition(id);
     if (partition.end() > surveyed_records_max) continue;
@@ -46,7 +47,8 @@ void PowerCutSurvey::read_directories(const ServerNode& server) {
     std::vector<Replica> found;
     for (const std::string& directory : log_directories_of(server)) {
       const std::string path = fmt::format("{}/{}", directory, name);
-      found.push_back({id, path, run_.inspector->stored_batches(node_, path), run_.atlas.has_damage(name, server.plan->id)});
+      found.push_back(
+          {id, path, cluster_.inspector->stored_batches(node_, path), model.atlas.has_damage(name, server.plan->id)});
     }
     if (found.size() > 1) std::erase_if(found, [](const Replica& one) { return one.batches.empty(); });
     if (found.size() == 1) replicas_.push_back(std::move(found.front()));
@@ -56,7 +58,7 @@ void PowerCutSurvey::read_directories(const ServerNode& server) {
 Survivors PowerCutSurvey::survivors() const {
   Survivors survivors;
   for (const Replica& replica : replicas_) {
-    survivors[replica.partition] = compare_logs(replica.batches, run_.inspector->stored_batches(node_, replica.path));
+    survivors[replica.partition] = compare_logs(replica.batches, cluster_.inspector->stored_batches(node_, replica.path));
     if (replica.has_hidden_batches) survivors[replica.partition].intact = false;
   }
   return survivors;

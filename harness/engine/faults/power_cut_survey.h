@@ -4,7 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
+#include "harness/model/cluster_model.h"
 #include "harness/targets/replica_content.h"
 
 namespace squall::scenarios {
@@ -12,7 +13,7 @@ namespace squall::scenarios {
 class PowerCutSurvey {
  public:
   // Reads the files of the server's replicas. Very large logs are left out; for those the flush policy decides.
-  PowerCutSurvey(RunContext& run, const ServerNode& server);
+  PowerCutSurvey(Cluster& cluster, ClusterModel& model, const ServerNode& server);
   // Call after the cut.
   [[nodiscard]] Survivors survivors() const;
 
@@ -24,9 +25,9 @@ class PowerCutSurvey {
     bool has_hidden_batches = false;  // after a corrupt header, so the survey cannot tell whether they survive
   };
 
-  void read_directories(const ServerNode& server);
+  void read_directories(ClusterModel& model, const ServerNode& server);
 
-  RunContext& run_;
+  Cluster& cluster_;
   NodeIndex node_;
   std::vector<Replica> replicas_;
 };

@@ -18,25 +18,26 @@ bool selects_event_node(const std::optional<Selector>& selector) {
 
 void TriggerFilter::node_started(NodeIndex node) {
   if (node >= started_incarnations_.size()) started_incarnations_.resize(node + std::size_t{1});
-  started_incarnations_[node] = run_.target.incarnation(node);
+  started_incarnations_[node] = cluster_.target.incarnation(node);
 }
 
 bool TriggerFilter::is_server(NodeIndex node) const {
-  return run_.server_at(node) != nullptr || run_.ensemble_at(node) != nullptr || run_.destination.server_at(node) != nullptr;
+  return cluster_.server_at(node) != nullptr || cluster_.ensemble_at(node) != nullptr ||
+         cluster_.destination.server_at(node) != nullptr;
 }
 
 bool TriggerFilter::accepts_node(const FaultSpec& spec, NodeIndex node) const {
   if (selects_event_node(spec.node) || selects_event_node(spec.from) || selects_event_node(spec.to)) {
-    if (run_.destination.has_node(node) && (!is_server(node) || !applies_to_destination(spec.kind))) return false;
+    if (cluster_.destination.has_node(node) && (!is_server(node) || !applies_to_destination(spec.kind))) return false;
     const ParameterKind wanted = fault_info(spec.kind).parameters.front().kind;
-    if (!(is_server(node) ? wanted != ParameterKind::client : wanted != ParameterKind::broker && node != run_.control)) {
+    if (!(is_server(node) ? wanted != ParameterKind::client : wanted != ParameterKind::broker && node != cluster_.control)) {
       return false;
     }
   }
   if (spec.during == ProcessPhase::any) return true;
   if (!is_server(node)) return false;
-  if (run_.target.fault_injector()->is_stopping(node)) return spec.during == ProcessPhase::shutdown;
-  const bool started = node < started_incarnations_.size() && started_incarnations_[node] == run_.target.incarnation(node);
+  if (cluster_.target.fault_injector()->is_stopping(node)) return spec.during == ProcessPhase::shutdown;
+  const bool started = node < started_incarnations_.size() && started_incarnations_[node] == cluster_.target.incarnation(node);
   return spec.during == ProcessPhase::start_up && !started;
 }
 
@@ -54,7 +55,7 @@ bool TriggerFilter::matches(const FaultSpec& spec, const NodeActivity& activity)
   if (spec.source != activity.source) return false;
   if (spec.subject != any_subject && !activity.name.contains(spec.subject)) return false;
   return accepts_node(spec, activity.node) && std::ranges::all_of(spec.where, [&](const auto& condition) {
-           if (condition.first == "node") return condition.second == run_.node_names[activity.node];
+           if (condition.first == "node") return condition.second == cluster_.node_names[activity.node];
            return condition.second == kind_of_file(activity.path);
          });
 }

@@ -4,14 +4,14 @@
 #include <cstdint>
 #include <vector>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/targets/fault_injector.h"
 
 namespace squall::scenarios {
 
 class TriggerFilter {
  public:
-  explicit TriggerFilter(RunContext& run) : run_{run} {}
+  explicit TriggerFilter(Cluster& cluster) : cluster_{cluster} {}
 
   // The node has emitted node-started, which ends the start-up of its process.
   void node_started(NodeIndex node);
@@ -23,7 +23,7 @@ class TriggerFilter {
   [[nodiscard]] bool accepts_node(const FaultSpec& spec, NodeIndex node) const;
   [[nodiscard]] bool is_server(NodeIndex node) const;
 
-  RunContext& run_;
+  Cluster& cluster_;
   std::vector<std::uint32_t> started_incarnations_;  // by node
 };
 

@@ -29,8 +29,8 @@ struct VoterChange {
 
 class Operator {
  public:
-  Operator(RunContext& run, runtime::World& world, VoterChange change, std::uint64_t first)
-      : run_{run}, world_{world}, change_{change}, turn_{first} {}
+  Operator(Cluster& cluster, runtime::World& world, VoterChange change, std::uint64_t first)
+      : cluster_{cluster}, world_{world}, change_{change}, turn_{first} {}
 
   // A change may be undone until it is committed: it is believed when it has stood for a while.
   void pursue() {
@@ -44,15 +44,14 @@ class Operator {
       }
       runtime::sleep_for(world_, pause_between);
     }
-    if (change_.adds) run_.atlas.votes_again(change_.server->plan->id);
   }
 
  private:
   [[nodiscard]] bool done() const {
-    const std::vector<VoterView> voters = run_.view().voters();
+    const std::vector<VoterView> voters = cluster_.view().voters();
     const auto votes = [&](const VoterView& one) { return std::ranges::find(voters, one) != voters.end(); };
     if (voters.empty() || (change_.former && votes(*change_.former))) return false;
-    return !change_.adds || run_.is_voter(*change_.server, voters);
+    return !change_.adds || cluster_.is_voter(*change_.server, voters);
   }
 
   void ask() {
@@ -63,7 +62,7 @@ class Operator {
       request.voter_directory_id = change_.former->directory;
       call(request);
     }
-    const NodeInsight* insight = run_.inspect(*change_.server);
+    const NodeInsight* insight = cluster_.inspect(*change_.server);
     if (!change_.adds || insight == nullptr || insight->self().directory.is_zero()) return;
     protocol::AddRaftVoterRequest request;
     request.cluster_id = std::nullopt;
@@ -72,7 +71,7 @@ class Operator {
     request.voter_directory_id = insight->self().directory;
     auto& listener = request.listeners.emplace_back();
     listener.name = "CONTROLLER";
-    const runtime::Endpoint endpoint = run_.target.endpoint(change_.server->node, ListenerKind::controller);
+    const runtime::Endpoint endpoint = cluster_.target.endpoint(change_.server->node, ListenerKind::controller);
     listener.host = endpoint.host;
     listener.port = endpoint.port;
     call(request);
@@ -80,14 +79,14 @@ class Operator {
 
   // The leader for a direct request, if there is one. Otherwise another broker each time.
   [[nodiscard]] runtime::Endpoint next_endpoint(const client::ClusterOptions& brokers) {
-    const auto leader = std::ranges::find(run_.plan.servers, run_.view().active_controller(), &ServerPlan::id);
-    if (change_.direct && leader != run_.plan.servers.end()) return RunContext::controller_endpoint(*leader);
+    const auto leader = std::ranges::find(cluster_.plan.servers, cluster_.view().active_controller(), &ServerPlan::id);
+    if (change_.direct && leader != cluster_.plan.servers.end()) return Cluster::controller_endpoint(*leader);
     return brokers.bootstrap[turn_++ % brokers.bootstrap.size()];
   }
 
   template <class Request>
   void call(const Request& request) {
-    const client::ClusterOptions brokers = run_.cluster_options("operator", patience);
+    const client::ClusterOptions brokers = cluster_.cluster_options("operator", patience);
     const Instant deadline = runtime::deadline_in(world_, patience);
     const runtime::Endpoint at = next_endpoint(brokers);
     auto connection = client::Connection::open(world_, at, brokers.connection, deadline);
@@ -96,7 +95,7 @@ class Operator {
     (*connection)->close();
   }
 
-  RunContext& run_;
+  Cluster& cluster_;
   runtime::World& world_;
   VoterChange change_;
   std::uint64_t turn_;
@@ -106,10 +105,10 @@ class Operator {
 
 // The new disk is formatted as that of a controller which is to be added.
 void FaultScheduler::lose_voter_disk(ServerNode& server, Duration lasts, Injected& into) {
-  run_.settle_clients();
+  cluster_.settle_clients();
   server.wanted = false;
   server.serving = false;
-  run_.atlas.struck(Harm::stored, server.plan->id, run_.now());
+  model_.atlas.struck(Harm::stored, server.plan->id, cluster_.now());
   AppliedFault strike{.lasts = lasts, .id = injector_->replace_disks(server.node)};
   strike.description = fmt::format("{} loses its disk and will be replaced as a voter", server.name);
   later(lasts, keep_down(server.node, strike.id));
@@ -117,28 +116,29 @@ void FaultScheduler::lose_voter_disk(ServerNode& server, Duration lasts, Injecte
 }
 
 void FaultScheduler::change_voters(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
-  ServerNode* server = run_.server_at(node);
-  if (server == nullptr || !server->plan->is_controller || run_.inspect(*server) == nullptr) return;
+  ServerNode* server = cluster_.server_at(node);
+  if (server == nullptr || !server->plan->is_controller || cluster_.inspect(*server) == nullptr) return;
   // One change at a time; and of two voters none can be spared.
-  const std::vector<VoterView> voters = run_.view().voters();
+  const std::vector<VoterView> voters = cluster_.view().voters();
   const bool adds = spec.kind == FaultKind::add_voter;
-  if (run_.voter_changes > 0 || run_.is_voter(*server, voters) == adds || (!adds && voters.size() < 3)) return;
+  if (cluster_.voter_changes > 0 || cluster_.is_voter(*server, voters) == adds || (!adds && voters.size() < 3)) return;
   VoterChange change{.server = server, .adds = spec.kind != FaultKind::remove_voter, .former = std::nullopt};
-  if (!adds) change.former = run_.inspect(*server)->self();
+  if (!adds) change.former = cluster_.inspect(*server)->self();
   if (spec.kind == FaultKind::replace_voter) {
     lose_voter_disk(*server, spec.value("for").draw_duration(random), into);
   } else {
     change.direct = spec.value("direct").draw_word(random) == "true";
-    AppliedFault strike{.id = run_.record_effective_fault(adds ? "add-voter" : "remove-voter", server->name)};
+    AppliedFault strike{.id = cluster_.record_effective_fault(adds ? "add-voter" : "remove-voter", server->name)};
     strike.description =
         fmt::format("{} will be {}", server->name, change.adds ? "added to the voters" : "removed from the voters");
     into.push_back(std::move(strike));
   }
   const std::uint64_t first = random.below(64);
-  ++run_.voter_changes;
-  run_.control_world().spawn("operator", [this, change, first] {
-    Operator{run_, run_.control_world(), change, first}.pursue();
-    --run_.voter_changes;
+  ++cluster_.voter_changes;
+  cluster_.control_world().spawn("operator", [this, change, first] {
+    Operator{cluster_, cluster_.control_world(), change, first}.pursue();
+    if (change.adds) model_.atlas.votes_again(change.server->plan->id);
+    --cluster_.voter_changes;
   });
 }
 

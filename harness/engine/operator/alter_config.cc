@@ -15,7 +15,7 @@ void elect_leaderless_uncleanly(RunningStep& step, const std::string& name) {
   for (std::size_t index = 0; topic != nullptr && index < topic->partitions.size(); ++index) {
     if (topic->partitions[index].leader != no_node) continue;
     const auto outcome = step.admin().elect_unclean_leader({name, PartitionIndex{static_cast<std::int32_t>(index)}},
-                                                           step.run.control_world().now() + std::chrono::seconds{5});
+                                                           step.cluster.control_world().now() + std::chrono::seconds{5});
     std::string result = "done";
     if (!outcome || !outcome->done()) result = outcome ? error_text(*outcome) : outcome.error().to_string();
     step.note(fmt::format("unclean election for {}/{}: {}", name, index, result));
@@ -33,7 +33,7 @@ std::string settings_text(const ConfigEntries& settings) {
 StepResult run_alter_config(RunningStep& step) {
   const StepSpec& spec = step.spec.step;
   const auto type = spec.topic.empty() ? client::ConfigResource::broker : client::ConfigResource::topic;
-  const NodeId id = step.run.plan.broker_id(spec.broker);
+  const NodeId id = step.cluster.plan.broker_id(spec.broker);
   const std::string name = spec.broker > 0 ? std::to_string(id.value()) : spec.topic;
   std::string subject = spec.topic.empty() ? "all brokers" : "topic " + name;
   if (spec.broker > 0) subject = broker_name(id);
@@ -48,9 +48,9 @@ StepResult run_alter_config(RunningStep& step) {
   std::vector<client::ConfigChange> changes;
   for (const auto& [key, value] : spec.config) changes.push_back({key, client::AlterOperation::set, value.to_string()});
   StepResult result = step.exclusively([&] {
-    const SettingsTracker::Change change = step.shared.settings.begin(step.run, spec);
+    const SettingsTracker::Change change = step.shared.settings.begin(spec);
     StepResult altered = step.alter(type, name, changes);
-    if (altered) step.shared.settings.commit_when_propagated(step.run, change);
+    if (altered) step.shared.settings.commit_when_propagated(change);
     return altered;
   });
   if (result && std::ranges::any_of(spec.config, enables_unclean_election)) elect_leaderless_uncleanly(step, spec.topic);

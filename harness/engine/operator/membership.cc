@@ -20,14 +20,14 @@ bool stays_in_cluster(const ServerNode* server) { return server != nullptr && se
 // Prefers a live broker, then a rack that the partition does not use, then the broker with the fewest replicas of the topic.
 std::optional<NodeId> choose_replacement(const RunningStep& step, const std::vector<NodeId>& replicas, ReplicaCounts& load) {
   std::vector<std::tuple<bool, std::int64_t, std::int64_t, NodeId>> candidates;
-  for (const ServerNode& server : step.run.servers) {
+  for (const ServerNode& server : step.cluster.servers) {
     const NodeId id = server.plan->id;
     if (!stays_in_cluster(&server) || std::ranges::count(replicas, id) > 0) continue;
     const auto in_rack = std::ranges::count_if(replicas, [&](NodeId replica) {
       const ServerNode* other = step.find_broker(replica);
       return stays_in_cluster(other) && other->plan->rack == server.plan->rack;
     });
-    candidates.emplace_back(!step.run.is_up(server), in_rack, load[id], id);
+    candidates.emplace_back(!step.cluster.is_up(server), in_rack, load[id], id);
   }
   if (candidates.empty()) return std::nullopt;
   const NodeId chosen = std::get<NodeId>(std::ranges::min(candidates));
@@ -87,7 +87,7 @@ bool resolve_dependence(RunningStep& step, const raft::MetadataImage& image, Ser
   if (has_last_replica(image, id)) {
     step.note(server.plan->name + " starts again, because it has the only in-sync replica of a new partition");
     server.absent = false;
-    start_again(step.run, server.node);
+    start_again(step.cluster, server.node);
     step.wait_until(server.plan->name + " to serve", [&] { return server.serving; });
     return true;
   }
@@ -126,8 +126,8 @@ StepResult evacuate(RunningStep& step, std::span<ServerNode* const> brokers, std
 void stop_broker(RunningStep& step, ServerNode& server) {
   step.note(server.plan->name + " has no replicas left and stops");
   server.absent = true;
-  while (step.run.target.has_process(server.node)) {
-    if (server.serving) step.run.target.request_stop(server.node);
+  while (step.cluster.target.has_process(server.node)) {
+    if (server.serving) step.cluster.target.request_stop(server.node);
     step.wait(server.plan->name + " to stop");
   }
   while (step.image()->is_active(server.plan->id)) step.wait(server.plan->name + " to be unregistered");
@@ -143,9 +143,9 @@ StepResult stop_and_unregister(RunningStep& step, ServerNode& server, std::int64
   }
   // In ZooKeeper mode the registration ends with the broker's session.
   // A polled image does not list a fenced broker, although it is still registered.
-  bool unlisted = step.run.inspector == nullptr;
+  bool unlisted = step.cluster.inspector == nullptr;
   while (std::exchange(unlisted, false) || step.image()->brokers.contains(id)) {
-    if (!step.run.znodes_decide) {
+    if (!step.cluster.znodes_decide) {
       const auto outcome =
           step.request("UnregisterBroker", [&](Instant deadline) { return step.admin().unregister_broker(id, deadline); });
       if (!outcome.done() && outcome.code != protocol::ErrorCode::broker_id_not_registered)
@@ -159,14 +159,14 @@ StepResult stop_and_unregister(RunningStep& step, ServerNode& server, std::int64
 }  // namespace
 
 StepResult run_add_broker(RunningStep& step) {
-  RunContext& run = step.run;
-  const std::span<const FaultSpec> earlier{std::as_const(run.plan.faults).data(), &step.spec};
-  const auto index =
-      static_cast<std::size_t>(run.plan.broker_count() + std::ranges::count(earlier, FaultKind::add_broker, &FaultSpec::kind));
-  const ServerPlan& broker = run.plan.servers[index];
+  Cluster& cluster = step.cluster;
+  const std::span<const FaultSpec> earlier{std::as_const(cluster.plan.faults).data(), &step.spec};
+  const auto index = static_cast<std::size_t>(cluster.plan.broker_count() +
+                                              std::ranges::count(earlier, FaultKind::add_broker, &FaultSpec::kind));
+  const ServerPlan& broker = cluster.plan.servers[index];
   step.begin("add " + broker.name + (broker.rack > 0 ? " in " + rack_name(broker.rack) : ""), broker.name);
-  start_server(run, run.servers[index]);
-  const ServerNode& server = run.servers[index];
+  start_server(cluster, cluster.servers[index]);
+  const ServerNode& server = cluster.servers[index];
   step.wait_until(broker.name + " to register",
                   [&] { return server.absent || (server.serving && step.image()->is_active(broker.id)); });
   return {};
@@ -176,7 +176,7 @@ StepResult run_remove_broker(RunningStep& step, std::span<const NodeIndex> targe
   std::vector<ServerNode*> brokers;
   std::vector<std::string> names;
   for (NodeIndex node : targets) {
-    ServerNode* server = step.run.server_at(node);
+    ServerNode* server = step.cluster.server_at(node);
     if (!stays_in_cluster(server)) continue;
     if (server->plan->is_controller) return std::unexpected(server->name + " is also a controller");
     brokers.push_back(server);
@@ -206,7 +206,7 @@ StepResult run_unregister_broker(RunningStep& step, std::span<const NodeIndex> t
   std::vector<const ServerNode*> brokers;
   std::vector<std::string> names;
   for (const NodeIndex node : targets) {
-    const ServerNode* server = step.run.server_at(node);
+    const ServerNode* server = step.cluster.server_at(node);
     if (!stays_in_cluster(server)) continue;
     brokers.push_back(server);
     names.push_back(server->name);

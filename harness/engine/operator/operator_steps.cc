@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "harness/engine/engine_checks.h"
 #include "harness/engine/operator/procedures.h"
+#include "harness/verdict/check.h"
 
 namespace squall::scenarios {
 namespace {
@@ -17,33 +19,33 @@ StepResult run_procedure(RunningStep& step, const std::vector<NodeIndex>& target
     case FaultKind::unregister_broker: return run_unregister_broker(step, targets);
     case FaultKind::reassign: return run_reassign(step, step.spec.value("throttle").draw(random));
     case FaultKind::alter_config: return run_alter_config(step);
-    case FaultKind::expire_certificate:
-      return run_expire_certificate(step, targets, Duration{step.spec.value("for").draw(random)});
     default: return run_rolling_restart(step, targets, random);
   }
 }
 
 }  // namespace
 
-OperatorSteps::OperatorSteps(RunContext& run) : run_{run}, state_{std::make_shared<OperatorState>()} {}
+OperatorSteps::OperatorSteps(Cluster& cluster, ClusterModel& model, CheckList& checks)
+    : cluster_{cluster}, model_{model}, checks_{checks}, state_{std::make_shared<OperatorState>(cluster, model)} {}
 
 void OperatorSteps::start(const FaultSpec& spec, std::vector<NodeIndex> targets, Random& random,
                           std::function<void()> on_done) {
   accounted_.insert(spec.name);
-  std::erase_if(targets, [this](NodeIndex node) { return run_.client_at(node) != nullptr; });
+  std::erase_if(targets, [this](NodeIndex node) { return cluster_.client_at(node) != nullptr; });
   const StepId id = ++state_->last_id;
   state_->running[id] = {
       spec.name, "its start",
       spec.kind == FaultKind::reassign || spec.kind == FaultKind::remove_broker || spec.kind == FaultKind::rolling_restart};
-  run_.control_world().spawn("operator", [this, &spec, &random, id, state = state_, targets = std::move(targets),
-                                          on_done = std::move(on_done)] {
-    RunningStep step{run_, *state, spec, id};
-    const StepResult result = is_link_step(spec.kind) ? link_procedure_(step, random) : run_procedure(step, targets, random);
-    step.end(result);
-    state->running.erase(id);
-    if (result) return on_done();
-    problems_.push_back(fmt::format("step \"{}\" was rejected: {}", spec.name, result.error()));
-  });
+  cluster_.control_world().spawn(
+      "operator", [this, &spec, &random, id, state = state_, targets = std::move(targets), on_done = std::move(on_done)] {
+        RunningStep step{cluster_, model_, *state, spec, id};
+        const StepResult result = procedures_.contains(spec.kind) ? procedures_.at(spec.kind)(step, targets, random)
+                                                                  : run_procedure(step, targets, random);
+        step.end(result);
+        state->running.erase(id);
+        if (result) return on_done();
+        problems_.push_back(fmt::format("step \"{}\" was rejected: {}", spec.name, result.error()));
+      });
 }
 
 bool OperatorSteps::idle() const { return state_->running.empty(); }
@@ -66,18 +68,17 @@ std::vector<std::string> OperatorSteps::suspend() {
 
 bool OperatorSteps::are_suspended() const { return state_->suspended; }
 
-Duration OperatorSteps::time_limit() const { return std::max<Duration>(run_.scenario.run.heal, std::chrono::minutes{2}); }
+Duration OperatorSteps::time_limit() const { return std::max<Duration>(cluster_.scenario.run.heal, std::chrono::minutes{2}); }
 
 std::vector<std::string> OperatorSteps::conclude() {
   for (const auto& [id, step] : state_->running) {
     if (state_->suspended) break;
-    run_.checks.report(
-        {"steps_finish",
-         fmt::format("step \"{}\" is still waiting for {}, {} after the heal; if it needs longer, raise run.heal", step.name,
-                     step.awaited, show(time_limit())),
-         run_.now()});
+    Check{checks_, steps_finish_check}.fail(
+        "unfinished", {.item = step.name},
+        fmt::format("step \"{}\" is still waiting for {}, {} after the heal; if it needs longer, raise run.heal", step.name,
+                    step.awaited, show(time_limit())));
   }
-  for (const FaultSpec& fault : run_.plan.faults) {
+  for (const FaultSpec& fault : cluster_.plan.faults) {
     if (!is_operator_step(fault.kind) || !accounted_.insert(fault.name).second) continue;
     problems_.push_back(fmt::format("step \"{}\" never started: its trigger did not fire within run.duration", fault.name));
   }

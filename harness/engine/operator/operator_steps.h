@@ -3,27 +3,31 @@
 
 #include <expected>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 
 namespace squall::scenarios {
 
+class CheckList;
+struct ClusterModel;
 struct OperatorState;
 class RunningStep;
 
 class OperatorSteps {
  public:
-  explicit OperatorSteps(RunContext& run);
+  OperatorSteps(Cluster& cluster, ClusterModel& model, CheckList& checks);
 
   // `targets` are the nodes that the step's selector named. `on_done` is called only if the step succeeds.
   void start(const FaultSpec& spec, std::vector<NodeIndex> targets, Random& random, std::function<void()> on_done);
-  // Sets the procedure of the steps for which `is_link_step` holds. Its error is the reason for a rejection.
-  using Procedure = std::function<std::expected<void, std::string>(RunningStep&, Random&)>;
-  void set_link_procedure(Procedure procedure) { link_procedure_ = std::move(procedure); }
+  // Registers a feature's step. The procedure's error is the reason for a rejection.
+  using Procedure = std::function<std::expected<void, std::string>(RunningStep&, std::span<const NodeIndex> targets, Random&)>;
+  void add_procedure(FaultKind kind, Procedure procedure) { procedures_[kind] = std::move(procedure); }
   [[nodiscard]] bool idle() const;
   [[nodiscard]] bool is_running(std::string_view name) const;
   // Whether steps are running, and all of them are of a kind that waits for replicas to catch up.
@@ -40,11 +44,13 @@ class OperatorSteps {
   [[nodiscard]] std::vector<std::string> conclude();
 
  private:
-  RunContext& run_;
+  Cluster& cluster_;
+  ClusterModel& model_;
+  CheckList& checks_;
   std::shared_ptr<OperatorState> state_;  // shared with the fibers, which are unwound after this object is destroyed
   std::set<std::string> accounted_;       // the names of steps that started, or were reported as never started
   std::vector<std::string> problems_;
-  Procedure link_procedure_;
+  std::map<FaultKind, Procedure> procedures_;
 };
 
 }  // namespace squall::scenarios

@@ -14,7 +14,6 @@ namespace squall::scenarios {
 [[nodiscard]] StepResult run_reassign(RunningStep& step, std::int64_t throttle);
 [[nodiscard]] StepResult run_alter_config(RunningStep& step);
 [[nodiscard]] StepResult run_rolling_restart(RunningStep& step, std::span<const NodeIndex> targets, Random& random);
-[[nodiscard]] StepResult run_expire_certificate(RunningStep& step, std::span<const NodeIndex> targets, Duration expired_for);
 
 // Sets the throttle, reassigns the partitions, waits for them, and removes the throttle.
 [[nodiscard]] StepResult move_replicas(RunningStep& step, const ReplicaMoves& moves, std::int64_t throttle);

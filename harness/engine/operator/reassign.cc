@@ -88,31 +88,31 @@ bool is_move_over(RunningStep& step, const client::TopicPartition& name, const R
   }
   const RunningStep::Image image = step.image();
   const raft::PartitionImage* partition = find_moved(*image, name);
-  if (partition == nullptr) return std::ranges::count(step.run.plan.topics, name.topic, &TopicPlan::name) == 0;  // deleted
+  if (partition == nullptr) return std::ranges::count(step.cluster.plan.topics, name.topic, &TopicPlan::name) == 0;  // deleted
   return !ongoing.contains(name) && std::ranges::is_permutation(partition->replicas, move.to);
 }
 
 // Such a partition may be offline, or its leader may have a batch that no follower accepts.
-bool is_beyond_repair(RunContext& run, const client::TopicPartition& name) {
-  return run.atlas.beyond_repair().contains(fmt::format("{}-{}", name.topic, name.partition));
+bool is_beyond_repair(ClusterModel& model, const client::TopicPartition& name) {
+  return model.atlas.beyond_repair().contains(fmt::format("{}-{}", name.topic, name.partition));
 }
 
 // Submits a move again if an admin workload cancels or replaces it.
 StepResult execute_moves(RunningStep& step, ReplicaMoves moves) {
   client::Reassignments ongoing;
   Instant submit_at{};
-  const Instant give_up_at = step.run.begun + step.run.scenario.run.duration + lost_partition_wait;
-  const auto is_lost = [&](const auto& one) { return is_beyond_repair(step.run, one.first); };
+  const Instant give_up_at = step.cluster.begun + step.cluster.scenario.run.duration + lost_partition_wait;
+  const auto is_lost = [&](const auto& one) { return is_beyond_repair(step.model, one.first); };
   while (!moves.empty()) {
-    if (step.run.now() >= give_up_at && std::ranges::all_of(moves, is_lost)) {
+    if (step.cluster.now() >= give_up_at && std::ranges::all_of(moves, is_lost)) {
       return std::unexpected(fmt::format("{} cannot be repaired after a storage fault", moved_partitions_text(moves)));
     }
-    if (step.run.now() >= submit_at) {
+    if (step.cluster.now() >= submit_at) {
       for (const auto& [name, move] : moves) {
         if (std::ranges::is_permutation(ongoing[name], move.to)) continue;
         if (auto submitted = submit_move(step, name, move.to); !submitted) return submitted;
       }
-      submit_at = step.run.now() + resubmit_interval;
+      submit_at = step.cluster.now() + resubmit_interval;
     }
     step.wait(fmt::format("the new replicas of {} to catch up{}", moved_partitions_text(moves),
                           step.shared.throttles.contains(step.id) ? " under the throttle" : ""));
@@ -153,7 +153,7 @@ StepResult move_replicas(RunningStep& step, const ReplicaMoves& moves, std::int6
   step.shared.throttles[step.id] = {throttle, moves};
   StepResult result = write_throttles(step, moves);
   if (result) {
-    step.note(fmt::format("throttle of {}/s set", write_quantity(throttle * step.run.plan.scale, Unit::bytes)));
+    step.note(fmt::format("throttle of {}/s set", write_quantity(throttle * step.cluster.plan.scale, Unit::bytes)));
     step.wait("the throttle to reach the brokers");  // ZooKeeper mode does not order settings before reassignments
     result = execute_moves(step, moves);
   }
@@ -167,7 +167,7 @@ StepResult run_reassign(RunningStep& step, std::int64_t throttle) {
   std::vector<NodeId> to;
   std::vector<std::string> names;
   for (const std::int32_t id : step.spec.step.replicas) {
-    const ServerNode* broker = step.find_broker(step.run.plan.broker_id(id));
+    const ServerNode* broker = step.find_broker(step.cluster.plan.broker_id(id));
     if (broker == nullptr || broker->leaving) {
       return std::unexpected(fmt::format("broker-{} is {}", id, broker == nullptr ? "not in the cluster" : "being removed"));
     }
@@ -176,9 +176,11 @@ StepResult run_reassign(RunningStep& step, std::int64_t throttle) {
   }
   ReplicaMoves moves;
   for (const auto& [topic, only] : step.spec.step.partitions) {
-    const std::int32_t end = only ? *only + 1 : std::ranges::find(step.run.plan.topics, topic, &TopicPlan::name)->partitions;
+    const std::int32_t end =
+        only ? *only + 1 : std::ranges::find(step.cluster.plan.topics, topic, &TopicPlan::name)->partitions;
     for (std::int32_t index = only.value_or(0); index < end; ++index) {
-      moves[{topic, PartitionIndex{index}}] = {step.run.view().partition(topic, index).value_or(PartitionView{}).replicas, to};
+      moves[{topic, PartitionIndex{index}}] = {step.cluster.view().partition(topic, index).value_or(PartitionView{}).replicas,
+                                               to};
     }
   }
   step.begin(fmt::format("reassign {} to {}", moved_partitions_text(moves), fmt::join(names, ", ")), names.front());

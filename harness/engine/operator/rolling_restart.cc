@@ -11,24 +11,24 @@
 namespace squall::scenarios {
 namespace {
 
-bool was_removed(RunContext& run, NodeIndex node) {
-  const ServerNode* server = run.server_at(node);
+bool was_removed(Cluster& cluster, NodeIndex node) {
+  const ServerNode* server = cluster.server_at(node);
   return server != nullptr && server->absent;
 }
 
 void await_serving(RunningStep& step, NodeIndex node) {
-  step.wait_until(step.run.node_names[node] + " to serve", [&] {
-    if (const ServerNode* server = step.run.server_at(node))
-      return server->absent || (server->serving && step.run.is_up(*server));
-    const EnsembleNode& member = *step.run.ensemble_at(node);
-    return step.run.is_up(member) && step.run.status_of(member).serves;
+  step.wait_until(step.cluster.node_names[node] + " to serve", [&] {
+    if (const ServerNode* server = step.cluster.server_at(node))
+      return server->absent || (server->serving && step.cluster.is_up(*server));
+    const EnsembleNode& member = *step.cluster.ensemble_at(node);
+    return step.cluster.is_up(member) && step.cluster.status_of(member).serves;
   });
 }
 
 // A crashed broker stays in the ISR until its session ends, so liveness counts too. A corrupt replica may never catch up.
 std::optional<std::string> first_under_replicated(RunningStep& step) {
   const RunningStep::Image image = step.image();
-  const auto damaged = [&](NodeId id) { return step.run.atlas.damaged_servers().contains(id); };
+  const auto damaged = [&](NodeId id) { return step.model.atlas.damaged_servers().contains(id); };
   for (const auto& [name, topic] : image->topics) {
     for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
       const raft::PartitionImage& partition = topic->partitions[index];
@@ -45,8 +45,8 @@ std::optional<std::string> first_under_replicated(RunningStep& step) {
 }
 
 void await_full_isr(RunningStep& step) {
-  if (!step.run.plan.has_brokers()) return;
-  step.wait_until("an active controller", [&] { return step.run.has_active_controller(); });
+  if (!step.cluster.plan.has_brokers()) return;
+  step.wait_until("an active controller", [&] { return step.cluster.has_active_controller(); });
   while (const auto partition = first_under_replicated(step)) step.wait("the full ISR of " + *partition);
 }
 
@@ -58,34 +58,34 @@ StepResult edit_properties(ServerNode& server, const ConfigEntries& settings) {
 }
 
 void await_process(RunningStep& step, NodeIndex node) {
-  step.wait_until(step.run.node_names[node] + " to start",
-                  [&] { return step.run.target.has_process(node) || was_removed(step.run, node); });
+  step.wait_until(step.cluster.node_names[node] + " to start",
+                  [&] { return step.cluster.target.has_process(node) || was_removed(step.cluster, node); });
 }
 
 // Returns when the process has exited. It starts again `down` later.
 StepResult stop_for(RunningStep& step, NodeIndex node, Duration down) {
-  RunContext& run = step.run;
+  Cluster& cluster = step.cluster;
   await_process(step, node);
-  if (was_removed(run, node)) return {};
-  if (ServerNode* server = run.server_at(node)) {
+  if (was_removed(cluster, node)) return {};
+  if (ServerNode* server = cluster.server_at(node)) {
     if (auto edited = edit_properties(*server, step.spec.step.config); !edited) return edited;
     server->wanted = false;
     server->serving = false;
   } else {
-    run.ensemble_at(node)->wanted = false;
+    cluster.ensemble_at(node)->wanted = false;
   }
-  step.note(fmt::format("{} stops for {}", step.run.node_names[node], show(down)), down);
-  const auto release = run.start_holds.hold(node, 0);
-  const std::uint32_t incarnation = run.target.incarnation(node);
-  while (run.target.has_process(node) && run.target.incarnation(node) == incarnation) {
-    run.target.request_stop(node);
-    step.wait(step.run.node_names[node] + " to stop");
+  step.note(fmt::format("{} stops for {}", step.cluster.node_names[node], show(down)), down);
+  const auto release = cluster.start_holds.hold(node, 0);
+  const std::uint32_t incarnation = cluster.target.incarnation(node);
+  while (cluster.target.has_process(node) && cluster.target.incarnation(node) == incarnation) {
+    cluster.target.request_stop(node);
+    step.wait(step.cluster.node_names[node] + " to stop");
   }
   // The heal may start it sooner.
-  run.target.after(down, [&run, node, release, stopped = run.target.incarnation(node)] {
-    if (run.stopping) return;
+  cluster.target.after(down, [&cluster, node, release, stopped = cluster.target.incarnation(node)] {
+    if (cluster.stopping) return;
     release();
-    if (run.target.incarnation(node) == stopped) start_again(run, node);
+    if (cluster.target.incarnation(node) == stopped) start_again(cluster, node);
   });
   return {};
 }
@@ -97,12 +97,12 @@ StepResult run_rolling_restart(RunningStep& step, std::span<const NodeIndex> tar
   const ConfigEntries& settings = step.spec.step.config;
   const std::string wait = step.spec.value("wait").draw_word(random);
   std::vector<std::string> names;
-  for (NodeIndex node : targets) names.push_back(step.run.node_names[node]);
+  for (NodeIndex node : targets) names.push_back(step.cluster.node_names[node]);
   step.begin(fmt::format("rolling restart of {}{}{}", fmt::join(names, ", "), settings.empty() ? "" : " with ",
                          settings_text(settings)),
              names.front());
-  const SettingsTracker::Change change = step.shared.settings.begin(step.run, step.spec.step);
-  for (ServerNode& server : step.run.servers) {
+  const SettingsTracker::Change change = step.shared.settings.begin(step.spec.step);
+  for (ServerNode& server : step.cluster.servers) {
     if (!server.absent) continue;  // a broker that is added later starts with the new settings
     if (auto edited = edit_properties(server, settings); !edited) return edited;
   }
@@ -116,7 +116,7 @@ StepResult run_rolling_restart(RunningStep& step, std::span<const NodeIndex> tar
     await_full_isr(step);
   }
   for (NodeIndex node : targets) await_serving(step, node);
-  step.shared.settings.commit(step.run, change);
+  step.shared.settings.commit(change);
   return {};
 }
 

@@ -18,39 +18,41 @@ std::string error_text(const client::Outcome& outcome) {
   return fmt::format("{}{}{}", protocol::to_string(outcome.code), outcome.message.empty() ? "" : ": ", outcome.message);
 }
 
-RunningStep::RunningStep(RunContext& context, OperatorState& state, const FaultSpec& fault, StepId step_id)
-    : run{context}, shared{state}, spec{fault}, id{step_id} {}
+RunningStep::RunningStep(Cluster& its_cluster, ClusterModel& its_model, OperatorState& state, const FaultSpec& fault,
+                         StepId step_id)
+    : cluster{its_cluster}, model{its_model}, shared{state}, spec{fault}, id{step_id} {}
 
 client::Admin& RunningStep::admin() {
-  if (!admin_) admin_.emplace(run.control_world(), run.cluster_options("operator", step_request_timeout));
+  if (!admin_) admin_.emplace(cluster.control_world(), cluster.cluster_options("operator", step_request_timeout));
   return *admin_;
 }
 
 void RunningStep::begin(std::string description, const std::string& target) {
   description_ = std::move(description);
-  fault_ = run.record_effective_fault(fault_info(spec.kind).name, target);
-  run.timeline.add(run.now(), EntryKind::fault, fmt::format("{}: {}", spec.name, description_), {}, {}, fault_);
-  entry_ = run.timeline.entries().size() - 1;
+  fault_ = cluster.record_effective_fault(fault_info(spec.kind).name, target);
+  cluster.timeline.add(cluster.now(), EntryKind::fault, fmt::format("{}: {}", spec.name, description_), {}, {}, fault_);
+  entry_ = cluster.timeline.entries().size() - 1;
 }
 
 void RunningStep::note(const std::string& text, Duration lasts) {
-  run.timeline.add(run.now(), EntryKind::event, fmt::format("{}: {}", spec.name, text), {}, lasts);
+  cluster.timeline.add(cluster.now(), EntryKind::event, fmt::format("{}: {}", spec.name, text), {}, lasts);
 }
 
 void RunningStep::end(const StepResult& result) {
-  if (fault_ != 0) run.timeline.end(entry_, run.now());
+  if (fault_ != 0) cluster.timeline.end(entry_, cluster.now());
   if (result) {
-    run.timeline.add(run.now(), EntryKind::heal,
-                     fmt::format("{}: done after {}: {}", spec.name, show(run.timeline.entries()[entry_].lasts), description_));
+    cluster.timeline.add(
+        cluster.now(), EntryKind::heal,
+        fmt::format("{}: done after {}: {}", spec.name, show(cluster.timeline.entries()[entry_].lasts), description_));
   } else {
-    run.timeline.add(run.now(), EntryKind::fault, fmt::format("{}: rejected: {}", spec.name, result.error()));
+    cluster.timeline.add(cluster.now(), EntryKind::fault, fmt::format("{}: rejected: {}", spec.name, result.error()));
   }
   if (admin_) admin_->close();
 }
 
 void RunningStep::sleep(Duration time) {
-  runtime::sleep_for(run.control_world(), time);
-  while (shared.suspended) run.control_world().park();
+  runtime::sleep_for(cluster.control_world(), time);
+  while (shared.suspended) cluster.control_world().park();
 }
 
 void RunningStep::wait(std::string awaited) {
@@ -64,7 +66,8 @@ void RunningStep::wait_until(const std::string& awaited, const std::function<boo
 
 RunningStep::Image RunningStep::image() {
   while (true) {
-    if (Image newest = run.newest_image([this](const ServerNode& one) { return one.serving && run.is_up(one); })) return newest;
+    if (Image newest = cluster.newest_image([this](const ServerNode& one) { return one.serving && cluster.is_up(one); }))
+      return newest;
     wait("a live server");
   }
 }
@@ -72,12 +75,12 @@ RunningStep::Image RunningStep::image() {
 client::Outcome RunningStep::request(const std::string& what,
                                      const std::function<client::Result<client::Outcome>(Instant)>& send) {
   for (bool first = true;; first = false) {
-    const auto outcome = send(runtime::deadline_in(run.control_world(), step_request_timeout));
+    const auto outcome = send(runtime::deadline_in(cluster.control_world(), step_request_timeout));
     if (outcome && (outcome->done() || !protocol::is_retriable(outcome->code))) return *outcome;
     const std::string error = outcome ? error_text(*outcome) : outcome.error().to_string();
     if (first) note(fmt::format("retrying {} ({})", what, error));
     wait(fmt::format("{} ({})", what, error));
-    (void)admin().cluster().refresh(runtime::deadline_in(run.control_world(), step_request_timeout));
+    (void)admin().cluster().refresh(runtime::deadline_in(cluster.control_world(), step_request_timeout));
   }
 }
 
@@ -86,7 +89,7 @@ StepResult RunningStep::alter(client::ConfigResource type, const std::string& na
   const client::Outcome outcome = request("the config change", [&](Instant deadline) -> client::Result<client::Outcome> {
     // An admin workload may delete one of its topics while that is being moved.
     const bool temporary = type == client::ConfigResource::topic && name != offsets_topic &&
-                           std::ranges::count(run.plan.topics, name, &TopicPlan::name) == 0;
+                           std::ranges::count(cluster.plan.topics, name, &TopicPlan::name) == 0;
     if (temporary && image()->find(name) == nullptr) return client::Outcome{};
     return admin().alter_configs(type, name, changes, deadline);
   });
@@ -102,7 +105,7 @@ StepResult RunningStep::exclusively(const std::function<StepResult()>& change) {
 }
 
 const ServerNode* RunningStep::find_broker(NodeId broker) const {
-  for (const ServerNode& server : run.servers) {
+  for (const ServerNode& server : cluster.servers) {
     if (server.plan->id == broker && server.is_current_broker()) return &server;
   }
   return nullptr;

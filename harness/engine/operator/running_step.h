@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "client/admin.h"
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/engine/operator/settings_tracker.h"
 #include "raft/metadata/metadata_image.h"
 
@@ -27,6 +27,8 @@ using ReplicaMoves = std::map<client::TopicPartition, ReplicaMove>;
 
 // The state that concurrent steps share.
 struct OperatorState {
+  OperatorState(Cluster& cluster, ClusterModel& model) : settings{cluster, model} {}
+
   struct Progress {
     std::string name;
     std::string awaited;
@@ -49,7 +51,7 @@ class RunningStep {
  public:
   using Image = std::shared_ptr<const raft::MetadataImage>;
 
-  RunningStep(RunContext& context, OperatorState& state, const FaultSpec& fault, StepId step_id);
+  RunningStep(Cluster& its_cluster, ClusterModel& its_model, OperatorState& state, const FaultSpec& fault, StepId step_id);
 
   // Records the start in the timeline. `target` is the node under which the fault statistics count the step.
   void begin(std::string description, const std::string& target);
@@ -77,7 +79,8 @@ class RunningStep {
   // Created at its first use, because a step on a ZooKeeper ensemble has no broker to connect to.
   [[nodiscard]] client::Admin& admin();
 
-  RunContext& run;
+  Cluster& cluster;
+  ClusterModel& model;
   OperatorState& shared;
   const FaultSpec& spec;
   StepId id;

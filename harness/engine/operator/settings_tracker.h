@@ -7,7 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
+#include "harness/model/cluster_model.h"
 
 namespace squall::scenarios {
 
@@ -20,18 +21,22 @@ class SettingsTracker {
     std::uint64_t number = 0;
   };
 
+  SettingsTracker(Cluster& cluster, ClusterModel& model) : cluster_{cluster}, model_{model} {}
+
   // Call before any broker can see the new settings.
-  [[nodiscard]] Change begin(RunContext& run, const StepSpec& step);
+  [[nodiscard]] Change begin(const StepSpec& step);
   // Call when every broker uses them.
-  void commit(RunContext& run, Change change);
+  void commit(Change change);
   // Commits a dynamic change once it is in the metadata of every running server. Does not block.
-  void commit_when_propagated(RunContext& run, Change change);
+  void commit_when_propagated(Change change);
 
  private:
   using Key = std::pair<std::string, std::string>;  // topic (empty: all brokers), setting
   [[nodiscard]] bool is_pending(Change change, const std::string& setting) const;
-  void update_flush_policy(RunContext& run, const StepSpec& step) const;
+  void update_flush_policy(const StepSpec& step) const;
 
+  Cluster& cluster_;
+  ClusterModel& model_;
   std::map<Key, std::uint64_t> pending_;  // the newest uncommitted change of each setting
   std::uint64_t changes_ = 0;
 };

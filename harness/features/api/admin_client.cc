@@ -9,9 +9,14 @@
 
 #include "client/admin.h"
 #include "harness/engine/client_versions.h"
-#include "harness/engine/workloads.h"
-#include "harness/features/api/conformance/conformance.h"
+#include "harness/features/api/api_feature.h"
+#include "harness/features/api/conformance/group_round.h"
+#include "harness/features/api/conformance/record_round.h"
+#include "harness/features/api/conformance/topic_requests.h"
 #include "harness/features/api/rare_requests.h"
+#include "harness/features/quorum/history/metadata_durable.h"
+#include "harness/features/quorum/history/metadata_linearizable.h"
+#include "harness/features/records/history/history_checks.h"
 #include "harness/features/security/access_client.h"
 #include "harness/targets/node_inspector.h"
 #include "harness/verdict/impact/admin_timer.h"
@@ -24,27 +29,32 @@ namespace {
 // Makes, changes and deletes topics of its own, named after its workload and node, so that it alone knows what they must be.
 class AdminClient {
  public:
-  AdminClient(RunContext& run, ClientNode& node, runtime::World& world)
-      : run_{run},
+  AdminClient(Cluster& cluster, ClusterModel& model, const AdminChecks& checks, ImpactMeter& impact, ClientNode& node,
+              runtime::World& world)
+      : cluster_{cluster},
+        model_{model},
+        checks_{checks},
         world_{world},
-        plan_{run.plan.workloads[node.workload]},
+        plan_{cluster.plan.workloads[node.workload]},
         random_{world.fork_random("workload")},
         prefix_{fmt::format("{}-{}-{}", plan_.topic, node.number + 1, node.incarnations)},
-        replication_{static_cast<std::int16_t>(std::min(plan_.topic_replication, run.plan.broker_count()))},
-        admin_{world, client_options(run, node)} {
-    if (plan_.tests_api()) conformance_.emplace(run, node, world);
-    if (plan_.tests_api() && run.plan.security) access_.emplace(run, node, world, admin_, *run.plan.security);
+        replication_{static_cast<std::int16_t>(std::min(plan_.topic_replication, cluster.plan.broker_count()))},
+        admin_{world, client_options(cluster, node)},
+        timer_{cluster, impact, plan_} {
+    if (plan_.tests_api()) conformance_.emplace(cluster, model, checks.list, node, world);
+    if (plan_.tests_api() && cluster.plan.security)
+      access_.emplace(cluster, model, checks.list, node, world, admin_, *cluster.plan.security);
   }
 
   void run() {
-    while (run_.sending && run_.now() < run_.begun + plan_.start) pause(std::chrono::milliseconds{500});
-    while (run_.sending && !(plan_.stop && run_.now() >= run_.begun + *plan_.stop)) {
+    while (cluster_.sending && cluster_.now() < cluster_.begun + plan_.start) pause(std::chrono::milliseconds{500});
+    while (cluster_.sending && !(plan_.stop && cluster_.now() >= cluster_.begun + *plan_.stop)) {
       // In pieces, to notice the end.
       const Instant next = world_.now() + random_.exponential(Duration{plan_.interval_ns});
-      while (run_.sending && world_.now() < next) {
+      while (cluster_.sending && world_.now() < next) {
         world_.sleep_until(std::min(next, world_.now() + std::chrono::milliseconds{500}));
       }
-      if (!run_.sending) break;
+      if (!cluster_.sending) break;
       do_one(plan_.operations[random_.below(plan_.operations.size())]);
       timer_.discard();
     }
@@ -65,7 +75,7 @@ class AdminClient {
   };
 
   [[nodiscard]] std::uint64_t unanswered_forwards() const {
-    return run_.inspector == nullptr ? 0 : run_.inspector->unanswered_forwards();
+    return cluster_.inspector == nullptr ? 0 : cluster_.inspector->unanswered_forwards();
   }
   // Whether a second copy of the last request may exist. As in Kafka, a broker forwards a request again if it gets no response,
   // and the client does not notice.
@@ -87,10 +97,10 @@ class AdminClient {
       case AdminOperation::elect_leader: return elect_leader();
       case AdminOperation::recreate_topic: return recreate();
       case AdminOperation::widen_topic: return widen();
-      case AdminOperation::test_records: return conformance_->test_records();
-      case AdminOperation::test_topics: return conformance_->test_topics();
-      case AdminOperation::test_cluster: return conformance_->test_cluster();
-      case AdminOperation::test_groups: return conformance_->test_groups();
+      case AdminOperation::test_records:
+      case AdminOperation::test_topics:
+      case AdminOperation::test_cluster:
+      case AdminOperation::test_groups: return test_api(*conformance_, operation);
       case AdminOperation::test_access: return access_->run_round();
       case AdminOperation::replace_topic: return replace();
       case AdminOperation::repeat_fetch: return send_rare(&RareRequests::fetch_out_of_order);
@@ -100,22 +110,37 @@ class AdminClient {
     }
   }
 
+  // One round of requests with boundary or invalid arguments (docs/internals/conformance.md).
+  void test_api(conformance::ApiClient& api, AdminOperation operation) {
+    api.set_uses_groups(operation == AdminOperation::test_groups);
+    if (api.connect_to_any()) {
+      if (operation == AdminOperation::test_records) run_record_round(api, record_topic_, unused_);
+      if (operation == AdminOperation::test_topics) run_topic_round(api, unused_);
+      if (operation == AdminOperation::test_cluster) run_cluster_round(api, unused_);
+      if (operation == AdminOperation::test_groups) run_group_round(api);
+    }
+    ++(api.is_active() ? model_.tally.operations : model_.tally.client_errors);
+    api.resume_round();
+    delete_unused_topics(api, unused_);
+    api.disconnect();
+  }
+
   [[nodiscard]] Instant deadline() const { return world_.now() + plan_.request_timeout; }
   void pause(Duration duration) { world_.sleep_until(world_.now() + duration); }
   void succeeded() {
     timer_.finish(true);
-    ++run_.checks.tally().operations;
+    ++model_.tally.operations;
     const bool nearly_timed_out = world_.now() - started_ >= plan_.request_timeout * 9 / 10;  // the clocks may drift
-    if (nearly_timed_out) unpublished_end_ = std::max(unpublished_end_, run_.metadata_written());
+    if (nearly_timed_out) unpublished_end_ = std::max(unpublished_end_, cluster_.metadata_written());
   }
   // A single KRaft node publishes a committed change before it responds, unless it fails or the request times out first.
   [[nodiscard]] bool may_list_stale_topics() const {
-    return run_.plan.is_cluster() || run_.plan.ensemble > 0 || !run_.servers.front().serving ||
-           (unpublished_end_ && run_.view().metadata_end() < *unpublished_end_);
+    return cluster_.plan.is_cluster() || cluster_.plan.ensemble > 0 || !cluster_.servers.front().serving ||
+           (unpublished_end_ && cluster_.view().metadata_end() < *unpublished_end_);
   }
   void failed() {
     timer_.finish(false);
-    ++run_.checks.tally().client_errors;
+    ++model_.tally.client_errors;
   }
 
   void create() {
@@ -126,8 +151,8 @@ class AdminClient {
   // Tells what became of a change of a topic. An answer to a request that was sent once is the answer to that one.
   void tell(const std::string& name, TopicChange change, const client::Result<std::vector<client::Outcome>>& outcomes,
             Instant begun) {
-    changed_at_[name] = run_.now();
-    MetadataLinearizable& check = run_.checks.linearizable();
+    changed_at_[name] = cluster_.now();
+    MetadataLinearizable& check = checks_.linearizable;
     const auto refusal = change == TopicChange::create ? protocol::ErrorCode::topic_already_exists
                                                        : protocol::ErrorCode::unknown_topic_or_partition;
     const bool done = outcomes && outcomes->size() == 1 && outcomes->front().done();
@@ -137,8 +162,8 @@ class AdminClient {
       check.unanswered(name, change);
       unanswered_.emplace(name, change);
     }
-    if (done) check.done(name, change, run_.now());
-    if (refused) check.refused(name, change, begun, run_.now());
+    if (done) check.done(name, change, cluster_.now());
+    if (refused) check.refused(name, change, begun, cluster_.now());
   }
 
   // Whether it was done, by this sending or by one before it. A request that was sent once and is refused was judged by a
@@ -151,27 +176,27 @@ class AdminClient {
 
   // With a [store], each record soon moves there, so that the deletion of a topic has objects to remove.
   [[nodiscard]] DrawnConfig new_topic_config() const {
-    if (!run_.plan.store) return {};
+    if (!cluster_.plan.store) return {};
     return {{"remote.storage.enable", "true"}, {"local.retention.ms", "1"}};
   }
 
   void make(const std::string& name) {
     const auto partitions = static_cast<std::int32_t>(1 + random_.below(4));
-    run_.checks.metadata().uncertain(name);
+    checks_.durable.uncertain(name);
     const std::array topics{client::NewTopic{
         .name = name, .partitions = partitions, .replication_factor = replication_, .configs = new_topic_config()}};
-    const Instant begun = run_.now();
+    const Instant begun = cluster_.now();
     const auto outcomes = admin_.create_topics(topics, deadline());
     tell(name, TopicChange::create, outcomes, begun);
     // ZooKeeper mode lists a new partition only once it has a leader, so a listing may precede the rest of this creation.
-    if (run_.plan.ensemble > 0 && may_come_late(name, TopicChange::create)) run_.checks.metadata().widening(name, partitions);
+    if (cluster_.plan.ensemble > 0 && may_come_late(name, TopicChange::create)) checks_.durable.widening(name, partitions);
     // A retry after a lost answer finds the topic that the first try made: it is ours either way.
     if (!took_effect(outcomes, protocol::ErrorCode::topic_already_exists)) {
       unknown_.push_back(name);
       return failed();
     }
     // A rejection may come from stale metadata, so only a success is an acknowledgement.
-    if (outcomes->front().done() && !may_come_late(name, TopicChange::remove)) run_.checks.metadata().created(name, partitions);
+    if (outcomes->front().done() && !may_come_late(name, TopicChange::remove)) checks_.durable.created(name, partitions);
     topics_.push_back({.name = name, .partitions = partitions, .retention = std::nullopt});
     succeeded();
   }
@@ -194,13 +219,13 @@ class AdminClient {
     Owned& topic = topics_[random_.below(topics_.size())];
     const std::array again{client::NewTopic{
         .name = topic.name, .partitions = topic.partitions, .replication_factor = replication_, .configs = {}}};
-    const Instant begun = run_.now();
+    const Instant begun = cluster_.now();
     const auto outcomes = admin_.create_topics(again, deadline());
     tell(topic.name, TopicChange::create, outcomes, begun);
     // A deletion whose response was lost may have taken effect.
     if (!outcomes || outcomes->front().done() || is_indefinite_failure(outcomes->front().code)) {
       topic.retention.reset();
-      run_.checks.metadata().config_uncertain(topic.name, "retention.ms");
+      checks_.durable.config_uncertain(topic.name, "retention.ms");
     }
     outcomes ? succeeded() : failed();
   }
@@ -212,7 +237,7 @@ class AdminClient {
     const std::string name = topics_[at].name;
     TopicUser user{world_, admin_.cluster().options(), name, plan_.request_timeout};
     use_until_stop(user);
-    if (!run_.sending) return;
+    if (!cluster_.sending) return;
     remove(at);
     if (gone_.empty() || gone_.back() != name) return;
     gone_.pop_back();
@@ -224,7 +249,7 @@ class AdminClient {
   void use_until_stop(TopicUser& user) {
     runtime::Task<void> use = runtime::start_task(world_, "topic user", [&user] { user.write_and_read(); });
     while (!use.wait_until(world_.now() + std::chrono::milliseconds{500})) {
-      if (!run_.sending) use.cancel();
+      if (!cluster_.sending) use.cancel();
     }
   }
 
@@ -234,8 +259,8 @@ class AdminClient {
 
   // It needs no history of the partition, so it also works on the topic of a table workload.
   void move_replica() {
-    const auto topic = std::ranges::find(run_.plan.topics, plan_.topic, &TopicPlan::name);
-    if (topic == run_.plan.topics.end()) return;
+    const auto topic = std::ranges::find(cluster_.plan.topics, plan_.topic, &TopicPlan::name);
+    if (topic == cluster_.plan.topics.end()) return;
     const auto index = static_cast<std::int32_t>(random_.below(static_cast<std::uint64_t>(topic->partitions)));
     rare_.move_replica({plan_.topic, PartitionIndex{index}}) ? succeeded() : failed();
   }
@@ -247,15 +272,15 @@ class AdminClient {
   void remove(std::size_t at) {
     const std::string name = topics_[at].name;
     topics_.erase(topics_.begin() + static_cast<std::ptrdiff_t>(at));
-    run_.checks.metadata().uncertain(name);
-    run_.checks.metadata().config_uncertain(name, "retention.ms");
+    checks_.durable.uncertain(name);
+    checks_.durable.config_uncertain(name, "retention.ms");
     const std::array names{name};
-    const Instant begun = run_.now();
+    const Instant begun = cluster_.now();
     const auto outcomes = admin_.delete_topics(names, deadline());
     tell(name, TopicChange::remove, outcomes, begun);
     // In ZooKeeper mode, the topic may be stored but not yet announced. A listing without it then proves no deletion.
     const bool is_deleted = outcomes && outcomes->size() == 1 && outcomes->front().done();
-    if (run_.plan.ensemble > 0 && !is_deleted) may_grow_late_.insert(name);
+    if (cluster_.plan.ensemble > 0 && !is_deleted) may_grow_late_.insert(name);
     if (!took_effect(outcomes, protocol::ErrorCode::unknown_topic_or_partition)) {
       unknown_.push_back(name);
       return failed();
@@ -263,7 +288,7 @@ class AdminClient {
     if (may_come_late(name, TopicChange::create)) {
       unknown_.push_back(name);
     } else {
-      if (outcomes->front().done()) run_.checks.metadata().deleted(name);
+      if (outcomes->front().done()) checks_.durable.deleted(name);
       gone_.push_back(name);
     }
     succeeded();
@@ -273,35 +298,35 @@ class AdminClient {
     if (topics_.empty()) return;
     Owned& topic = topics_[random_.below(topics_.size())];
     const std::int32_t total = topic.partitions + 1;
-    run_.checks.metadata().uncertain(topic.name);
+    checks_.durable.uncertain(topic.name);
     const auto outcome = admin_.create_partitions(topic.name, total, deadline());
-    changed_at_[topic.name] = run_.now();
+    changed_at_[topic.name] = cluster_.now();
     // A late request may apply to a later topic of the same name.
     if (!outcome || is_indefinite_failure(outcome->code) || may_be_duplicated()) {
-      run_.checks.metadata().widening(topic.name, total);
+      checks_.durable.widening(topic.name, total);
     }
     if (!outcome || !outcome->done()) {
       may_grow_late_.insert(topic.name);
       return failed();  // the next listing says how many there are
     }
     topic.partitions = total;
-    if (!may_come_late(topic.name, TopicChange::remove)) run_.checks.metadata().created(topic.name, total);
+    if (!may_come_late(topic.name, TopicChange::remove)) checks_.durable.created(topic.name, total);
     succeeded();
   }
 
   // One partition more for the declared topic that the prefix names: nothing is written to it, but groups share it out.
   void widen() {
     if (width_ == 0) {
-      const auto declared = std::ranges::find(run_.plan.topics, plan_.topic, &TopicPlan::name);
-      if (declared == run_.plan.topics.end()) return;
+      const auto declared = std::ranges::find(cluster_.plan.topics, plan_.topic, &TopicPlan::name);
+      if (declared == cluster_.plan.topics.end()) return;
       width_ = declared->partitions;
     }
-    run_.checks.metadata().widening(plan_.topic, width_ + 1);
+    checks_.durable.widening(plan_.topic, width_ + 1);
     const auto outcome = admin_.create_partitions(plan_.topic, width_ + 1, deadline());
     // Refused: an earlier request without an answer had done it.
     if (outcome && (outcome->done() || outcome->code == protocol::ErrorCode::invalid_partitions)) ++width_;
     if (!outcome || !outcome->done()) return failed();
-    run_.checks.metadata().widened(plan_.topic, width_);
+    checks_.durable.widened(plan_.topic, width_);
     succeeded();
   }
 
@@ -310,7 +335,7 @@ class AdminClient {
     Owned& topic = topics_[random_.below(topics_.size())];
     const std::string value = fmt::format("{}", 3'600'000 + random_.below(1'000'000));
     topic.retention.reset();
-    run_.checks.metadata().config_uncertain(topic.name, "retention.ms");
+    checks_.durable.config_uncertain(topic.name, "retention.ms");
     const std::array changes{client::ConfigChange{"retention.ms", client::AlterOperation::set, value}};
     const auto outcome = admin_.alter_configs(client::ConfigResource::topic, topic.name, changes, deadline());
     const bool done = outcome && outcome->done();
@@ -318,7 +343,7 @@ class AdminClient {
     if (!done) return failed();
     if (!may_alter_late_.contains(topic.name)) {
       topic.retention = value;
-      run_.checks.metadata().configured(topic.name, "retention.ms", value);
+      checks_.durable.configured(topic.name, "retention.ms", value);
     }
     succeeded();
   }
@@ -326,8 +351,8 @@ class AdminClient {
   // A partition of the declared topic that the prefix names.
   [[nodiscard]] std::optional<PartitionId> declared_partition() {
     std::vector<PartitionId> candidates;
-    for (const PartitionId id : run_.partitions) {
-      if (run_.checks.history().partition(id).topic() == plan_.topic) candidates.push_back(id);
+    for (const PartitionId id : model_.partitions) {
+      if (model_.history.partition(id).topic() == plan_.topic) candidates.push_back(id);
     }
     if (candidates.empty()) return std::nullopt;
     return candidates[random_.below(candidates.size())];
@@ -335,8 +360,8 @@ class AdminClient {
 
   [[nodiscard]] bool has_removed_replica_before(const PartitionHistory& history, std::span<const NodeId> assigned,
                                                 Offset start) const {
-    return std::ranges::any_of(run_.servers, [&](const ServerNode& server) {
-      const ServerInspector* process = run_.inspect(server);
+    return std::ranges::any_of(cluster_.servers, [&](const ServerNode& server) {
+      const ServerInspector* process = cluster_.inspect(server);
       if (process == nullptr || std::ranges::count(assigned, server.plan->id) > 0) return false;
       const auto known = process->partition(history.topic(), history.partition());
       if (!known || std::ranges::count(known->replicas, server.plan->id) == 0) return false;
@@ -349,16 +374,17 @@ class AdminClient {
   // As in Kafka, DeleteRecords does not wait for a fenced replica, which may later serve the deleted records.
   // Nor does it wait for a broker that has not yet learned that its replica was reassigned.
   [[nodiscard]] bool has_replica_before(const PartitionHistory& history, Offset start) const {
-    const auto partition = run_.view().partition(history.topic(), history.partition());
+    const auto partition = cluster_.view().partition(history.topic(), history.partition());
     if (partition && has_removed_replica_before(history, partition->replicas, start)) return true;
     if (partition && partition->replicas.size() == 1) return false;
-    if (run_.inspector == nullptr) {
+    if (cluster_.inspector == nullptr) {
       return !partition || partition->in_sync.size() < partition->replicas.size() ||
-             std::ranges::any_of(run_.servers, [](const ServerNode& one) { return one.is_current_broker() && !one.serving; });
+             std::ranges::any_of(
+                 cluster_.servers, [](const ServerNode& one) { return one.is_current_broker() && !one.serving; });
     }
-    return !partition || std::ranges::any_of(run_.servers, [&](const ServerNode& server) {
+    return !partition || std::ranges::any_of(cluster_.servers, [&](const ServerNode& server) {
       if (std::ranges::count(partition->replicas, server.plan->id) == 0) return false;
-      const ServerInspector* process = run_.inspect(server);
+      const ServerInspector* process = cluster_.inspect(server);
       return process == nullptr || std::ranges::none_of(process->replicas(), [&](const ReplicaStatus& replica) {
                return replica.topic == history.topic() && replica.partition == history.partition() &&
                       replica.log_start >= start;
@@ -369,27 +395,28 @@ class AdminClient {
   void delete_records() {
     const auto chosen = declared_partition();
     if (!chosen) return;
-    PartitionHistory& history = run_.checks.history().partition(*chosen);
+    PartitionHistory& history = model_.history.partition(*chosen);
     const std::int64_t low = history.deletable_below();
     if (history.end() <= low) return;
     const std::int64_t before =
         low + 1 + static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(history.end() - low)));
     history.allow_deletion_below(before);
     const client::TopicPartition partition{history.topic(), PartitionIndex{history.partition()}};
-    const Instant sent = run_.now();
-    const auto led = run_.view().partition(history.topic(), history.partition());
+    const Instant sent = cluster_.now();
+    const auto led = cluster_.view().partition(history.topic(), history.partition());
     // Whether only the leader of this epoch serves clients. A broker that is two epochs behind may yet lead the one between.
-    const bool has_one_source = led && led->leader != no_node && !run_.plan.may_read_from_followers() &&
-                                !run_.view().has_deposed_leader(history.topic(), history.partition()) &&
-                                !run_.view().has_replica_before(history.topic(), history.partition(), led->leader_epoch - 1);
+    const bool has_one_source =
+        led && led->leader != no_node && !cluster_.plan.may_read_from_followers() &&
+        !cluster_.view().has_deposed_leader(history.topic(), history.partition()) &&
+        !cluster_.view().has_replica_before(history.topic(), history.partition(), led->leader_epoch - 1);
     const auto start = admin_.delete_records(partition, Offset{before}, deadline());
     if (start) {
       // A higher low watermark comes from another deletion, which may not be durable yet.
       const std::int64_t below = std::min(start->value(), before);
-      if (run_.quiet.covers(sent) || !has_replica_before(history, *start)) {
-        history.note_deletion({below, sent, run_.now()});
-      } else if (has_one_source && run_.inspector != nullptr) {
-        history.note_deletion_by_leader({below, sent, run_.now()}, led->leader_epoch.value());
+      if (model_.quiet.covers(sent) || !has_replica_before(history, *start)) {
+        history.note_deletion({below, sent, cluster_.now()});
+      } else if (has_one_source && cluster_.inspector != nullptr) {
+        history.note_deletion_by_leader({below, sent, cluster_.now()}, led->leader_epoch.value());
       }
       succeeded();
     } else {
@@ -398,7 +425,7 @@ class AdminClient {
   }
 
   [[nodiscard]] client::TopicPartition named(PartitionId id) const {
-    const PartitionHistory& history = run_.checks.history().partition(id);
+    const PartitionHistory& history = model_.history.partition(id);
     return {history.topic(), PartitionIndex{history.partition()}};
   }
 
@@ -407,10 +434,10 @@ class AdminClient {
     const auto chosen = declared_partition();
     if (!chosen) return;
     std::vector<NodeId> brokers;
-    for (const ServerNode& server : run_.servers) {
+    for (const ServerNode& server : cluster_.servers) {
       if (server.is_current_broker() && !server.leaving) brokers.push_back(server.plan->id);
     }
-    const auto topic = std::ranges::find(run_.plan.topics, plan_.topic, &TopicPlan::name);
+    const auto topic = std::ranges::find(cluster_.plan.topics, plan_.topic, &TopicPlan::name);
     const auto wanted = std::min(static_cast<std::size_t>(topic->replication), brokers.size());
     for (std::size_t at = 0; at < wanted; ++at) std::swap(brokers[at], brokers[at + random_.below(brokers.size() - at)]);
     brokers.resize(wanted);
@@ -445,13 +472,13 @@ class AdminClient {
   void list_offsets() {
     const auto chosen = declared_partition();
     if (!chosen) return;
-    const PartitionHistory& history = run_.checks.history().partition(*chosen);
+    const PartitionHistory& history = model_.history.partition(*chosen);
     if (history.end() == 0) return;
     TimeLookup lookup{.partition = *chosen,
                       .wanted_ms = time_to_look_up(history),
                       .generation = history.generation(),
-                      .begun = run_.now(),
-                      .create_time = run_.plan.keeps_create_time(plan_.topic)};
+                      .begun = cluster_.now(),
+                      .create_time = cluster_.plan.keeps_create_time(plan_.topic)};
     const client::TopicPartition partition{history.topic(), PartitionIndex{history.partition()}};
     const auto before = admin_.list_offset(partition, client::OffsetSpec::earliest(), deadline());
     if (!before) return failed();
@@ -465,8 +492,8 @@ class AdminClient {
     lookup.one_leader = before->responder_epoch == found->responder_epoch && after->responder_epoch == found->responder_epoch;
     lookup.start_before = before->offset.value();
     lookup.start_after = after->offset.value();
-    lookup.at = run_.now();
-    run_.checks.looked_up(lookup);
+    lookup.at = cluster_.now();
+    checks_.records.looked_up(lookup);
     succeeded();
   }
 
@@ -477,24 +504,24 @@ class AdminClient {
     const Instant limit = world_.now() + patience;
     std::optional<Offset> end;
     while (world_.now() < limit) {
-      if (!end) end = run_.metadata_written();
-      if (end && run_.brokers_have_heard(*end)) return;
+      if (!end) end = cluster_.metadata_written();
+      if (end && cluster_.brokers_have_heard(*end)) return;
       pause(std::chrono::milliseconds{50});
     }
   }
 
   // Whether every broker has replayed all the metadata that the active controller has written.
   [[nodiscard]] bool are_brokers_current() const {
-    if (!run_.plan.is_cluster() || run_.znodes_decide || !run_.quiet.since()) return false;
-    const std::optional<Offset> end = run_.metadata_written();
-    return end && run_.brokers_have_heard(*end);
+    if (!cluster_.plan.is_cluster() || cluster_.znodes_decide || !model_.quiet.since()) return false;
+    const std::optional<Offset> end = cluster_.metadata_written();
+    return end && cluster_.brokers_have_heard(*end);
   }
 
   // Brokers serve metadata from their own images. So during the run, a listing must show a change only if no fault is active,
   // and if the brokers were current at `sent` or the change has had time to reach them.
   void compare_propagated(const std::vector<client::TopicInfo>& listed, Instant sent, bool were_current) {
-    const Instant changed_by = were_current ? sent : sent - run_.quiet.allowances().settle;
-    if (run_.plan.migration || !run_.quiet.covers(changed_by)) return;
+    const Instant changed_by = were_current ? sent : sent - model_.quiet.allowances().settle;
+    if (cluster_.plan.migration || !model_.quiet.covers(changed_by)) return;
     for (const auto& [name, at] : changed_at_) {
       const bool may_change =
           may_come_late(name, TopicChange::create) || may_come_late(name, TopicChange::remove) || may_grow_late_.contains(name);
@@ -502,13 +529,13 @@ class AdminClient {
       const auto found = std::ranges::find(listed, name, &client::TopicInfo::name);
       std::optional<std::int32_t> partitions;
       if (found != listed.end()) partitions = static_cast<std::int32_t>(found->partitions.size());
-      run_.checks.metadata().listed_during_run(name, partitions, run_.now());
+      checks_.durable.listed_during_run(name, partitions, cluster_.now());
     }
   }
 
   // Compares what the cluster lists with what was acknowledged. False if it did not answer.
   [[nodiscard]] bool describe(Listing listing) {
-    const Instant sent = run_.now();
+    const Instant sent = cluster_.now();
     const bool may_be_stale = may_list_stale_topics();
     const bool were_current = are_brokers_current();
     const auto listed = admin_.list_topics(deadline());
@@ -516,7 +543,7 @@ class AdminClient {
       failed();
       return false;
     }
-    if ((may_be_stale || may_list_stale_topics()) && (run_.sending || listing == Listing::during_run)) {
+    if ((may_be_stale || may_list_stale_topics()) && (cluster_.sending || listing == Listing::during_run)) {
       compare_propagated(*listed, sent, were_current);
       succeeded();
       return true;
@@ -525,10 +552,10 @@ class AdminClient {
       const auto found = std::ranges::find(*listed, name, &client::TopicInfo::name);
       std::optional<std::int32_t> partitions;
       if (found != listed->end()) partitions = static_cast<std::int32_t>(found->partitions.size());
-      run_.checks.metadata().listed(name, partitions, run_.now());
+      checks_.durable.listed(name, partitions, cluster_.now());
       // What got no answer may come after this listing, too: a link that was cut for long sends again seconds after the heal.
       if (may_come_late(name, partitions ? TopicChange::remove : TopicChange::create) || may_grow_late_.contains(name)) {
-        run_.checks.metadata().uncertain(name);
+        checks_.durable.uncertain(name);
       }
       return partitions;
     };
@@ -552,12 +579,14 @@ class AdminClient {
       if (!entries) return false;
       const auto found = std::ranges::find(*entries, "retention.ms", &client::ConfigEntry::name);
       const std::string value = found != entries->end() && found->value ? *found->value : "nothing";
-      run_.checks.metadata().config_seen(topic.name, "retention.ms", *topic.retention, value, run_.now());
+      checks_.durable.config_seen(topic.name, "retention.ms", *topic.retention, value, cluster_.now());
     }
     return true;
   }
 
-  RunContext& run_;
+  Cluster& cluster_;
+  ClusterModel& model_;
+  AdminChecks checks_;
   runtime::World& world_;
   const WorkloadPlan& plan_;
   Random random_;
@@ -576,17 +605,19 @@ class AdminClient {
   Instant started_{};                      // of the current operation
   std::optional<Offset> unpublished_end_;  // the metadata log's end after the last success that nearly timed out
   client::Admin admin_;
-  std::optional<ConformanceClient> conformance_;
+  std::optional<conformance::ApiClient> conformance_;
+  conformance::UnusedTopics unused_;
+  std::optional<conformance::RecordTopic> record_topic_;
   std::optional<conformance::AccessClient> access_;
-  AdminTimer timer_{run_, plan_};
-  RareRequests rare_{run_, admin_.cluster(), random_, plan_.request_timeout};
+  AdminTimer timer_;
+  RareRequests rare_{cluster_, model_.quiet, checks_.list, admin_.cluster(), random_, plan_.request_timeout};
 };
 
 }  // namespace
 
-void run_admin(RunContext& run, ClientNode& client, runtime::World& world) {
-  AdminClient admin{run, client, world};
-  admin.run();
+void run_admin(Cluster& cluster, ClusterModel& model, const AdminChecks& checks, ImpactMeter& impact, ClientNode& node,
+               runtime::World& world) {
+  AdminClient{cluster, model, checks, impact, node, world}.run();
 }
 
 }  // namespace squall::scenarios

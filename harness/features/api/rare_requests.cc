@@ -53,17 +53,17 @@ bool accepts_isr_change(const protocol::AlterPartitionResponse& response) {
 }  // namespace
 
 client::Result<std::shared_ptr<client::Connection>> RareRequests::connect(const runtime::Endpoint& endpoint) const {
-  return client::Connection::open(cluster_.world(), endpoint, cluster_.options().connection, deadline());
+  return client::Connection::open(client_.world(), endpoint, client_.options().connection, deadline());
 }
 
 bool RareRequests::fetch_out_of_order(const client::TopicPartition& partition) {
   // `work_bounded` takes many more for a client that does not recover from stale state.
   constexpr std::int32_t rejections_max = 8;
   if (fetches_out_of_order_ == rejections_max) return true;
-  const auto led = cluster_.led_partition(partition.topic, partition.partition, deadline());
+  const auto led = client_.led_partition(partition.topic, partition.partition, deadline());
   if (!led) return false;
-  const std::array targets{client::FetchTarget{&partition, cluster_.find_topic(partition.topic)->id, Offset{0}}};
-  const auto connection = cluster_.connection_to((*led)->leader, deadline());
+  const std::array targets{client::FetchTarget{&partition, client_.find_topic(partition.topic)->id, Offset{0}}};
+  const auto connection = client_.connection_to((*led)->leader, deadline());
   if (!connection) return false;
   const auto version = (*connection)->versions().choose<protocol::FetchRequest>(INT16_MAX);
   if (!version) return false;
@@ -77,7 +77,7 @@ bool RareRequests::fetch_out_of_order(const client::TopicPartition& partition) {
   if (!opened || opened->session_id == 0) return opened.has_value();
   if (!opened->responses.empty() && !opened->responses.front().partitions.empty() &&
       client::is_stale_metadata(static_cast<protocol::ErrorCode>(opened->responses.front().partitions.front().error_code))) {
-    cluster_.invalidate();
+    client_.invalidate();
     return false;
   }
   session.succeeded(opened->session_id);
@@ -86,7 +86,7 @@ bool RareRequests::fetch_out_of_order(const client::TopicPartition& partition) {
   request.session_epoch += random_.chance(1, 2) ? 0 : 2;
   const auto response = (*connection)->call(request, deadline());
   if (!response) return false;
-  run_.checks.service().responses->expect(response->error_code != 0, run_.now(), [&] {
+  responses_.expect(response->error_code != 0, "wrong_session_epoch", {.topic = partition.topic}, [&] {
     return fmt::format("a Fetch of {} with session epoch {} succeeded, but epoch 2 was next", partition.topic,
                        request.session_epoch);
   });
@@ -94,16 +94,16 @@ bool RareRequests::fetch_out_of_order(const client::TopicPartition& partition) {
 }
 
 bool RareRequests::send_wrong_epoch(const client::TopicPartition& partition) {
-  if (run_.plan.ensemble > 0 || !run_.plan.is_cluster()) return false;
-  const auto topic = cluster_.topic(partition.topic, deadline());
+  if (cluster_.plan.ensemble > 0 || !cluster_.plan.is_cluster()) return false;
+  const auto topic = client_.topic(partition.topic, deadline());
   if (!topic) return false;
   const Uuid topic_id = (*topic)->id;
   // The view holds only committed records, so an older epoch is stale for every controller that can still commit.
-  const PartitionView state = run_.view().partition(partition.topic, partition.partition.value()).value_or(PartitionView{});
-  const std::optional<std::int64_t> broker_epoch = run_.broker_epoch(state.leader);
-  const auto controller = std::ranges::find(run_.plan.servers, run_.view().active_controller(), &ServerPlan::id);
-  if (!broker_epoch || controller == run_.plan.servers.end()) return false;
-  const auto connection = connect(RunContext::controller_endpoint(*controller));
+  const PartitionView state = cluster_.view().partition(partition.topic, partition.partition.value()).value_or(PartitionView{});
+  const std::optional<std::int64_t> broker_epoch = cluster_.broker_epoch(state.leader);
+  const auto controller = std::ranges::find(cluster_.plan.servers, cluster_.view().active_controller(), &ServerPlan::id);
+  if (!broker_epoch || controller == cluster_.plan.servers.end()) return false;
+  const auto connection = connect(Cluster::controller_endpoint(*controller));
   if (!connection) return false;
 
   std::optional<bool> accepted;
@@ -130,36 +130,36 @@ bool RareRequests::send_wrong_epoch(const client::TopicPartition& partition) {
   (*connection)->close();
   if (!accepted) return false;
   // A deposed controller may accept a request that changes nothing in its stale state.
-  const bool is_current = run_.view().active_controller() == controller->id && run_.quiet.since().has_value();
-  run_.checks.service().responses->expect(!*accepted || !is_current, run_.now(), [&] {
+  const bool is_current = cluster_.view().active_controller() == controller->id && quiet_.since().has_value();
+  responses_.expect(!*accepted || !is_current, "wrong_epoch_accepted", {.server = controller->id}, [&] {
     return fmt::format("{} accepted the {} of broker {} with a wrong epoch", controller->name, name, state.leader);
   });
   return true;
 }
 
 bool RareRequests::move_replica(const client::TopicPartition& partition) {
-  const auto led = cluster_.led_partition(partition.topic, partition.partition, deadline());
+  const auto led = client_.led_partition(partition.topic, partition.partition, deadline());
   if (!led || (*led)->replicas.empty()) return false;
   const NodeId broker = (*led)->replicas[random_.below((*led)->replicas.size())];
   protocol::AlterReplicaLogDirsRequest request;
   auto& dir = request.dirs.emplace_back();
-  dir.path = log_dir(static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(run_.plan.disks))));
+  dir.path = log_dir(static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(cluster_.plan.disks))));
   dir.topics.push_back({.name = partition.topic, .partitions = {partition.partition.value()}});
-  const auto connection = cluster_.connection_to(broker, deadline());
+  const auto connection = client_.connection_to(broker, deadline());
   if (!connection) return false;
   const auto response = (*connection)->call(request, deadline());
   if (!response) return false;
   const bool has_one_result = response->results.size() == 1 && response->results.front().partitions.size() == 1;
-  run_.checks.service().responses->expect(has_one_result, run_.now(), [&] {
+  responses_.expect(has_one_result, "move_results", {.topic = partition.topic, .server = broker}, [&] {
     return fmt::format("broker {} did not return one result for the move of one replica of {}", broker, partition.topic);
   });
   if (has_one_result && response->results.front().partitions.front().error_code == 0) return true;
-  cluster_.invalidate();
+  client_.invalidate();
   return false;
 }
 
 bool RareRequests::sync_large_assignment(const std::string& group) {
-  const auto any = cluster_.any_connection(deadline());
+  const auto any = client_.any_connection(deadline());
   if (!any) return false;
   protocol::FindCoordinatorRequest lookup;
   lookup.coordinator_keys.push_back(group);

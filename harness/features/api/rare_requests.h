@@ -7,7 +7,9 @@
 #include "base/random.h"
 #include "client/cluster.h"
 #include "client/consumer.h"
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
+#include "harness/features/api/history/service_checks.h"
+#include "harness/model/quiet_periods.h"
 
 namespace squall::scenarios {
 
@@ -15,8 +17,14 @@ namespace squall::scenarios {
 // A response that accepts an invalid request fails `responses_valid`.
 class RareRequests {
  public:
-  RareRequests(RunContext& run, client::Cluster& cluster, Random& random, Duration timeout)
-      : run_{run}, cluster_{cluster}, random_{random}, timeout_{timeout} {}
+  RareRequests(const Cluster& cluster, const QuietPeriods& quiet, CheckList& checks, client::Cluster& client, Random& random,
+               Duration timeout)
+      : cluster_{cluster},
+        quiet_{quiet},
+        responses_{checks, responses_valid_check},
+        client_{client},
+        random_{random},
+        timeout_{timeout} {}
 
   // Opens a fetch session, and then repeats or skips an epoch of it (KIP-227).
   [[nodiscard]] bool fetch_out_of_order(const client::TopicPartition& partition);
@@ -28,11 +36,13 @@ class RareRequests {
   [[nodiscard]] bool sync_large_assignment(const std::string& group);
 
  private:
-  [[nodiscard]] Instant deadline() const { return cluster_.world().now() + timeout_; }
+  [[nodiscard]] Instant deadline() const { return client_.world().now() + timeout_; }
   [[nodiscard]] client::Result<std::shared_ptr<client::Connection>> connect(const runtime::Endpoint& endpoint) const;
 
-  RunContext& run_;
-  client::Cluster& cluster_;
+  const Cluster& cluster_;
+  const QuietPeriods& quiet_;
+  Check responses_;
+  client::Cluster& client_;
   Random& random_;
   Duration timeout_;
   std::int32_t fetches_out_of_order_ = 0;

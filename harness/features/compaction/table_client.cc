@@ -11,11 +11,10 @@
 #include "client/transactional_producer.h"
 #include "harness/engine/client_settings.h"
 #include "harness/engine/client_versions.h"
-#include "harness/engine/workloads.h"
-#include "harness/features/compaction/table_restorer.h"
-#include "harness/features/transactions/transaction_init.h"
+#include "harness/features/api/history/service_checks.h"
+#include "harness/features/compaction/table_clients.h"
+#include "harness/features/transactions/transaction_clients.h"
 #include "harness/model/payload.h"
-#include "harness/verdict/impact/meter.h"
 #include "runtime/task.h"
 
 namespace squall::scenarios {
@@ -25,19 +24,19 @@ using WriteOutcome = TableWrite::Outcome;
 
 class TableClient final : public client::DeliveryListener {
  public:
-  TableClient(RunContext& run, ClientNode& node, runtime::World& world)
+  TableClient(const TableClients& run, ClientNode& node, runtime::World& world)
       : run_{run},
         node_{node},
         world_{world},
-        plan_{run.plan.workloads[node.workload]},
+        plan_{run.cluster.plan.workloads[node.workload]},
         table_{*plan_.table},
-        tables_{run.checks.tables()},
+        tables_{run.checks},
         random_{world.fork_random("table")},
-        id_{run.next_client++},
+        id_{run.model.next_client++},
         partitions_{table_partitions(run, plan_)},
         last_acknowledged_(partitions_.size()) {
     for (std::size_t index = 0; index < partitions_.size(); ++index) {
-      write_timers_.emplace_back(run.impact->operation(plan_, Operation::table_write), fmt::format("{}/{}", plan_.topic, index),
+      write_timers_.emplace_back(run.impact.operation(plan_, Operation::table_write), fmt::format("{}/{}", plan_.topic, index),
                                  plan_.linger);
     }
   }
@@ -46,49 +45,51 @@ class TableClient final : public client::DeliveryListener {
   TableClient& operator=(const TableClient&) = delete;
 
   void run() {
-    while (run_.sending && run_.now() < run_.begun + plan_.start) rest(run_.begun + plan_.start - run_.now());
+    while (run_.cluster.sending && run_.cluster.now() < run_.cluster.begun + plan_.start)
+      rest(run_.cluster.begun + plan_.start - run_.cluster.now());
     runtime::Task<void> restores = runtime::start_task(world_, "table-restore", [this] { restore_repeatedly(); });
-    run_.checks.availability().sending(plan_.index, run_.now());
+    run_.records.availability().sending(plan_.index, run_.cluster.now());
     table_.is_transactional() ? write_transactions() : write_records();
-    run_.checks.availability().stopped(plan_.index, run_.now());
+    run_.records.availability().stopped(plan_.index, run_.cluster.now());
     node_.goes_on = true;
     static_cast<void>(restores.join());
   }
 
   void on_delivery(std::uint64_t tag, const client::Delivery& delivery) override {
     TableWrite& write = tables_.write(tag);
-    OperationTimer& timer =
-        write_timers_[static_cast<std::size_t>(run_.checks.history().partition(write.partition).partition())];
+    OperationTimer& timer = write_timers_[static_cast<std::size_t>(run_.model.history.partition(write.partition).partition())];
     if (!delivery.acknowledged()) {
       timer.failed();
-      ++run_.checks.tally().records_failed;
-      ++run_.checks.tally().client_errors;
+      ++run_.model.tally.records_failed;
+      ++run_.model.tally.client_errors;
       return;
     }
     timer.succeeded(write.sent);
-    run_.impact->add_produce_latency(run_.now() - write.sent);
+    run_.impact.add_produce_latency(run_.cluster.now() - write.sent);
     write.offset = delivery.offset.value();
     if (!table_.is_transactional()) write.outcome = WriteOutcome::committed;
     last_acknowledged_[static_cast<std::size_t>(delivery.partition.value())] = {write.sent, write.offset};
-    ++run_.checks.tally().records_acked;
-    run_.checks.availability().acknowledged(plan_.index, run_.now());
-    if (run_.healed) node_.goes_on = true;
+    ++run_.model.tally.records_acked;
+    run_.records.availability().acknowledged(plan_.index, run_.cluster.now());
+    if (run_.cluster.healed) node_.goes_on = true;
     // The fault atlas guarantees only offsets that the history knows. The final read does not look for these.
-    PartitionHistory& history = run_.checks.history().partition(write.partition);
+    PartitionHistory& history = run_.model.history.partition(write.partition);
     if (write.offset < 0 || history.excused(write.sent, write.offset)) return;
     history.note(write.offset, id_, history.next_sequence(id_), Slot::swept);
-    history.note_acknowledged_until(run_.now(), write.offset + 1);
+    history.note_acknowledged_until(run_.cluster.now(), write.offset + 1);
   }
 
  private:
-  [[nodiscard]] bool is_writing() const { return run_.sending && (!plan_.stop || run_.now() < run_.begun + *plan_.stop); }
+  [[nodiscard]] bool is_writing() const {
+    return run_.cluster.sending && (!plan_.stop || run_.cluster.now() < run_.cluster.begun + *plan_.stop);
+  }
   [[nodiscard]] Instant deadline() const { return world_.now() + plan_.delivery_timeout; }
   [[nodiscard]] bool chance(std::int64_t probability) { return random_.between(0, probability_certain - 1) < probability; }
 
   // Ends early when the workloads do.
   void rest(Duration time) {
     const Instant until = world_.now() + time;
-    while (run_.sending && world_.now() < until) {
+    while (run_.cluster.sending && world_.now() < until) {
       world_.sleep_until(std::min(until, world_.now() + std::chrono::milliseconds{500}));
     }
   }
@@ -97,20 +98,20 @@ class TableClient final : public client::DeliveryListener {
     client::ProducerOptions options = producer_settings(plan_);
     // It also limits each step of a transaction, which may wait for a follower's long poll.
     if (table_.is_transactional()) options.block_max = plan_.delivery_timeout;
-    options.on_error = [&run = run_](const client::Error& error) { run.impact->error("producer", error); };
+    options.on_error = [&run = run_](const client::Error& error) { run.impact.error("producer", error); };
     options.on_sequence_lost = [this](PartitionIndex index, const client::Error& error) { sequence_lost(index, error); };
     return options;
   }
 
   // Compaction keeps a producer's state, so only a permitted loss or retention explains it.
   void sequence_lost(PartitionIndex index, const client::Error& error) {
-    if (run_.quiet.had_injected_error(node_.node, error.code)) return;
+    if (run_.model.quiet.had_injected_error(node_.node, error.code)) return;
     const auto at = static_cast<std::size_t>(index.value());
-    const PartitionHistory& history = run_.checks.history().partition(partitions_[at]);
+    const PartitionHistory& history = run_.model.history.partition(partitions_[at]);
     const auto [sent, offset] = last_acknowledged_[at];
     const bool is_permitted = history.excused(sent, INT64_MAX - 1) || history.may_have_missed_deleted_record(sent, offset) ||
-                              run_.inspector == nullptr;
-    run_.checks.service().responses->expect(is_permitted, run_.now(), [&] {
+                              run_.cluster.inspector == nullptr;
+    Check{run_.records.list(), responses_valid_check}.expect(is_permitted, "sequence_lost", history.subject(), [&] {
       return fmt::format("{} got {} from {} for the batch that follows its last acknowledged one, but no loss is permitted",
                          node_.name, protocol::to_string(error.code), history.name());
     });
@@ -128,7 +129,7 @@ class TableClient final : public client::DeliveryListener {
                                        .key = key,
                                        .is_delete = is_delete,
                                        .timestamp_ms = now_ms,
-                                       .sent = run_.now(),
+                                       .sent = run_.cluster.now(),
                                        .outcome = outcome});
     ByteBuffer value(static_cast<std::size_t>(std::max<std::int64_t>(payload_bytes_min, plan_.record_size.draw(random_))));
     write_payload(value, {static_cast<std::uint16_t>(plan_.index), id_, partition, write, now_ms});
@@ -141,14 +142,14 @@ class TableClient final : public client::DeliveryListener {
                                         .key = as_bytes(key),
                                         .value = is_delete ? protocol::NullableBytes{} : ByteView{value},
                                         .headers = headers};
-    ++run_.checks.tally().records_sent;
+    ++run_.model.tally.records_sent;
     OperationTimer& timer = write_timers_[static_cast<std::size_t>(index.value())];
     timer.start();
     const auto sent = producer.send(record, this, write);
     if (!sent) {
       timer.failed();
       tables_.write(write).outcome = WriteOutcome::aborted;
-      ++run_.checks.tally().client_errors;
+      ++run_.model.tally.client_errors;
     }
     return {write, sent.has_value()};
   }
@@ -160,7 +161,7 @@ class TableClient final : public client::DeliveryListener {
   }
 
   void write_records() {
-    client::Producer producer{world_, client_options(run_, node_), options()};
+    client::Producer producer{world_, client_options(run_.cluster, node_), options()};
     for (pace(); is_writing(); pace()) send(producer, WriteOutcome::unknown);
     producer.close(deadline());
   }
@@ -202,12 +203,12 @@ class TableClient final : public client::DeliveryListener {
   void write_transactions() {
     const client::TransactionOptions transactions{.transactional_id = node_.name, .timeout = table_.transaction_timeout};
     for (bool may_be_open = true; may_be_open || is_writing();) {
-      client::TransactionalProducer producer{world_, client_options(run_, node_), options(), transactions};
-      const Instant began = run_.now();
+      client::TransactionalProducer producer{world_, client_options(run_.cluster, node_), options(), transactions};
+      const Instant began = run_.cluster.now();
       const bool is_ready = producer.init(deadline()).has_value();
-      measure_init(transaction_timer_, run_, plan_, began, is_ready);
+      measure_init(transaction_timer_, run_.cluster, plan_, began, is_ready);
       if (!is_ready) {
-        if (!run_.sending) return;
+        if (!run_.cluster.sending) return;
         rest(plan_.request_timeout / 4);
         continue;
       }
@@ -221,15 +222,15 @@ class TableClient final : public client::DeliveryListener {
 
   void restore_repeatedly() {
     Random random = world_.fork_random("table-restores");
-    TableRestorer restorer{run_, world_, client_options(run_, node_), plan_};
-    while (run_.sending) {
+    TableRestorer restorer{run_, world_, client_options(run_.cluster, node_), plan_};
+    while (run_.cluster.sending) {
       rest(Duration{table_.restore_interval.draw(random)});
-      if (run_.sending) restorer.restore(partitions_[random.below(partitions_.size())], false, deadline());
+      if (run_.cluster.sending) restorer.restore(partitions_[random.below(partitions_.size())], false, deadline());
     }
     restorer.close();
   }
 
-  RunContext& run_;
+  const TableClients& run_;
   ClientNode& node_;
   runtime::World& world_;
   const WorkloadPlan& plan_;
@@ -240,21 +241,23 @@ class TableClient final : public client::DeliveryListener {
   std::vector<PartitionId> partitions_;
   std::vector<std::pair<Instant, std::int64_t>> last_acknowledged_;  // by partition index: when it was sent, and its offset
   std::deque<OperationTimer> write_timers_;                          // likewise
-  OperationTimer transaction_timer_{run_.impact->operation(plan_, Operation::transaction), plan_.topic};
+  OperationTimer transaction_timer_{run_.impact.operation(plan_, Operation::transaction), plan_.topic};
 };
 
 }  // namespace
 
-std::vector<PartitionId> table_partitions(RunContext& run, const WorkloadPlan& workload) {
+std::vector<PartitionId> table_partitions(const TableClients& run, const WorkloadPlan& workload) {
   std::vector<PartitionId> partitions;
-  const auto topic = std::ranges::find(run.plan.topics, workload.topic, &TopicPlan::name);
+  const auto topic = std::ranges::find(run.cluster.plan.topics, workload.topic, &TopicPlan::name);
   partitions.reserve(static_cast<std::size_t>(topic->partitions));
   for (std::int32_t index = 0; index < topic->partitions; ++index) {
-    partitions.push_back(run.checks.history().partition_id(workload.topic, index));
+    partitions.push_back(run.model.history.partition_id(workload.topic, index));
   }
   return partitions;
 }
 
-void run_table_client(RunContext& run, ClientNode& client, runtime::World& world) { TableClient{run, client, world}.run(); }
+void run_table_client(const TableClients& run, ClientNode& client, runtime::World& world) {
+  TableClient{run, client, world}.run();
+}
 
 }  // namespace squall::scenarios

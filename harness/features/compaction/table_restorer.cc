@@ -1,13 +1,12 @@
-#include "harness/features/compaction/table_restorer.h"
-
 #include <fmt/format.h>
 
 #include <array>
 
 #include "client/offsets.h"
+#include "harness/features/api/history/service_checks.h"
+#include "harness/features/compaction/table_clients.h"
 #include "harness/features/records/existing_data.h"
 #include "harness/model/payload.h"
-#include "harness/verdict/impact/meter.h"
 
 namespace squall::scenarios {
 namespace {
@@ -26,11 +25,11 @@ client::ConsumerOptions restore_options(const WorkloadPlan& workload) {
 }
 
 // Whether the log has no record in [from, end).
-bool is_offset_gap(RunContext& run, runtime::World& world, const WorkloadPlan& workload,
+bool is_offset_gap(const TableClients& run, runtime::World& world, const WorkloadPlan& workload,
                    const client::TopicPartition& partition, Offset from, Offset end) {
   client::ConsumerOptions options = restore_options(workload);
   options.isolation = client::IsolationLevel::read_uncommitted;
-  client::Consumer consumer{world, run.cluster_options("restore", workload.request_timeout), std::move(options)};
+  client::Consumer consumer{world, run.cluster.cluster_options("restore", workload.request_timeout), std::move(options)};
   consumer.assign(std::array{partition});
   bool is_gap = false;
   if (consumer.seek(partition, from)) {
@@ -64,7 +63,7 @@ bool is_intact_preloaded_record(const PreloadedRecords& preload, const protocol:
 
 }  // namespace
 
-TableRestorer::TableRestorer(RunContext& run, runtime::World& world, client::ClusterOptions cluster,
+TableRestorer::TableRestorer(const TableClients& run, runtime::World& world, client::ClusterOptions cluster,
                              const WorkloadPlan& workload)
     : run_{run},
       world_{world},
@@ -79,30 +78,30 @@ std::optional<Offset> TableRestorer::find_end(const client::TopicPartition& part
   };
   const auto stable = find(client::IsolationLevel::read_committed);
   if (!stable) return std::nullopt;
-  if (!restore.is_final || !run_.checks.tables().are_transactions_reliable(restore.partition)) return stable->offset;
+  if (!restore.is_final || !run_.checks.are_transactions_reliable(restore.partition)) return stable->offset;
   const auto end = find(client::IsolationLevel::read_uncommitted);
   return end && end->offset == stable->offset ? std::optional{end->offset} : std::nullopt;
 }
 
 void TableRestorer::check_corruption(const TableRestore& restore) {
-  const PartitionHistory& history = run_.checks.history().partition(restore.partition);
-  ++run_.checks.tally().corruption_detected;
-  const bool is_explained = run_.atlas.was_damaged_anywhere(fmt::format("{}-{}", history.topic(), history.partition())) ||
-                            run_.atlas.controller_wiped() || run_.quiet.had_disk_errors() ||
+  const PartitionHistory& history = run_.model.history.partition(restore.partition);
+  ++run_.model.tally.corruption_detected;
+  const bool is_explained = run_.model.atlas.was_damaged_anywhere(fmt::format("{}-{}", history.topic(), history.partition())) ||
+                            run_.model.atlas.controller_wiped() || run_.model.quiet.had_disk_errors() ||
                             history.excused(restore.begun, INT64_MAX - 1);
-  run_.checks.service().responses->expect(is_explained, run_.now(), [&] {
+  Check{run_.records.list(), responses_valid_check}.expect(is_explained, "corrupt_batch", history.subject(), [&] {
     return fmt::format("a restore received a corrupt batch of {}, but no fault has corrupted a disk", history.name());
   });
 }
 
 bool TableRestorer::restore(PartitionId id, bool is_final, Instant deadline) {
   if (is_final) return read_partition(id, nullptr, deadline);
-  const std::string name = fmt::format("{}/{}", workload_.topic, run_.checks.history().partition(id).partition());
+  const std::string name = fmt::format("{}/{}", workload_.topic, run_.model.history.partition(id).partition());
   OperationTimer& timer =
-      timers_.try_emplace(id, run_.impact->operation(workload_, Operation::table_restore), name).first->second;
+      timers_.try_emplace(id, run_.impact.operation(workload_, Operation::table_restore), name).first->second;
   const Instant began = timer.start();
   if (!read_partition(id, &timer, deadline)) {
-    run_.sending ? timer.failed() : timer.ended();
+    run_.cluster.sending ? timer.failed() : timer.ended();
     return false;
   }
   timer.succeeded(began);
@@ -111,26 +110,26 @@ bool TableRestorer::restore(PartitionId id, bool is_final, Instant deadline) {
 
 bool TableRestorer::read_partition(PartitionId id, OperationTimer* timer, Instant deadline) {
   const bool is_final = timer == nullptr;
-  PartitionHistory& history = run_.checks.history().partition(id);
+  PartitionHistory& history = run_.model.history.partition(id);
   const client::TopicPartition partition{history.topic(), PartitionIndex{history.partition()}};
-  TableRestore restore{.partition = id, .begun = run_.now(), .is_final = is_final};
+  TableRestore restore{.partition = id, .begun = run_.cluster.now(), .is_final = is_final};
   const std::optional<Offset> end = find_end(partition, restore, deadline);
   if (!end) return false;
   consumer_.assign(std::array{partition});
   const auto start = consumer_.seek_to(partition, client::OffsetSpec::earliest(), deadline);
   bool is_complete = start.has_value();
   restore.preloaded_end = start.value_or(Offset{0}).value();
-  const Offset first = is_final ? existing_data_end(run_, id) : Offset{0};
+  const Offset first = is_final ? existing_data_end(run_.cluster, history) : Offset{0};
   if (start && *start < first) is_complete = consumer_.seek(partition, first).has_value();
   const Duration patience = deadline - world_.now();
   while (is_complete && consumer_.position(partition).value_or(no_offset) < *end) {
     const Offset from = consumer_.position(partition).value_or(no_offset);
     const auto polled = consumer_.poll(world_.now() + restore_poll_time);
     if (!polled && polled.error().failure == client::Failure::corrupt) check_corruption(restore);
-    is_complete = polled && world_.now() < deadline && (is_final || run_.sending);
+    is_complete = polled && world_.now() < deadline && (is_final || run_.cluster.sending);
     // A transaction that has lost its marker may start right after compacted offsets. No read_committed fetch crosses those.
     const bool may_face_gap = is_complete && is_final && polled->empty() && consumer_.position(partition) == from &&
-                              !run_.checks.tables().are_transactions_reliable(id);
+                              !run_.checks.are_transactions_reliable(id);
     if (may_face_gap && is_offset_gap(run_, world_, workload_, partition, from, *end)) break;
     if (!is_final && consumer_.position(partition) > from) timer->progressed();
     if (!polled || polled->empty()) continue;
@@ -144,14 +143,14 @@ bool TableRestorer::read_partition(PartitionId id, OperationTimer* timer, Instan
     const Duration pause{is_final || !is_complete ? 0 : workload_.think.draw(random_)};
     if (pause > Duration{}) timer->pause(pause, [&] { world_.sleep_until(world_.now() + pause); });
   }
-  if (start) run_.checks.tally().records_read += static_cast<std::uint64_t>(restore.preloaded_end - start->value());
+  if (start) run_.model.tally.records_read += static_cast<std::uint64_t>(restore.preloaded_end - start->value());
   if (is_complete) {
     restore.start = start->value();
     restore.end = consumer_.position(partition).value_or(*end).value();
-    restore.at = run_.now();
-    if (run_.plan.has_retention(history.topic())) history.allow_deletion_below(restore.start);
-    (is_final ? run_.checks.tally().records_swept : run_.checks.tally().records_read) += restore.records.size();
-    run_.checks.tables().restored(restore);
+    restore.at = run_.cluster.now();
+    if (run_.cluster.plan.has_retention(history.topic())) history.allow_deletion_below(restore.start);
+    (is_final ? run_.model.tally.records_swept : run_.model.tally.records_read) += restore.records.size();
+    run_.checks.restored(restore);
   }
   consumer_.assign({});
   return is_complete;

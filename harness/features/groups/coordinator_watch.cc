@@ -11,7 +11,6 @@
 #include "harness/features/groups/member_progress.h"
 #include "harness/features/groups/nodes/coordinator_audit.h"
 #include "harness/features/transactions/history/transaction_checks.h"
-#include "harness/runner/node_checks.h"
 #include "harness/targets/node_inspector.h"
 
 namespace squall::scenarios {
@@ -22,9 +21,12 @@ struct CoordinatorWatch::Shared {
     Instant at{};  // when it last grew
   };
 
-  RunContext& run;
-  const CoordinatorChecks& checks;
-  MemberProgress progress;
+  Cluster& cluster;
+  ClusterModel& model;
+  GroupChecks& groups;
+  TransactionChecks& transactions;
+  CoordinatorChecks checks{groups.list};
+  MemberProgress progress{cluster, model.quiet, groups.list};
   // By partition and leader epoch: the log offset up to which responses have acknowledged records.
   std::map<broker::ReplicaKey, std::map<LeaderEpoch, Acknowledged>> acknowledged{};
   // Groups and client ids of the classic members that a consumer group has evicted, or admitted after an eviction.
@@ -60,7 +62,8 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
  public:
   Shard(Process& process, const broker::Partition& partition, const broker::GroupConfig& config)
       : process_{process},
-        run_{process.shared.run},
+        cluster_{process.shared.cluster},
+        model_{process.shared.model},
         checks_{process.shared.checks},
         partition_{partition},
         config_{config},
@@ -86,26 +89,26 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
   void timers_checked(const broker::GroupMoment& at) override {
     // A member cannot be blamed for the time in which its requests were rejected.
     if (std::exchange(has_rejected_, false) && audit_) audit_->resume(at.now);
-    timers_checked_ = {run_.now(), at.now};
+    timers_checked_ = {cluster_.now(), at.now};
   }
 
   void stepped(const broker::GroupStep& step) override {
     process_.has_run = true;
     if (std::holds_alternative<broker::GroupStep::Loaded>(step.input)) finish_load(step.at);
-    expect(checks_.matches_log, is_loaded_ && leads(),
+    expect(checks_.matches_log, is_loaded_ && leads(), "acts_without_leadership",
            "the coordinator acts while it loads, or after its leadership has ended");
     if (!is_loaded_) return;
-    expect(checks_.committed, step.effects.records.empty() || is_writable(),
+    expect(checks_.committed, step.effects.records.empty() || is_writable(), "write_below_min_isr",
            "the coordinator writes below min.insync.replicas");
     audit_->stepped(step);
     const auto* const request = std::get_if<broker::GroupStep::Request>(&step.input);
-    if (request != nullptr && audit_->is_ready(request->call->request)) ready_ = {request->call->request, run_.now()};
+    if (request != nullptr && audit_->is_ready(request->call->request)) ready_ = {request->call->request, cluster_.now()};
   }
 
   void responded(broker::GroupRequestId id, protocol::ErrorCode error) override {
     if (id == 0) return check_rejection(error);
     if (id == ready_.first) {
-      expect(checks_.answered, run_.now() == ready_.second,
+      expect(checks_.answered, cluster_.now() == ready_.second, "delayed_response",
              "the coordinator delays a response although all its records are committed");
     }
     const std::optional<std::int64_t> required = audit_ ? audit_->take_required_offset(id) : std::nullopt;
@@ -113,7 +116,7 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
     if (error != protocol::ErrorCode::none) return check_commit_timeout();
     audit_->check_committed(*required, partition_.high_watermark().value());
     Shared::Acknowledged& acknowledged = process_.shared.acknowledged[partition_.key()][partition_.leader_epoch()];
-    if (*required > acknowledged.offset) acknowledged = {*required, run_.now()};
+    if (*required > acknowledged.offset) acknowledged = {*required, cluster_.now()};
   }
 
   void discarded() override {
@@ -123,7 +126,8 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
 
   void ended() override {
     expect_no_waiting_requests();
-    expect(checks_.answered, !leads() || process_.is_stopping, "the coordinator stops although the broker leads its partition");
+    expect(checks_.answered, !leads() || process_.is_stopping, "stopped",
+           "the coordinator stops although the broker leads its partition");
     has_ended_ = true;
     discarded();
   }
@@ -138,16 +142,16 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
 
   void pause_began() {
     constexpr Duration recently = std::chrono::milliseconds{700};
-    ran_timers_before_pause_ = is_loaded_ && is_writable() && run_.now() - timers_checked_.run_time <= recently;
+    ran_timers_before_pause_ = is_loaded_ && is_writable() && cluster_.now() - timers_checked_.run_time <= recently;
   }
 
   // The audit sees only the timers that fire. This finds a shard whose fiber no longer runs them.
   void check_timers_run() {
-    const Duration slack = std::chrono::seconds{2} + 2 * run_.quiet.allowances().replication;
-    const Duration idle = run_.now() - timers_checked_.run_time;
-    if (!is_loaded_ || !is_writable()) unwritable_at_ = run_.now();
-    if (idle < slack || run_.now() - unwritable_at_ < slack || !run_.quiet.covers(run_.now() - slack)) return;
-    expect(checks_.timeouts, audit_->deadline() > timers_checked_.node_time + idle - idle / 8 - slack,
+    const Duration slack = std::chrono::seconds{2} + 2 * model_.quiet.allowances().replication;
+    const Duration idle = cluster_.now() - timers_checked_.run_time;
+    if (!is_loaded_ || !is_writable()) unwritable_at_ = cluster_.now();
+    if (idle < slack || cluster_.now() - unwritable_at_ < slack || !model_.quiet.covers(cluster_.now() - slack)) return;
+    expect(checks_.timeouts, audit_->deadline() > timers_checked_.node_time + idle - idle / 8 - slack, "timer_not_run",
            "the coordinator does not run a timer that is overdue, although no fault is active");
   }
 
@@ -162,29 +166,25 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
   }
   [[nodiscard]] bool is_writable() const { return leads() && partition_.admit_produce(-1) == protocol::ErrorCode::none; }
 
-  void expect(CoordinatorCheck* check, bool holds, std::string_view what) {
-    holds ? check->passed() : fail(*check, std::string{what});
-  }
-
   void expect_no_waiting_requests() {
-    expect(checks_.answered, !audit_ || !audit_->has_waiting_requests(),
+    expect(checks_.answered, !audit_ || !audit_->has_waiting_requests(), "dropped_requests",
            "the coordinator unloads without failing its requests");
   }
 
   void finish_load(const broker::GroupMoment& at) {
     is_loaded_ = true;
-    timers_checked_ = {run_.now(), at.now};
+    timers_checked_ = {cluster_.now(), at.now};
     process_.shared.progress.cluster_changed();
     const std::int64_t end = partition_.log().log_end_offset().value();
     const auto has_record_from = [this](std::int64_t offset) {
       const log::Log& log = partition_.log();
       return std::ranges::any_of(
-          run_.inspector->logged_batches(process_.node, log.path(), PreloadDetail::records), [&](const LoggedBatch& batch) {
+          cluster_.inspector->logged_batches(process_.node, log.path(), PreloadDetail::records), [&](const LoggedBatch& batch) {
             return !batch.records.empty() && batch.records.back().offset >= std::max(Offset{offset}, log.log_start_offset());
           });
     };
     if (partition_.log().log_start_offset().value() < end) audit_->log_ends_at(end, has_record_from);
-    const PartitionHistory* const history = run_.checks.history().find(offsets_topic, partition_.name().partition.value());
+    const PartitionHistory* const history = model_.history.find(offsets_topic, partition_.name().partition.value());
     if (history == nullptr) return;
     // A broker with stale metadata may load in an old epoch, and need not have what later leaders acknowledged.
     std::int64_t acknowledged = 0;
@@ -192,10 +192,9 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
       if (epoch < partition_.leader_epoch() && last.at > history->excused_until())
         acknowledged = std::max(acknowledged, last.offset);
     }
-    if (acknowledged <= end) return checks_.matches_log->passed();
-    fail(*checks_.matches_log,
-         fmt::format("the coordinator loads a log that ends at offset {}, but records up to offset {} were acknowledged", end,
-                     acknowledged));
+    expect(checks_.matches_log, acknowledged <= end, "acknowledged_lost",
+           "the coordinator loads a log that ends at offset {}, but records up to offset {} were acknowledged", end,
+           acknowledged);
   }
 
   void check_rejection(protocol::ErrorCode error) {
@@ -205,35 +204,42 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
                                          : !is_writable()                 ? coordinator_not_available
                                                                           : none;
     has_rejected_ = has_rejected_ || error == coordinator_not_available;
-    if (error == expected) return checks_.errors->passed();
-    fail(*checks_.errors, fmt::format("the coordinator rejects a request with {} instead of {}", protocol::to_string(error),
-                                      protocol::to_string(expected)));
+    expect(checks_.errors, error == expected, "wrong_rejection", "the coordinator rejects a request with {} instead of {}",
+           protocol::to_string(error), protocol::to_string(expected));
   }
 
   // The response was decided, but offsets.commit.timeout.ms ended before its records were committed.
   void check_commit_timeout() {
-    const Duration timeout = run_.servers[process_.node].config->milliseconds("offsets.commit.timeout.ms");
-    const Duration needed = 2 * run_.quiet.allowances().replication;
-    expect(checks_.answered, timeout < needed || !run_.quiet.covers(run_.now() - timeout - needed),
+    const Duration timeout = cluster_.servers[process_.node].config->milliseconds("offsets.commit.timeout.ms");
+    const Duration needed = 2 * model_.quiet.allowances().replication;
+    expect(checks_.answered, timeout < needed || !model_.quiet.covers(cluster_.now() - timeout - needed), "commit_timeout",
            "a request ends by offsets.commit.timeout.ms although no fault is active");
   }
 
   // ---- AuditHost ----
 
-  void fail(CoordinatorCheck& check, std::string what) override {
-    check.failed(run_.now(), fmt::format("{} (on {}, {}/{})", what, run_.servers[process_.node].name, offsets_topic,
-                                         partition_.name().partition.value()));
+  [[nodiscard]] Subject subject(std::string_view group) const override {
+    return {.topic = offsets_topic,
+            .partition = partition_.name().partition.value(),
+            .server = cluster_.servers[process_.node].plan->id,
+            .group = group};
+  }
+
+  void fail(const Check& check, std::string_view code, std::string_view group, const std::string& what) override {
+    check.fail(code, subject(group),
+               fmt::format("{} (on {}, {}/{})", what, cluster_.servers[process_.node].name, offsets_topic,
+                           partition_.name().partition.value()));
   }
 
   void offset_expired(const std::string& group, const CommitKey& key) override {
-    run_.checks.groups().commits->expired(group, run_.checks.history().partition_id(key.first, key.second), run_.now());
-    run_.checks.transactions().offsets_expired(group);
+    process_.shared.groups.commits.expired(group, model_.history.partition_id(key.first, key.second), cluster_.now());
+    process_.shared.transactions.offsets_expired(group);
   }
 
-  void group_deleted(const std::string& group) override { run_.checks.history().group_deleted(group, run_.now()); }
+  void group_deleted(const std::string& group) override { model_.history.group_deleted(group, cluster_.now()); }
 
   void classic_member_evicted(const std::string& group, const std::string& client_id) override {
-    run_.checks.groups().released->evicted(group, client_id);
+    process_.shared.groups.released.evicted(group, client_id);
     process_.shared.evicted_classic_members.emplace(group, client_id);
   }
 
@@ -244,15 +250,14 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
   void classic_member_committed_unowned(const std::string& group, const std::string& client_id, const CommitKey& key,
                                         std::int32_t generation, std::int64_t offset) override {
     if (!process_.shared.evicted_classic_members.contains({group, client_id})) return;
-    run_.checks.groups().commits->accepted_from_former_owner(
-        {.group = group,
-         .partition = run_.checks.history().partition_id(key.first, key.second),
-         .generation = generation,
-         .offset = offset});
+    process_.shared.groups.commits.accepted_from_former_owner({.group = group,
+                                                               .partition = model_.history.partition_id(key.first, key.second),
+                                                               .generation = generation,
+                                                               .offset = offset});
   }
 
   void group_upgraded(const std::string& group, std::int32_t generation) override {
-    run_.checks.groups().released->upgraded(group, generation);
+    process_.shared.groups.released.upgraded(group, generation);
   }
 
   void member_timed_out(const std::string& group, const std::string& client_id, const MemberTimeout& timeout) override {
@@ -260,12 +265,12 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
     // After a long pause, heartbeats may wait in the sockets. The margins cover the sampling period and clock drift.
     const Process::Pause& pause = process_.pause;
     const bool has_just_resumed = pause.last_seen - pause.first_seen >= std::chrono::seconds{2} &&
-                                  run_.now() - pause.last_seen <= std::chrono::milliseconds{300};
+                                  cluster_.now() - pause.last_seen <= std::chrono::milliseconds{300};
     if (!has_just_resumed || !ran_timers_before_pause_ || !timeout.is_session ||
         timeout.overdue < std::chrono::milliseconds{600}) {
       return;
     }
-    fail(*checks_.membership,
+    fail(checks_.membership, "evicted_after_pause", group,
          fmt::format("group \"{}\" evicts {} directly after a process pause, before it reads queued heartbeats", group,
                      client_id));
   }
@@ -273,7 +278,8 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
   void membership_work(const std::string& group) override { process_.shared.progress.membership_work(group); }
 
   Process& process_;
-  RunContext& run_;
+  Cluster& cluster_;
+  ClusterModel& model_;
   const CoordinatorChecks& checks_;
   const broker::Partition& partition_;
   const broker::GroupConfig& config_;
@@ -295,18 +301,16 @@ std::unique_ptr<broker::GroupShardObserver> CoordinatorWatch::Process::shard_cre
 
 void CoordinatorWatch::Process::leaderships_applied(const broker::PartitionTable& partitions) {
   if (is_stopping) return;
-  for (const WorkloadPlan& workload : shared.run.plan.workloads) {
+  for (const WorkloadPlan& workload : shared.cluster.plan.workloads) {
     if (!workload.group) continue;
-    const std::int32_t index = shared.run.plan.offsets_partition_of(workload.group->name);
+    const std::int32_t index = shared.cluster.plan.offsets_partition_of(workload.group->name);
     const broker::PartitionRef& partition = partitions.find(offsets_topic, index);
     if (partition == nullptr || !partition->online() || !partition->leads()) continue;
-    if (std::ranges::any_of(shards, [&](const Shard* shard) { return shard->serves(*partition); })) {
-      shared.checks.answered->passed();
-    } else {
-      shared.checks.answered->failed(
-          shared.run.now(), fmt::format("group \"{}\" has no coordinator on {}, which leads {}/{}", workload.group->name,
-                                        shared.run.servers[node].name, offsets_topic, index));
-    }
+    const bool is_served = std::ranges::any_of(shards, [&](const Shard* shard) { return shard->serves(*partition); });
+    shared.checks.answered.expect(is_served, "no_coordinator",
+                                  {.server = shared.cluster.servers[node].plan->id, .group = workload.group->name},
+                                  "group \"{}\" has no coordinator on {}, which leads {}/{}", workload.group->name,
+                                  shared.cluster.servers[node].name, offsets_topic, index);
   }
 }
 
@@ -316,21 +320,21 @@ void CoordinatorWatch::Process::topics_changed() {
 }
 
 void CoordinatorWatch::Process::sample() {
-  const ProcessState state = shared.run.target.state(node);
+  const ProcessState state = shared.cluster.target.state(node);
   const bool was_paused = std::exchange(is_paused, state == ProcessState::paused);
   // A process can resume and be paused again between two samples.
   const bool ran = std::exchange(has_run, false);
   if (is_paused && (!was_paused || ran)) {
-    pause.first_seen = shared.run.now();
+    pause.first_seen = shared.cluster.now();
     for (Shard* const shard : shards) shard->pause_began();
   }
-  if (is_paused) pause.last_seen = shared.run.now();
+  if (is_paused) pause.last_seen = shared.cluster.now();
   if (state != ProcessState::running || is_stopping) return;
   for (Shard* const shard : shards) shard->check_timers_run();
 }
 
-CoordinatorWatch::CoordinatorWatch(RunContext& run)
-    : shared_{std::make_unique<Shared>(Shared{run, run.checks.nodes().coordinator, MemberProgress{run}})} {}
+CoordinatorWatch::CoordinatorWatch(Cluster& cluster, ClusterModel& model, GroupChecks& groups, TransactionChecks& transactions)
+    : shared_{std::make_unique<Shared>(Shared{cluster, model, groups, transactions})} {}
 
 CoordinatorWatch::~CoordinatorWatch() = default;
 

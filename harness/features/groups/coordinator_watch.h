@@ -5,13 +5,17 @@
 #include <memory>
 #include <vector>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
+#include "harness/features/groups/history/group_checks.h"
+#include "harness/model/cluster_model.h"
 
 namespace squall::scenarios {
 
+class TransactionChecks;
+
 class CoordinatorWatch {
  public:
-  explicit CoordinatorWatch(RunContext& run);
+  CoordinatorWatch(Cluster& cluster, ClusterModel& model, GroupChecks& groups, TransactionChecks& transactions);
   ~CoordinatorWatch();
   CoordinatorWatch(const CoordinatorWatch&) = delete;
   CoordinatorWatch& operator=(const CoordinatorWatch&) = delete;

@@ -10,7 +10,7 @@
 #include "client/group_consumer.h"
 #include "harness/engine/client_settings.h"
 #include "harness/engine/client_versions.h"
-#include "harness/engine/workloads.h"
+#include "harness/features/groups/groups_feature.h"
 #include "harness/features/groups/member_events.h"
 #include "harness/features/groups/member_misbehaviour.h"
 #include "harness/features/groups/stray_requests.h"
@@ -27,26 +27,29 @@ constexpr int poison_deaths = 3;                               // then somebody 
 
 class GroupClient final : public client::RebalanceListener {
  public:
-  GroupClient(RunContext& run, ClientNode& node, runtime::World& world)
-      : run_{run},
+  GroupClient(Cluster& cluster, ClusterModel& model, GroupMembers& shared, ClientNode& node, runtime::World& world)
+      : cluster_{cluster},
+        model_{model},
+        shared_{shared},
         node_{node},
         world_{world},
-        plan_{run.plan.workloads[node.workload]},
+        plan_{cluster.plan.workloads[node.workload]},
         group_{*plan_.group},
-        checks_{run.checks.groups()},
+
         random_{world.fork_random("workload")},
-        misbehaviour_{run, node, world} {}
+        misbehaviour_{cluster, node, world} {}
   ~GroupClient() { leave(); }
   GroupClient(const GroupClient&) = delete;
   GroupClient& operator=(const GroupClient&) = delete;
 
   void run() {
-    while (!run_.stopping && run_.now() < run_.begun + plan_.start) world_.sleep_until(world_.now() + member_polls_for);
+    while (!cluster_.stopping && cluster_.now() < cluster_.begun + plan_.start)
+      world_.sleep_until(world_.now() + member_polls_for);
     while (goes_on()) {
       stay();
       send_stray_request_sometimes();
       const Instant back = world_.now() + group_.away.draw_duration(random_);
-      while (goes_on() && !run_.healed && world_.now() < back) {
+      while (goes_on() && !cluster_.healed && world_.now() < back) {
         world_.sleep_until(std::min(back, world_.now() + member_polls_for));
       }
     }
@@ -60,50 +63,50 @@ class GroupClient final : public client::RebalanceListener {
     // A classic rebalance completes without a static member that does not rejoin in time. The member keeps its id, and owns its
     // partitions until its next poll. It never receives an assignment for the generation that it missed.
     if (group_.static_members && group_.protocol != "consumer" && generation - 1 > given_as_.generation) {
-      checks_.released->joined_anew(group_.name, name_);
+      checks_.released.joined_anew(group_.name, name_);
     }
     given_as_ = {generation, member_id};
-    if (std::exchange(member_id_, member_id) != member_id) checks_.released->joined_anew(group_.name, name_);
-    checks_.generations->given(group_.name, name_, generation, run_.now(), joined_);
-    checks_.one_owner->given(run_.checks.history(), group_.name, name_, generation, owned, run_.now(), joined_);
-    checks_.released->given(run_.checks.history(), group_.name, name_, generation, owned, run_.now(), joined_);
+    if (std::exchange(member_id_, member_id) != member_id) checks_.released.joined_anew(group_.name, name_);
+    checks_.generations.given(group_.name, name_, generation, cluster_.now(), joined_);
+    checks_.one_owner.given(model_.history, group_.name, name_, generation, owned, cluster_.now(), joined_);
+    checks_.released.given(model_.history, group_.name, name_, generation, owned, cluster_.now(), joined_);
   }
   void on_assigned(std::int32_t generation, std::span<const client::TopicPartition> partitions) override {
     emit_assigned(world_, group_.name, generation, partitions);
     for (const client::TopicPartition& one : partitions) reader_->watch(one, id(one));
     if (consumer_->assignment().empty() || !stopped_since_) return;
-    const Duration stopped = run_.now() - *std::exchange(stopped_since_, std::nullopt);
+    const Duration stopped = cluster_.now() - *std::exchange(stopped_since_, std::nullopt);
     node_.stopped += stopped;
     node_.stopped_longest = std::max(node_.stopped_longest, stopped);
   }
   void on_revoked(std::span<const client::TopicPartition> partitions) override {
     emit_revoked(world_, group_.name, partitions, /*lost=*/false);
     // A cooperative member hears of its generation once more before it joins again.
-    if (let_go(partitions) && group_.protocol != "cooperative") checks_.generations->asks(group_.name, name_);
+    if (let_go(partitions) && group_.protocol != "cooperative") checks_.generations.asks(group_.name, name_);
   }
   void on_lost(std::span<const client::TopicPartition> partitions) override {
     emit_revoked(world_, group_.name, partitions, /*lost=*/true);
     // A rebalance goes on without a static member that does not come in time, but does not throw it out: it keeps its id.
-    if (group_.static_members) checks_.released->joined_anew(group_.name, name_);
-    if (let_go(partitions)) checks_.generations->asks(group_.name, name_);
+    if (group_.static_members) checks_.released.joined_anew(group_.name, name_);
+    if (let_go(partitions)) checks_.generations.asks(group_.name, name_);
   }
 
   void on_committed_found(const client::GroupOffset& found, Instant asked) override {
-    run_.impact->consumer(plan_).looked_up_commit(found.partition, found.offset != no_offset, run_.now());
-    checks_.commits->found(run_.checks.history(), {.group = group_.name,
-                                                   .partition = id(found.partition),
-                                                   .generation = consumer_->membership().generation,
-                                                   .offset = found.offset == no_offset ? -1 : found.offset.value(),
-                                                   .asked = simulated(asked),
-                                                   .at = run_.now(),
-                                                   .joined = joined_});
+    impact_.consumer(plan_).looked_up_commit(found.partition, found.offset != no_offset, cluster_.now());
+    checks_.commits.found(model_.history, {.group = group_.name,
+                                           .partition = id(found.partition),
+                                           .generation = consumer_->membership().generation,
+                                           .offset = found.offset == no_offset ? -1 : found.offset.value(),
+                                           .asked = simulated(asked),
+                                           .at = cluster_.now(),
+                                           .joined = joined_});
   }
 
   void on_committing(const client::Membership& as, std::span<const client::GroupOffset> offsets) override {
     for (const client::GroupOffset& one : offsets) {
-      checks_.commits->sent(told(as, one));
+      checks_.commits.sent(told(as, one));
       if (!plan_.from_earliest) continue;  // who begins at the end again after a crash has left something out
-      checks_.delivered->committed(run_.checks.history(), group_.name, id(one.partition), one.offset.value(), run_.now());
+      checks_.delivered.committed(model_.history, group_.name, id(one.partition), one.offset.value(), cluster_.now());
     }
   }
   void on_commit(const client::Membership& as, std::span<const client::GroupOffset> offsets,
@@ -112,10 +115,10 @@ class GroupClient final : public client::RebalanceListener {
     if (group_.zombie_commit > 0 && reader_ && as == consumer_->membership()) remember_commit(as, offsets);
     for (const client::GroupOffset& one : offsets) {
       if (answer && *answer == protocol::ErrorCode::none) {
-        checks_.commits->done(run_.checks.history(), told(as, one));
-        run_.impact->consumer(plan_).committed(one.partition, run_.now());
+        checks_.commits.done(model_.history, told(as, one));
+        impact_.consumer(plan_).committed(one.partition, cluster_.now());
       }
-      if (answer && is_refusal(*answer)) checks_.commits->refused(told(as, one));
+      if (answer && is_refusal(*answer)) checks_.commits.refused(told(as, one));
     }
   }
 
@@ -124,7 +127,7 @@ class GroupClient final : public client::RebalanceListener {
     if (request.kind == Kind::find_coordinator) return true;
     if ((request.kind == Kind::join && request.as.member_id.empty()) ||
         (request.kind == Kind::consumer_heartbeat && request.as.generation == 0)) {
-      joined_ = run_.now();
+      joined_ = cluster_.now();
     }
     if (request.kind == Kind::sync && !request.members.empty()) misbehaviour_.stall(group_.assign_time);
     // A full ConsumerGroupHeartbeat joins, or acknowledges a revocation.
@@ -141,10 +144,10 @@ class GroupClient final : public client::RebalanceListener {
     misbehaviour_.unsteady();
     const std::string text = fmt::format("exceeds its poll interval (max_poll_interval, {}) and leaves group \"{}\"",
                                          show(group_.max_poll_interval), group_.name);
-    run_.timeline.add(run_.now(), EntryKind::event, text, node_.name);
+    cluster_.timeline.add(cluster_.now(), EntryKind::event, text, node_.name);
     // A static member sends no request to leave: the coordinator notices when its session expires.
     const Duration notice = std::chrono::seconds{1} + (group_.static_members ? group_.session_timeout : Duration{});
-    run_.impact->journal().poll_timeout(group_.name, {run_.now(), "rebalance", node_.name, text}, run_.now() + notice);
+    impact_.journal().poll_timeout(group_.name, {cluster_.now(), "rebalance", node_.name, text}, cluster_.now() + notice);
   }
 
  private:
@@ -153,7 +156,9 @@ class GroupClient final : public client::RebalanceListener {
     std::vector<client::GroupOffset> offsets;
   };
 
-  [[nodiscard]] bool goes_on() const { return !run_.stopping && !(plan_.stop && run_.now() >= run_.begun + *plan_.stop); }
+  [[nodiscard]] bool goes_on() const {
+    return !cluster_.stopping && !(plan_.stop && cluster_.now() >= cluster_.begun + *plan_.stop);
+  }
 
   // Nothing was written.
   static bool is_refusal(protocol::ErrorCode code) {
@@ -167,17 +172,17 @@ class GroupClient final : public client::RebalanceListener {
             .partition = id(one.partition),
             .generation = as.generation,
             .offset = one.offset.value(),
-            .at = run_.now()};
+            .at = cluster_.now()};
   }
 
   // A time of the node's clock as one of the simulation, not after it: the clock may run wrong.
   [[nodiscard]] Instant simulated(Instant at) const {
     const Duration ago = world_.now() - at;
-    return run_.now() - ago - ago / 10 - std::chrono::milliseconds{1};
+    return cluster_.now() - ago - ago / 10 - std::chrono::milliseconds{1};
   }
 
   [[nodiscard]] PartitionId id(const client::TopicPartition& partition) const {
-    return run_.checks.history().partition_id(partition.topic, partition.partition.value());
+    return model_.history.partition_id(partition.topic, partition.partition.value());
   }
   [[nodiscard]] std::vector<PartitionId> ids(std::span<const client::TopicPartition> partitions) const {
     std::vector<PartitionId> list;
@@ -187,9 +192,9 @@ class GroupClient final : public client::RebalanceListener {
 
   // True: that was all it had.
   bool let_go(std::span<const client::TopicPartition> partitions) {
-    checks_.released->let_go(group_.name, name_, ids(partitions));
+    checks_.released.let_go(group_.name, name_, ids(partitions));
     if (consumer_->assignment().size() > partitions.size()) return false;
-    if (!run_.healed) stopped_since_ = run_.now();
+    if (!cluster_.healed) stopped_since_ = cluster_.now();
     return true;
   }
 
@@ -199,7 +204,7 @@ class GroupClient final : public client::RebalanceListener {
     join();
     const Duration length = group_.stay.draw_duration(random_);
     const Instant until = length.count() > 0 ? world_.now() + length : end_of_time;
-    while (goes_on() && (run_.healed || world_.now() < until)) {
+    while (goes_on() && (cluster_.healed || world_.now() < until)) {
       const auto polled = consumer_->poll(world_.now() + member_polls_for);
       if (abandoned_) return leave();
       if (!polled) {
@@ -222,9 +227,9 @@ class GroupClient final : public client::RebalanceListener {
   void join() {
     const std::string seat = fmt::format("{}#{}.{}", node_.name, node_.incarnations, ++stays_);
     name_ = group_.static_members ? node_.name : seat;
-    consumer_.emplace(world_, client_options(run_, node_), options(), this);
-    reader_.emplace(run_, consumer_->consumer(), &node_);
-    checks_.generations->asks(group_.name, name_);
+    consumer_.emplace(world_, client_options(cluster_, node_), options(), this);
+    reader_.emplace(cluster_, model_, shared_.records, impact_, consumer_->consumer(), &node_);
+    checks_.generations.asks(group_.name, name_);
     node_.member = &*consumer_;
     abandoned_ = false;
     subscribe(true);
@@ -238,11 +243,11 @@ class GroupClient final : public client::RebalanceListener {
 
   // A process that starts after `rewind_at` does not rewind, so a restart does not repeat it.
   void rewind_if_due() {
-    if (has_rewound_ || group_.rewind_at == Duration{} || run_.now() - run_.begun < group_.rewind_at) return;
-    if (run_.healed || consumer_->assignment().empty()) return;
+    if (has_rewound_ || group_.rewind_at == Duration{} || cluster_.now() - cluster_.begun < group_.rewind_at) return;
+    if (cluster_.healed || consumer_->assignment().empty()) return;
     has_rewound_ = true;
-    run_.timeline.add(run_.now(), EntryKind::fault, fmt::format("rewinds its partitions of group \"{}\"", group_.name),
-                      node_.name);
+    cluster_.timeline.add(cluster_.now(), EntryKind::fault, fmt::format("rewinds its partitions of group \"{}\"", group_.name),
+                          node_.name);
     for (const client::TopicPartition& partition : std::vector{consumer_->assignment()}) {
       if (consumer_->consumer().position(partition)) rewinding_.insert(partition);
       consumer_->consumer().reset(partition, client::OffsetReset::earliest);
@@ -253,7 +258,7 @@ class GroupClient final : public client::RebalanceListener {
   // ---- misbehaviour ----
 
   void misbehave() {
-    if (run_.healed && !is_subscribed_) subscribe(true);
+    if (cluster_.healed && !is_subscribed_) subscribe(true);
     if (world_.now() < next_misbehaviour_) return;
     next_misbehaviour_ = world_.now() + std::chrono::seconds{1};
     // As in Kafka, a classic group does not rebalance for a static member that returns with another subscription.
@@ -283,14 +288,14 @@ class GroupClient final : public client::RebalanceListener {
                              .current = given_as_,
                              .ended = ended_as_};
     const Instant deadline = world_.now() + std::min(plan_.request_timeout, member_polls_for);
-    send_stray_request(world_, run_.cluster_options(node_.name, plan_.request_timeout, &node_), sender, random_, deadline);
+    send_stray_request(world_, cluster_.cluster_options(node_.name, plan_.request_timeout, &node_), sender, random_, deadline);
     misbehaviour_.unsteady();
   }
 
   void abandon(std::string_view when) {
     abandoned_ = true;
-    run_.timeline.add(run_.now(), EntryKind::fault,
-                      fmt::format("crashes {}, and does not leave group \"{}\"", when, group_.name), node_.name);
+    cluster_.timeline.add(cluster_.now(), EntryKind::fault,
+                          fmt::format("crashes {}, and does not leave group \"{}\"", when, group_.name), node_.name);
   }
 
   void remember_commit(const client::Membership& as, std::span<const client::GroupOffset> offsets) {
@@ -304,7 +309,7 @@ class GroupClient final : public client::RebalanceListener {
     if (given_as_.generation >= 0) ended_as_ = std::exchange(given_as_, {});
     node_.member = nullptr;
     stopped_since_.reset();
-    checks_.released->gone(group_.name, name_);
+    checks_.released.gone(group_.name, name_);
     reader_.reset();
     consumer_.reset();
   }
@@ -313,7 +318,7 @@ class GroupClient final : public client::RebalanceListener {
     client::GroupConsumerOptions options;
     options.consumer = consumer_settings(plan_);
     options.consumer.poll_records_max = static_cast<std::size_t>(group_.poll_records);
-    options.consumer.on_error = [&run = run_](const client::Error& error) { run.impact->error("consumer", error); };
+    options.consumer.on_error = [&impact = impact_](const client::Error& error) { impact.error("consumer", error); };
     options.consumer.on_reset = [this](const client::TopicPartition& partition, Offset to) { position_found(partition, to); };
     options.commits_in_background = plan_.client.profile != ClientProfile::squall;
     options.expires_own_session = plan_.client.profile == ClientProfile::librdkafka;
@@ -352,39 +357,39 @@ class GroupClient final : public client::RebalanceListener {
   }
 
   [[nodiscard]] bool kills(const client::ConsumedRecord& record) {
-    if (group_.poison == 0 || run_.healed) return false;
+    if (group_.poison == 0 || cluster_.healed) return false;
     const PartitionId partition = id(*record.partition);
     const std::int64_t offset = record.record.offset.value();
-    Random fate{run_.seed ^ (static_cast<std::uint64_t>(partition) << 48U) ^ static_cast<std::uint64_t>(offset)};
+    Random fate{cluster_.seed ^ (static_cast<std::uint64_t>(partition) << 48U) ^ static_cast<std::uint64_t>(offset)};
     if (!fate.chance(static_cast<std::uint64_t>(group_.poison), probability_certain)) return false;
-    if (++run_.deaths[{group_.name, partition, offset}] > poison_deaths) return false;
-    run_.timeline.add(run_.now(), EntryKind::fault,
-                      fmt::format("crashes on the poison record at offset {} of {}", offset, record.partition->to_string()),
-                      node_.name);
+    if (++shared_.deaths[{group_.name, partition, offset}] > poison_deaths) return false;
+    cluster_.timeline.add(cluster_.now(), EntryKind::fault,
+                          fmt::format("crashes on the poison record at offset {} of {}", offset, record.partition->to_string()),
+                          node_.name);
     return true;
   }
 
   void process(std::span<const client::ConsumedRecord> records) {
     Duration takes{};
-    const bool takes_time = !run_.healed && run_.now() - run_.begun >= group_.work_start;
+    const bool takes_time = !cluster_.healed && cluster_.now() - cluster_.begun >= group_.work_start;
     for (std::size_t record = 0; record < records.size() && takes_time; ++record) {
       takes += group_.work_on(records[record].partition->partition).draw_duration(random_);
     }
     const Instant done = world_.now() + takes;
-    while (!run_.healed && !run_.stopping && world_.now() < done) {
+    while (!cluster_.healed && !cluster_.stopping && world_.now() < done) {
       const Duration step = std::min(done - world_.now(), member_polls_for);
-      if (takes >= slow_work) node_.unsteady_until = run_.now() + 2 * step;
+      if (takes >= slow_work) node_.unsteady_until = cluster_.now() + 2 * step;
       world_.sleep_until(world_.now() + step);
     }
     for (std::size_t first = 0; first < records.size();) {
       std::size_t last = first;
       while (last + 1 < records.size() && records[last + 1].partition == records[first].partition) ++last;
-      checks_.delivered->skip_compacted(run_.checks.history(), group_.name, id(*records[first].partition),
-                                        records[first].record.offset.value());
-      checks_.delivered->processed(group_.name, id(*records[first].partition), records[first].record.offset.value(),
-                                   records[last].record.offset.value() + 1);
-      run_.impact->consumer(plan_).processed(*records[first].partition, records[first].record.offset.value(),
-                                             records[last].record.offset.value() + 1);
+      checks_.delivered.skip_compacted(model_.history, group_.name, id(*records[first].partition),
+                                       records[first].record.offset.value());
+      checks_.delivered.processed(group_.name, id(*records[first].partition), records[first].record.offset.value(),
+                                  records[last].record.offset.value() + 1);
+      impact_.consumer(plan_).processed(*records[first].partition, records[first].record.offset.value(),
+                                        records[last].record.offset.value() + 1);
       first = last + 1;
     }
   }
@@ -392,14 +397,14 @@ class GroupClient final : public client::RebalanceListener {
   void recover(const client::Error& error) {
     const client::TopicPartition* const failed = consumer_->failed_partition();
     if (failed == nullptr || error.failure != client::Failure::out_of_range) {
-      ++run_.checks.tally().client_errors;
+      ++model_.tally.client_errors;
       world_.sleep_until(world_.now() + rest_after_error);
       return;
     }
     // The group has no position there, or one that retention has overtaken.
     rewinding_.erase(*failed);
     const bool is_first =
-        !consumer_->consumer().position(*failed) && checks_.commits->highest_sent(group_.name, id(*failed)) < 0;
+        !consumer_->consumer().position(*failed) && checks_.commits.highest_sent(group_.name, id(*failed)) < 0;
     consumer_->consumer().reset(*failed, plan_.from_earliest ? client::OffsetReset::earliest : client::OffsetReset::latest,
                                 is_first ? reader_->first_offset(*failed) : Offset{0});
   }
@@ -407,29 +412,32 @@ class GroupClient final : public client::RebalanceListener {
   void position_found(const client::TopicPartition& partition, Offset found) {
     if (!reader_) return;  // the member is exiting
     if (rewinding_.erase(partition) > 0) return reader_->moved(partition);
-    checks_.commits->position_reset(id(partition), found.value());
-    checks_.delivered->begins(group_.name, id(partition), found.value());
+    checks_.commits.position_reset(id(partition), found.value());
+    checks_.delivered.begins(group_.name, id(partition), found.value());
     // Only what a broker really deleted is waived, whatever offset the lookup returned.
-    PartitionHistory& history = run_.checks.history().partition(id(partition));
-    run_.impact->saw_log_start(id(partition), found.value());
-    const std::int64_t deleted = std::min(found.value(), run_.impact->log_start(id(partition)));
-    if (run_.plan.has_retention(partition.topic)) history.allow_deletion_below(deleted);
-    checks_.delivered->deleted_below(group_.name, id(partition), std::min(deleted, history.deletable_below()));
+    PartitionHistory& history = model_.history.partition(id(partition));
+    impact_.saw_log_start(id(partition), found.value());
+    const std::int64_t deleted = std::min(found.value(), impact_.log_start(id(partition)));
+    if (cluster_.plan.has_retention(partition.topic)) history.allow_deletion_below(deleted);
+    checks_.delivered.deleted_below(group_.name, id(partition), std::min(deleted, history.deletable_below()));
     reader_->moved(partition);
   }
 
-  RunContext& run_;
+  Cluster& cluster_;
+  ClusterModel& model_;
+  GroupMembers& shared_;
   ClientNode& node_;
   runtime::World& world_;
   const WorkloadPlan& plan_;
   const GroupPlan& group_;
-  const GroupChecks& checks_;
+  GroupChecks& checks_ = shared_.checks;
+  ImpactMeter& impact_ = shared_.impact;
   Random random_;
   MemberMisbehaviour misbehaviour_;
   Instant next_misbehaviour_{};
   bool abandoned_ = false;  // the member has crashed: it sends no more membership requests, and ends after its poll
   bool is_subscribed_ = true;
-  bool has_rewound_ = run_.now() - run_.begun > group_.rewind_at;
+  bool has_rewound_ = cluster_.now() - cluster_.begun > group_.rewind_at;
   // After a failover the coordinator knows only the selected assignor of the other members, as in Kafka. A member that is
   // rejected for lacking it restarts with all assignors.
   bool lacked_assignor_ = false;
@@ -449,9 +457,8 @@ class GroupClient final : public client::RebalanceListener {
 
 }  // namespace
 
-void run_group_member(RunContext& run, ClientNode& client, runtime::World& world) {
-  GroupClient member{run, client, world};
-  member.run();
+void run_group_member(Cluster& cluster, ClusterModel& model, GroupMembers& shared, ClientNode& node, runtime::World& world) {
+  GroupClient{cluster, model, shared, node, world}.run();
 }
 
 }  // namespace squall::scenarios

@@ -36,19 +36,19 @@ Duration stopped_static_member_delay(const Plan& plan, const WorkloadPlan& workl
 
 // Before JoinGroup v4 (KIP-394), a new member that repeats a timed-out request joins twice. That happens if the rebalance waits
 // longer for another member. As in Kafka, the first copy then holds an assignment until its session ends.
-Duration duplicate_member_delay(const RunContext& run, const WorkloadPlan& workload) {
+Duration duplicate_member_delay(const Cluster& cluster, const WorkloadPlan& workload) {
   const GroupPlan& own = *workload.group;
   const auto joins_without_id = [&](const auto& client) {
     return client->workload == workload.index &&
-           std::ranges::any_of(client_options(run, *client).connection.version_limits, [](const auto& limit) {
+           std::ranges::any_of(client_options(cluster, *client).connection.version_limits, [](const auto& limit) {
              return limit.api_key == static_cast<std::int16_t>(protocol::ApiKey::join_group) && limit.version < 4;
            });
   };
-  if (own.protocol == "consumer" || std::ranges::none_of(run.clients, joins_without_id)) return {};
+  if (own.protocol == "consumer" || std::ranges::none_of(cluster.clients, joins_without_id)) return {};
   Duration rebalance_timeout{};
   Duration session{};
   Duration heartbeat{};
-  for (const WorkloadPlan& other : run.plan.workloads) {
+  for (const WorkloadPlan& other : cluster.plan.workloads) {
     if (!other.group || other.group->name != own.name) continue;
     rebalance_timeout = std::max(rebalance_timeout, other.group->max_poll_interval);
     session = std::max(session, other.group->session_timeout);
@@ -59,11 +59,12 @@ Duration duplicate_member_delay(const RunContext& run, const WorkloadPlan& workl
 }
 
 // The coordinator cannot write while the group's partition of the offsets topic is below its min ISR.
-bool offsets_below_min_isr(const RunContext& run, const std::string& group) {
-  const auto partition = run.view().partition(offsets_topic, run.plan.offsets_partition_of(group));
+bool offsets_below_min_isr(const Cluster& cluster, const std::string& group) {
+  const auto partition = cluster.view().partition(offsets_topic, cluster.plan.offsets_partition_of(group));
   if (!partition) return false;
   constexpr std::string_view key = "min.insync.replicas";
-  const std::int64_t min_isr = broker::parse_integer(run.plan.topic_value(offsets_topic, key, key).value_or("1")).value_or(1);
+  const std::int64_t min_isr =
+      broker::parse_integer(cluster.plan.topic_value(offsets_topic, key, key).value_or("1")).value_or(1);
   return std::ssize(partition->in_sync) < std::min<std::int64_t>(min_isr, std::ssize(partition->replicas));
 }
 
@@ -72,7 +73,7 @@ bool offsets_below_min_isr(const RunContext& run, const std::string& group) {
 bool GroupWatch::has_groups() const { return !groups_.empty(); }
 
 void GroupWatch::start() {
-  for (const WorkloadPlan& workload : run_.plan.workloads) {
+  for (const WorkloadPlan& workload : cluster_.plan.workloads) {
     if (!workload.group) continue;
     auto group = std::ranges::find(groups_, workload.group->name, [](const Group& one) { return one.measures.name; });
     if (group == groups_.end()) {
@@ -82,11 +83,11 @@ void GroupWatch::start() {
     }
     std::string& protocol = group->measures.protocol;
     if (!protocol.contains(workload.group->protocol)) protocol += (protocol.empty() ? "" : "+") + workload.group->protocol;
-    for (const TopicPlan& topic : run_.plan.topics) {
+    for (const TopicPlan& topic : cluster_.plan.topics) {
       if (!workload.uses(topic.name) || std::ranges::count(group->topics, &topic) > 0) continue;
       group->topics.push_back(&topic);
       for (std::int32_t index = 0; index < topic.partitions; ++index) {
-        group->partitions.push_back({.id = run_.checks.history().partition_id(topic.name, index), .ends = {}});
+        group->partitions.push_back({.id = checks_.history.partition_id(topic.name, index), .ends = {}});
       }
     }
   }
@@ -94,12 +95,12 @@ void GroupWatch::start() {
 
 std::size_t GroupWatch::partitions_of(const Group& group) const {
   const std::vector<std::size_t> clients = clients_of(group);
-  const auto image = run_.newest_image();
+  const auto image = cluster_.newest_image();
   std::size_t count = 0;
   for (const TopicPlan* topic : group.topics) {
     const auto reads_it = [&](std::size_t at) {
-      const ClientNode& client = *run_.clients[at];
-      return !client.finished && run_.plan.workloads[client.workload].uses(topic->name);
+      const ClientNode& client = *cluster_.clients[at];
+      return !client.finished && cluster_.plan.workloads[client.workload].uses(topic->name);
     };
     if (std::ranges::none_of(clients, reads_it)) continue;
     const auto now = image == nullptr ? nullptr : image->find(topic->name);
@@ -110,8 +111,8 @@ std::size_t GroupWatch::partitions_of(const Group& group) const {
 
 std::vector<std::size_t> GroupWatch::clients_of(const Group& group) const {
   std::vector<std::size_t> list;
-  for (std::size_t at = 0; at < run_.clients.size(); ++at) {
-    const WorkloadPlan& workload = run_.plan.workloads[run_.clients[at]->workload];
+  for (std::size_t at = 0; at < cluster_.clients.size(); ++at) {
+    const WorkloadPlan& workload = cluster_.plan.workloads[cluster_.clients[at]->workload];
     if (workload.group && workload.group->name == group.measures.name) list.push_back(at);
   }
   return list;
@@ -121,7 +122,7 @@ std::optional<std::string> GroupWatch::unrest(const Group& group) const {
   std::size_t owned = 0;
   std::int32_t generation = -1;
   for (const std::size_t at : clients_of(group)) {
-    const ClientNode& client = *run_.clients[at];
+    const ClientNode& client = *cluster_.clients[at];
     const std::string& name = client.name;
     if (client.finished) continue;
     if (client.member == nullptr) return name + " has not joined the group";
@@ -139,13 +140,13 @@ std::optional<std::string> GroupWatch::unrest(const Group& group) const {
 // ---- what it costs ----
 
 void GroupWatch::sample() {
-  const Duration passed = last_ ? run_.now() - *last_ : Duration{};
-  last_ = run_.now();
-  if (healed_ && !run_.scenario.expect.groups_settle_after_heal) adjust_default_deadline(passed);
+  const Duration passed = last_ ? cluster_.now() - *last_ : Duration{};
+  last_ = cluster_.now();
+  if (healed_ && !cluster_.scenario.expect.groups_settle_after_heal) adjust_default_deadline(passed);
   if (healed_ || passed.count() == 0) return;
   for (Group& group : groups_) measure(group, passed);
-  if (run_.now() < last_lag_ + lag_step) return;
-  last_lag_ = run_.now();
+  if (cluster_.now() < last_lag_ + lag_step) return;
+  last_lag_ = cluster_.now();
   for (Group& group : groups_) measure_lag(group);
 }
 
@@ -156,8 +157,8 @@ void GroupWatch::measure(Group& group, Duration passed) {
   bool rests = true;
   std::int32_t generation = -1;
   for (const std::size_t at : clients) {
-    const client::GroupConsumer* const member = run_.clients[at]->member;
-    if (member == nullptr || !run_.target.has_process(run_.clients[at]->node)) continue;
+    const client::GroupConsumer* const member = cluster_.clients[at]->member;
+    if (member == nullptr || !cluster_.target.has_process(cluster_.clients[at]->node)) continue;
     came = true;
     owned += member->assignment().size();
     const std::int32_t its = member->membership().generation;
@@ -172,19 +173,19 @@ void GroupWatch::measure(Group& group, Duration passed) {
 }
 
 void GroupWatch::measure_lag(Group& group) {
-  const DeliveredAtLeastOnce& delivered = *run_.checks.groups().delivered;
-  const bool reads_preload = std::ranges::any_of(run_.plan.workloads, [&](const WorkloadPlan& one) {
+  const DeliveredAtLeastOnce& delivered = checks_.delivered;
+  const bool reads_preload = std::ranges::any_of(cluster_.plan.workloads, [&](const WorkloadPlan& one) {
     return one.reads_preload && one.group && one.group->name == group.measures.name;
   });
   for (Waiting& one : group.partitions) {
-    const PartitionHistory& history = run_.checks.history().partition(one.id);
+    const PartitionHistory& history = checks_.history.partition(one.id);
     const std::int64_t end = history.end();
     const std::int64_t frontier =
         std::max(delivered.frontier(group.measures.name, one.id), reads_preload ? 0 : history.preload().end());
-    one.ends.emplace_back(run_.now(), end);
+    one.ends.emplace_back(cluster_.now(), end);
     while (!one.ends.empty() && one.ends.front().second <= frontier) one.ends.pop_front();
     group.measures.lag_records = std::max(group.measures.lag_records, end - frontier);
-    if (!one.ends.empty()) group.measures.lag_time = std::max(group.measures.lag_time, run_.now() - one.ends.front().first);
+    if (!one.ends.empty()) group.measures.lag_time = std::max(group.measures.lag_time, cluster_.now() - one.ends.front().first);
   }
 }
 
@@ -192,14 +193,14 @@ void GroupWatch::measure_lag(Group& group) {
 
 void GroupWatch::healed() {
   healed_ = true;
-  const bool widened = std::ranges::any_of(run_.plan.workloads, [](const WorkloadPlan& one) {
+  const bool widened = std::ranges::any_of(cluster_.plan.workloads, [](const WorkloadPlan& one) {
     return std::ranges::find(one.operations, AdminOperation::widen_topic) != one.operations.end();
   });
-  const bool power_fails = std::ranges::any_of(run_.plan.faults, [](const FaultSpec& one) {
+  const bool power_fails = std::ranges::any_of(cluster_.plan.faults, [](const FaultSpec& one) {
     return one.kind == FaultKind::power_cut || one.kind == FaultKind::wipe || one.kind == FaultKind::replace_voter;
   });
   Duration bound{};
-  for (const WorkloadPlan& workload : run_.plan.workloads) {
+  for (const WorkloadPlan& workload : cluster_.plan.workloads) {
     if (!workload.group) continue;
     // The leader hears of a wider topic when it looks again. Where the coordinator assigns, a partition changes hands in three
     // heartbeats: one finds the group changed, one its old owner, one the new.
@@ -209,17 +210,17 @@ void GroupWatch::healed() {
                                                   : Duration{};
     // A JoinGroup that waits on a machine that has lost power ends only by its timeout, as in Kafka.
     const bool may_be_lost =
-        power_fails && std::ranges::any_of(run_.clients, [&](const auto& client) {
+        power_fails && std::ranges::any_of(cluster_.clients, [&](const auto& client) {
           return client->workload == workload.index && client->member != nullptr && client->member->is_joining();
         });
     const Duration unheard = may_be_lost ? workload.group->max_poll_interval : Duration{};
     const Duration own = workload.group->session_timeout + 2 * workload.request_timeout + rest_grace + news +
-                         stopped_static_member_delay(run_.plan, workload) + duplicate_member_delay(run_, workload);
+                         stopped_static_member_delay(cluster_.plan, workload) + duplicate_member_delay(cluster_, workload);
     restart_bound_ = std::max(restart_bound_, own);
     bound = std::max(bound, own + unheard);
   }
-  const auto& expected = run_.scenario.expect.groups_settle_after_heal;
-  deadline_ = SettleDeadline{run_.now() + (expected ? Duration{expected->least()} : bound)};
+  const auto& expected = cluster_.scenario.expect.groups_settle_after_heal;
+  deadline_ = SettleDeadline{cluster_.now() + (expected ? Duration{expected->least()} : bound)};
   for (Group& group : groups_) {
     std::ignore = track_coordinator_move(group);
     std::ignore = track_static_session_renewal(group);
@@ -229,7 +230,7 @@ void GroupWatch::healed() {
 // As in Kafka, a new coordinator gives every member that it loads a full session. The election of the preferred leader moves
 // a coordinator without any fault.
 bool GroupWatch::track_coordinator_move(Group& group) const {
-  const auto partition = run_.view().partition(offsets_topic, run_.plan.offsets_partition_of(group.measures.name));
+  const auto partition = cluster_.view().partition(offsets_topic, cluster_.plan.offsets_partition_of(group.measures.name));
   const NodeId leader = partition ? partition->leader : no_node;
   return std::exchange(group.coordinator, leader) != leader && leader != no_node;
 }
@@ -239,8 +240,8 @@ bool GroupWatch::track_static_session_renewal(Group& group) const {
   const std::int32_t before = group.generation;
   bool outlasts_rebalance = false;
   for (const std::size_t at : clients_of(group)) {
-    const ClientNode& client = *run_.clients[at];
-    outlasts_rebalance |= stopped_static_member_delay(run_.plan, run_.plan.workloads[client.workload]) > Duration{};
+    const ClientNode& client = *cluster_.clients[at];
+    outlasts_rebalance |= stopped_static_member_delay(cluster_.plan, cluster_.plan.workloads[client.workload]) > Duration{};
     if (client.member != nullptr) group.generation = std::max(group.generation, client.member->membership().generation);
   }
   return outlasts_rebalance && group.generation > before;
@@ -248,17 +249,17 @@ bool GroupWatch::track_static_session_renewal(Group& group) const {
 
 void GroupWatch::adjust_default_deadline(Duration passed) {
   // The recovery of an ISR has its own bound, so the groups' default bound does not count that time.
-  const auto cannot_write = [this](const Group& group) { return offsets_below_min_isr(run_, group.measures.name); };
+  const auto cannot_write = [this](const Group& group) { return offsets_below_min_isr(cluster_, group.measures.name); };
   if (std::ranges::any_of(groups_, cannot_write)) deadline_.postpone(passed);
   for (Group& group : groups_) {
     const bool moved = track_coordinator_move(group);
     const bool renewed = track_static_session_renewal(group);
-    if (moved || renewed) deadline_.restart(run_.now(), restart_bound_);
+    if (moved || renewed) deadline_.restart(cluster_.now(), restart_bound_);
   }
 }
 
 void GroupWatch::waited_for_repairs(Duration time) {
-  if (!run_.scenario.expect.groups_settle_after_heal) deadline_.postpone(time);
+  if (!cluster_.scenario.expect.groups_settle_after_heal) deadline_.postpone(time);
 }
 
 bool GroupWatch::settled() const {
@@ -267,19 +268,17 @@ bool GroupWatch::settled() const {
 
 void GroupWatch::judge_rest() {
   for (const Group& group : groups_) {
-    if (const auto why = unrest(group)) {
-      run_.checks.groups().settle->out_of_time(group.measures.name, *why, run_.now());
-    } else {
-      run_.checks.groups().settle->settled();
-    }
+    const auto why = unrest(group);
+    checks_.settle.expect(!why, "not_stable", {.group = group.measures.name}, "group \"{}\" is not stable after the heal: {}",
+                          group.measures.name, why.value_or(""));
   }
 }
 
 bool GroupWatch::processes_all(const Group& group, const Waiting& one) const {
   bool to_the_end = false;
-  for (const WorkloadPlan& workload : run_.plan.workloads) {
+  for (const WorkloadPlan& workload : cluster_.plan.workloads) {
     if (!workload.group || workload.group->name != group.measures.name) continue;
-    if (!workload.uses(run_.checks.history().partition(one.id).topic())) continue;
+    if (!workload.uses(checks_.history.partition(one.id).topic())) continue;
     if (!workload.from_earliest) return false;
     to_the_end |= !workload.stop;
   }
@@ -288,9 +287,9 @@ bool GroupWatch::processes_all(const Group& group, const Waiting& one) const {
 
 bool GroupWatch::is_drained(const Group& group) const {
   return std::ranges::all_of(group.partitions, [&](const Waiting& one) {
-    const PartitionHistory& partition = run_.checks.history().partition(one.id);
-    const std::int64_t frontier = run_.checks.groups().delivered->frontier(group.measures.name, one.id);
-    return !processes_all(group, one) || frontier >= partition.end() || partition.excused(run_.now(), frontier);
+    const PartitionHistory& partition = checks_.history.partition(one.id);
+    const std::int64_t frontier = checks_.delivered.frontier(group.measures.name, one.id);
+    return !processes_all(group, one) || frontier >= partition.end() || partition.excused(cluster_.now(), frontier);
   });
 }
 
@@ -298,7 +297,7 @@ bool GroupWatch::drained() {
   bool all = true;
   for (Group& group : groups_) {
     const bool done = is_drained(group);
-    if (done && !group.measures.drain) group.measures.drain = run_.now() - ended_at_;
+    if (done && !group.measures.drain) group.measures.drain = cluster_.now() - ended_at_;
     all = all && done;
   }
   return all;
@@ -308,7 +307,7 @@ void GroupWatch::judge_end() {
   for (const Group& group : groups_) {
     for (const Waiting& one : group.partitions) {
       if (!processes_all(group, one)) continue;
-      run_.checks.groups().delivered->ended(run_.checks.history(), group.measures.name, one.id, run_.now());
+      checks_.delivered.ended(checks_.history, group.measures.name, one.id, cluster_.now());
     }
   }
 }
@@ -321,13 +320,13 @@ std::vector<GroupMeasures> GroupWatch::measures() const {
   std::vector<GroupMeasures> list;
   for (const Group& group : groups_) {
     GroupMeasures& one = list.emplace_back(group.measures);
-    one.generations = run_.checks.groups().generations->generations(one.name);
-    one.repeated = run_.checks.groups().delivered->repeated(one.name);
+    one.generations = checks_.generations.generations(one.name);
+    one.repeated = checks_.delivered.repeated(one.name);
     one.unowned = Duration{group.unowned_ns / std::max<std::int64_t>(1, static_cast<std::int64_t>(group.partitions.size()))};
     const std::vector<std::size_t> clients = clients_of(group);
     for (const std::size_t at : clients) {
-      one.stopped_mean += run_.clients[at]->stopped / static_cast<std::int64_t>(clients.size());
-      one.stopped_longest = std::max(one.stopped_longest, run_.clients[at]->stopped_longest);
+      one.stopped_mean += cluster_.clients[at]->stopped / static_cast<std::int64_t>(clients.size());
+      one.stopped_longest = std::max(one.stopped_longest, cluster_.clients[at]->stopped_longest);
     }
   }
   return list;

@@ -8,15 +8,16 @@
 #include <utility>
 #include <vector>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/features/groups/group_measures.h"
+#include "harness/features/groups/history/group_checks.h"
 #include "harness/features/groups/settle_deadline.h"
 
 namespace squall::scenarios {
 
 class GroupWatch {
  public:
-  explicit GroupWatch(RunContext& run) : run_{run} {}
+  GroupWatch(const Cluster& cluster, GroupChecks& checks) : cluster_{cluster}, checks_{checks} {}
 
   [[nodiscard]] bool has_groups() const;
   // The topics are there, the workloads begin.
@@ -36,7 +37,7 @@ class GroupWatch {
   void judge_rest();
 
   // The producers have ended at this moment.
-  void ended() { ended_at_ = run_.now(); }
+  void ended() { ended_at_ = cluster_.now(); }
   // Every group has processed everything that was written.
   [[nodiscard]] bool drained();
   void judge_end();
@@ -76,7 +77,8 @@ class GroupWatch {
   void measure_lag(Group& group);
   [[nodiscard]] bool is_drained(const Group& group) const;
 
-  RunContext& run_;
+  const Cluster& cluster_;
+  GroupChecks& checks_;
   std::vector<Group> groups_;
   std::optional<Instant> last_;
   Instant last_lag_{};

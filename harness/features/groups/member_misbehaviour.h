@@ -5,18 +5,18 @@
 #include <cstdint>
 
 #include "base/random.h"
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 
 namespace squall::scenarios {
 
 class MemberMisbehaviour {
  public:
-  MemberMisbehaviour(RunContext& run, ClientNode& node, runtime::World& world)
-      : run_{run}, node_{node}, world_{world}, random_{world.fork_random("misbehaviour")} {}
+  MemberMisbehaviour(Cluster& cluster, ClientNode& node, runtime::World& world)
+      : cluster_{cluster}, node_{node}, world_{world}, random_{world.fork_random("misbehaviour")} {}
 
   // Samples `probability`, in parts per million.
   [[nodiscard]] bool happens(std::int64_t probability) {
-    if (probability == 0 || run_.healed || run_.stopping) return false;
+    if (probability == 0 || cluster_.healed || cluster_.stopping) return false;
     if (!random_.chance(static_cast<std::uint64_t>(probability), probability_certain)) return false;
     unsteady();
     return true;
@@ -26,7 +26,7 @@ class MemberMisbehaviour {
   void stall(const Value& duration) {
     constexpr Duration step = std::chrono::milliseconds{100};
     const Instant until = world_.now() + duration.draw_duration(random_);
-    while (!run_.healed && !run_.stopping && world_.now() < until) {
+    while (!cluster_.healed && !cluster_.stopping && world_.now() < until) {
       unsteady();
       world_.sleep_until(std::min(until, world_.now() + step));
       unsteady();
@@ -39,10 +39,10 @@ class MemberMisbehaviour {
   }
 
   // The member does something now that can explain a rebalance or its own eviction.
-  void unsteady() { node_.unsteady_until = std::max(node_.unsteady_until, run_.now()); }
+  void unsteady() { node_.unsteady_until = std::max(node_.unsteady_until, cluster_.now()); }
 
  private:
-  RunContext& run_;
+  Cluster& cluster_;
   ClientNode& node_;
   runtime::World& world_;
   Random random_;

@@ -7,20 +7,22 @@
 #include <optional>
 #include <string>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/features/groups/nodes/audit_step.h"
+#include "harness/model/quiet_periods.h"
 
 namespace squall::scenarios {
 
 class MemberProgress {
  public:
-  explicit MemberProgress(RunContext& run) : run_{run} {}
+  MemberProgress(const Cluster& cluster, const QuietPeriods& quiet, CheckList& checks)
+      : cluster_{cluster}, quiet_{quiet}, check_{checks, group_members_progress_check} {}
 
   // As in `AuditHost`.
   void member_timed_out(const std::string& group, const std::string& client_id, const MemberTimeout& timeout);
   void membership_work(const std::string& group);
   // A coordinator has loaded, or topics have changed: groups have a reason to rebalance.
-  void cluster_changed() { cluster_changed_ = run_.now(); }
+  void cluster_changed() { cluster_changed_ = cluster_.now(); }
 
  private:
   struct Work {
@@ -30,7 +32,9 @@ class MemberProgress {
 
   [[nodiscard]] bool has_workable_timeouts(const WorkloadPlan& workload) const;
 
-  RunContext& run_;
+  const Cluster& cluster_;
+  const QuietPeriods& quiet_;
+  Check check_;
   Instant cluster_changed_{};
   std::map<std::string, Work, std::less<>> work_;
 };

@@ -11,7 +11,6 @@
 #include "client/group_channel.h"
 #include "harness/features/groups/history/group_checks.h"
 #include "harness/features/link/moved_clients.h"
-#include "harness/runner/node_checks.h"
 #include "protocol/mirror_notes.h"
 #include "raft/metadata/links.h"
 #include "raft/metadata/mirror_end.h"
@@ -63,18 +62,19 @@ std::optional<DestinationRead> read_committed_range(client::Consumer& consumer, 
 }
 
 void judge_mirrored_records(LinkRunState& link, const MirroredPartition& partition, const DestinationRead& read) {
-  Invariant& check = *link.run.checks.nodes().link.transactions;
+  const Check& check = link.checks.transactions;
   const std::string name = partition.name.to_string();
   const bool keeps_all = !link.mirrors.may_be_compacted(partition.name.topic);
   for (const CommittedLog::Step& step : partition.source.path_to(partition.mirrored)) {
     for (const LoggedRecord& record : partition.source[step.index].batch.records) {
       const bool is_read = read.records.contains(record.offset);
       if (step.outcome != CommittedLog::Outcome::visible) {
-        check.require(!is_read, "a read_committed consumer of the destination gets offset {} of {}, which is not committed",
-                      record.offset, name);
+        check.expect(!is_read, "uncommitted_read", partition.subject(),
+                     "a read_committed consumer of the destination gets offset {} of {}, which is not committed", record.offset,
+                     name);
       } else if (keeps_all && record.offset >= read.start && record.offset < read.end) {
-        check.require(is_read, "a read_committed consumer of the destination misses the committed offset {} of {}",
-                      record.offset, name);
+        check.expect(is_read, "committed_missed", partition.subject(),
+                     "a read_committed consumer of the destination misses the committed offset {} of {}", record.offset, name);
       }
     }
   }
@@ -98,25 +98,26 @@ void judge_deleted_keys(LinkRunState& link, const MirroredPartition& partition, 
       const LoggedRecord*& seen = newest_read[*record.key];
       if (read.records.contains(record.offset)) seen = &record;
       if (!record.is_tombstone || newest[*record.key] != &record) continue;
-      link.run.checks.nodes().link.prefix->require(
-          seen == nullptr || seen->is_tombstone || seen->offset < read.start,
-          "the destination still has a value of the key that the source deleted at offset {} of {}", record.offset,
-          partition.name.to_string());
+      link.checks.prefix.expect(seen == nullptr || seen->is_tombstone || seen->offset < read.start, "deleted_key",
+                                partition.subject(),
+                                "the destination still has a value of the key that the source deleted at offset {} of {}",
+                                record.offset, partition.name.to_string());
     }
   }
 }
 
 // The link must name the offsets that it skipped, and the transactions that its end aborted.
 void judge_notes(LinkRunState& link, const MirroredPartition& partition, const raft::ConfigValues& settings) {
-  const LinkChecks& checks = link.run.checks.nodes().link;
+  const LinkChecks& checks = link.checks;
   const std::int32_t index = partition.name.partition.value();
   const protocol::MirrorNotes notes = protocol::mirror_notes_of(settings, index);
   if (link.mirrors.may_be_compacted(partition.name.topic) || partition.source_lost_records) return;
   if (partition.skipped > 0 && settings.contains(protocol::mirror_starts_known_key)) {
-    checks.prefix->require(
-        notes.gap_to >= partition.skipped_end && notes.gap_offsets >= partition.skipped_later,
-        "the mirror skipped at least {} records of {} up to offset {}, but the link names {} offsets up to {}",
-        partition.skipped_later, partition.name.to_string(), partition.skipped_end, notes.gap_offsets, notes.gap_to);
+    checks.prefix.expect(notes.gap_to >= partition.skipped_end && notes.gap_offsets >= partition.skipped_later, "gap_not_named",
+                         partition.subject(),
+                         "the mirror skipped at least {} records of {} up to offset {}, but the link names {} offsets up to {}",
+                         partition.skipped_later, partition.name.to_string(), partition.skipped_end, notes.gap_offsets,
+                         notes.gap_to);
   }
   // A later leader with another log end has other open transactions, which only its events name.
   if (partition.own_from != raft::mirror_ends(settings)[index].offset ||
@@ -128,20 +129,24 @@ void judge_notes(LinkRunState& link, const MirroredPartition& partition, const r
     const bool is_named = std::ranges::any_of(notes.transactions, [&](const protocol::NotedTransaction& one) {
       return one.producer == batch.producer && one.first_offset != no_offset;
     });
-    checks.transactions->require(is_named, "the transaction at offset {} of {} was aborted, but the link does not name it",
-                                 batch.base, partition.name.to_string());
+    checks.transactions.expect(is_named, "abort_not_named", partition.subject(),
+                               "the transaction at offset {} of {} was aborted, but the link does not name it", batch.base,
+                               partition.name.to_string());
   }
 }
 
 void judge_own_records(LinkRunState& link, const MirroredPartition& partition, const DestinationRead& read) {
-  Invariant& check = *link.run.checks.nodes().link.writes;
+  const Check& check = link.checks.writes;
   const std::string name = partition.name.to_string();
   std::map<std::uint64_t, Offset> found;
   for (auto at = read.records.lower_bound(*partition.own_from); at != read.records.end(); ++at) {
     const auto& [offset, tag] = *at;
     const bool was_sent = tag && tag->workload == link_workload && tag->sequence < link.writes.size();
-    if (!check.require(was_sent, "offset {} of {} holds a record that no client sent to the destination", offset, name)) return;
-    check.require(found.emplace(tag->sequence, offset).second, "offset {} of {} holds a duplicate", offset, name);
+    if (!check.expect(was_sent, "invented", partition.subject(),
+                      "offset {} of {} holds a record that no client sent to the destination", offset, name))
+      return;
+    check.expect(found.emplace(tag->sequence, offset).second, "duplicate", partition.subject(),
+                 "offset {} of {} holds a duplicate", offset, name);
   }
   for (std::size_t sequence = 0; sequence < link.writes.size(); ++sequence) {
     const DestinationWrite& write = link.writes[sequence];
@@ -150,8 +155,9 @@ void judge_own_records(LinkRunState& link, const MirroredPartition& partition, c
     // A transactional record has no known offset.
     const bool may_be_deleted = std::max(write.offset, *partition.own_from) < read.start;
     if (copy == found.end() && may_be_deleted && link.run.plan.has_retention(partition.name.topic)) continue;
-    check.require(copy != found.end() && (write.offset == no_offset || write.offset == copy->second),
-                  "the destination acknowledged a record of {} at offset {}, but does not have it there", name, write.offset);
+    check.expect(copy != found.end() && (write.offset == no_offset || write.offset == copy->second), "lost",
+                 partition.subject(), "the destination acknowledged a record of {} at offset {}, but does not have it there",
+                 name, write.offset);
   }
 }
 
@@ -186,24 +192,25 @@ std::optional<OffsetsByGroup> fetch_group_offsets(const LinkRunState& link, clie
 }
 
 void judge_mirrored_offsets(LinkRunState& link, const OffsetsByGroup& mirrored) {
-  RunContext& run = link.run;
-  Invariant& check = *run.checks.nodes().link.offsets;
+  Cluster& run = link.run;
+  const Check& check = link.checks.offsets;
   for (const auto& [key, offset] : mirrored) {
     const auto& [group, name] = key;
     const MirroredPartition& partition = *link.mirrors.find(name);
     // A mirror that skips deleted records moves its high watermark without an event.
     const Offset end = partition.own_from.value_or(std::max(partition.mirror_end, partition.source_start));
-    check.require(offset <= end, "the destination has offset {} of {} for group \"{}\", but the mirror ends at {}", offset,
-                  name.to_string(), group, end);
+    check.expect(offset <= end, "beyond_mirror", partition.subject(group),
+                 "the destination has offset {} of {} for group \"{}\", but the mirror ends at {}", offset, name.to_string(),
+                 group, end);
     const auto is_its_pipeline = [&key = key](const WorkloadPlan& one) {
       return one.transactions.is_pipeline() && one.transactions.group.name == key.first;
     };
     if (std::ranges::any_of(run.plan.workloads, is_its_pipeline)) continue;
-    const PartitionId id = run.checks.history().partition_id(name.topic, name.partition.value());
-    const std::int64_t highest = run.checks.groups().commits->highest_sent(group, id);
-    check.require(offset.value() <= highest,
-                  "the destination has offset {} of {} for group \"{}\", but its highest commit at the source is {}", offset,
-                  name.to_string(), group, highest);
+    const PartitionId id = link.model.history.partition_id(name.topic, name.partition.value());
+    const std::int64_t highest = link.groups.commits.highest_sent(group, id);
+    check.expect(offset.value() <= highest, "never_committed", partition.subject(group),
+                 "the destination has offset {} of {} for group \"{}\", but its highest commit at the source is {}", offset,
+                 name.to_string(), group, highest);
   }
 }
 
@@ -240,9 +247,8 @@ void probe_mirrors(LinkRunState& link, runtime::World& world) {
       const client::TopicPartition& name = partitions[turn % partitions.size()];
       const DestinationRecord record{link, name};
       const auto offset = producer.send_and_wait(record.record());
-      link.run.checks.nodes().link.read_only->require(!offset || link.is_writable,
-                                                      "the mirror {} accepted a write at offset {}", name.to_string(),
-                                                      offset.value_or(no_offset));
+      link.checks.read_only.expect(!offset || link.is_writable, "write_accepted", link.mirrors.find(name)->subject(),
+                                   "the mirror {} accepted a write at offset {}", name.to_string(), offset.value_or(no_offset));
       const auto mirrored = fetch_group_offsets(link, cluster);
       if (mirrored && !link.has_moved) judge_mirrored_offsets(link, *mirrored);
     }
@@ -253,7 +259,7 @@ void probe_mirrors(LinkRunState& link, runtime::World& world) {
 }
 
 void read_destination(LinkRunState& link, runtime::World& world, Instant deadline) {
-  const LinkChecks& checks = link.run.checks.nodes().link;
+  const LinkChecks& checks = link.checks;
   client::ConsumerOptions options;
   options.reset = client::OffsetReset::earliest;
   options.isolation = client::IsolationLevel::read_committed;
@@ -277,12 +283,15 @@ void read_destination(LinkRunState& link, runtime::World& world, Instant deadlin
       if (stable == end && end != no_offset) break;
       world.sleep_until(world.now() + audit_pause);
     }
-    if (!checks.transactions->require(stable == end, "a transaction stays open at offset {} of {} at the destination", stable,
-                                      name.to_string())) {
+    if (!checks.transactions.expect(stable == end, "stays_open", partition.subject(),
+                                    "a transaction stays open at offset {} of {} at the destination", stable,
+                                    name.to_string())) {
       break;
     }
     const auto read = read_committed_range(consumer, world, partition, end, deadline);
-    if (!checks.catches_up->require(read.has_value(), "a consumer cannot read {} at the destination", name.to_string())) break;
+    if (!checks.catches_up.expect(read.has_value(), "unreadable", partition.subject(),
+                                  "a consumer cannot read {} at the destination", name.to_string()))
+      break;
     judge_mirrored_records(link, partition, *read);
     if (link.mirrors.may_be_compacted(name.topic)) judge_deleted_keys(link, partition, *read);
     if (const auto image = link.destination.image())

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "harness/engine/supervisor.h"
-#include "harness/runner/node_checks.h"
 #include "harness/scenario/plan/server_config.h"
 #include "raft/metadata/metadata_image.h"
 
@@ -59,8 +58,9 @@ LanguageError in_destination_config(LanguageError error, const LinkSpec& link) {
 
 }  // namespace
 
-DestinationCluster::DestinationCluster(RunContext& run)
+DestinationCluster::DestinationCluster(Cluster& run, Supervisor& supervisor)
     : run_{run},
+      supervisor_{supervisor},
       plan_{destination_plan(run.plan)},
       setup_{.scenario = run.scenario, .plan = plan_, .processes = *this, .on_event = nullptr, .on_branch = nullptr},
       view_{[this] {
@@ -154,7 +154,7 @@ const ServerNode* DestinationCluster::missing_server() const {
 ServerLaunch DestinationCluster::launching(NodeIndex node) {
   const ServerNode& server = server_at(node);
   if (exited_.erase(node) > 0 && run_.inspector != nullptr) {
-    run_.checks.nodes().leaks->stopped(server.name, run_.inspector->leftovers(node), run_.now());
+    supervisor_.check_exit(node, true);
   }
   return {.config = server.config, .cluster_id = Uuid{0x53'5155'414c, 0x44}.to_string()};
 }

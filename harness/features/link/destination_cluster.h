@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster_run.h"
 #include "harness/targets/node_inspector.h"
 
 namespace squall::scenarios {
@@ -20,7 +20,7 @@ class DestinationCluster final : public ProcessListener {
     ReplicaStatus status;
   };
 
-  explicit DestinationCluster(RunContext& run);
+  explicit DestinationCluster(Cluster& run, Supervisor& supervisor);
 
   // Adds and starts the servers, after all nodes of the source. The error names a setting that they reject.
   [[nodiscard]] std::expected<void, LanguageError> start();
@@ -51,7 +51,8 @@ class DestinationCluster final : public ProcessListener {
   [[nodiscard]] ServerNode& server_at(NodeIndex node) const { return *run_.destination.server_at(node); }
   [[nodiscard]] const ServerInspector* process_of(const ServerNode& server) const;
 
-  RunContext& run_;
+  Cluster& run_;
+  Supervisor& supervisor_;
   Plan plan_;
   TargetSetup setup_;
   NewestView view_;

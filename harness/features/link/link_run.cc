@@ -8,7 +8,7 @@
 #include "harness/features/link/destination_audit.h"
 #include "harness/features/link/link_steps.h"
 #include "harness/features/link/moved_clients.h"
-#include "harness/runner/node_checks.h"
+#include "harness/verdict/impact/meter.h"
 #include "raft/metadata/links.h"
 
 namespace squall::scenarios {
@@ -20,9 +20,14 @@ bool plan_has_step(const Plan& plan, FaultKind kind) { return std::ranges::count
 
 }  // namespace
 
-LinkRun::LinkRun(RunContext& run, OperatorSteps& steps) : run_{run} {
-  run.checks.nodes().link.set_clock([&run] { return run.now(); });
-  steps.set_link_procedure([this](RunningStep& step, Random& random) { return run_link_step(state_, step, random); });
+LinkRun::LinkRun(ClusterRun& run, ImpactMeter& meter, const GroupChecks& groups, TransactionChecks& transactions)
+    : run_{run.cluster}, state_{run, meter, groups, transactions} {
+  add_link_phases(run, *this);
+  for (const FaultSpec& fault : run_.plan.faults) {
+    if (is_link_step(fault.kind))
+      run.faults.steps().add_procedure(
+          fault.kind, [this](RunningStep& step, auto, Random& random) { return run_link_step(state_, step, random); });
+  }
 }
 
 std::expected<void, LanguageError> LinkRun::start() {
@@ -67,10 +72,7 @@ std::expected<void, LanguageError> LinkRun::connect(runtime::World& world, Insta
   return {};
 }
 
-void LinkRun::breach(std::string_view key, std::string what) {
-  if (std::ranges::count(run_.checks.findings(), key, &Finding::check) == 0)
-    run_.checks.report({key, std::move(what), run_.now()});
-}
+void LinkRun::breach(std::string_view key, std::string what) { state_.meter.breach(key, std::move(what), {}); }
 
 void LinkRun::measure_lag(SeriesSet* series) {
   const Lag lag = state_.mirrors.lag(*state_.created_at);
@@ -168,7 +170,7 @@ void LinkRun::await_group_offsets(runtime::World& world, Instant deadline) {
     missing = mirrored ? find_unmirrored_offset(state_, *committed, *mirrored) : "the destination returns no group offsets";
     if (!missing) break;
   }
-  run_.checks.nodes().link.catches_up->require(!missing, "{}", missing.value_or(""));
+  state_.checks.catches_up.expect(!missing, "group_offset", {}, "{}", missing.value_or(""));
   source.close();
   destination.close();
 }

@@ -14,7 +14,7 @@ namespace squall::scenarios {
 
 class LinkRun {
  public:
-  LinkRun(RunContext& run, OperatorSteps& steps);
+  LinkRun(ClusterRun& run, ImpactMeter& meter, const GroupChecks& groups, TransactionChecks& transactions);
 
   // Adds the nodes of the destination's region, and starts its servers.
   [[nodiscard]] std::expected<void, LanguageError> start();
@@ -42,11 +42,13 @@ class LinkRun {
   void measure_recovery();
   void breach(std::string_view key, std::string what);
 
-  RunContext& run_;
-  LinkRunState state_{run_};
+  Cluster& run_;
+  LinkRunState state_;
   NodeIndex probe_node_ = 0;
   Instant next_comparison_{};
   std::shared_ptr<const raft::MetadataImage> final_image_;
 };
+
+void add_link_phases(ClusterRun& run, LinkRun& link);
 
 }  // namespace squall::scenarios

@@ -14,6 +14,10 @@
 
 namespace squall::scenarios {
 
+struct GroupChecks;
+class ImpactMeter;
+class TransactionChecks;
+
 inline constexpr std::string_view scenario_link_name = "source";
 // In the payload of every record that the harness writes for a link, in place of a workload's index.
 inline constexpr std::uint16_t link_workload = probe_workload - 1;
@@ -36,11 +40,23 @@ struct DestinationWrite {
 };
 
 struct LinkRunState {
-  explicit LinkRunState(RunContext& context) : run{context} {}
+  LinkRunState(ClusterRun& source, ImpactMeter& its_meter, const GroupChecks& its_groups, TransactionChecks& its_transactions)
+      : run{source.cluster},
+        model{source.model},
+        checks{source.checks},
+        meter{its_meter},
+        groups{its_groups},
+        transactions{its_transactions},
+        destination{run, source.supervisor} {}
 
-  RunContext& run;
-  DestinationCluster destination{run};
-  MirrorWatch mirrors{run, destination};
+  Cluster& run;
+  ClusterModel& model;
+  LinkChecks checks;
+  ImpactMeter& meter;
+  const GroupChecks& groups;
+  TransactionChecks& transactions;
+  DestinationCluster destination;
+  MirrorWatch mirrors{run, model, checks, destination};
   std::vector<MovedClient> clients;      // complete before the workloads start
   std::vector<DestinationWrite> writes;  // by the sequence in their payload
   LinkImpact impact;

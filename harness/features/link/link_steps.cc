@@ -12,7 +12,6 @@
 #include "harness/features/link/destination_audit.h"
 #include "harness/features/link/moved_clients.h"
 #include "harness/features/transactions/history/transaction_checks.h"
-#include "harness/runner/node_checks.h"
 #include "protocol/messages/delete_topics.h"
 #include "raft/metadata/links.h"
 
@@ -133,7 +132,7 @@ class LinkOperator {
       const MirroredPartition& one = entry.second;
       return !one.source_lost_records && one.source.end_of(one.source.head()) > std::max(one.mirror_end, one.source_start);
     };
-    if (!run_.plan.has_transactions() || !run_.checks.transactions().may_hang() ||
+    if (!run_.plan.has_transactions() || !link_.transactions.may_hang() ||
         run_.now() < clients_stopped + timeout + transaction_expiry_margin ||
         std::ranges::any_of(link_.mirrors.partitions(), lags)) {
       return false;
@@ -177,7 +176,7 @@ class LinkOperator {
     const OffsetsByGroup mirrored = await_cutover();
     if (is_overtaken()) return {};
     const bool may_have_lost_commits = std::ranges::any_of(
-        committed, [&](const auto& one) { return run_.checks.history().group_intact_since(one.first.first) > asked; });
+        committed, [&](const auto& one) { return link_.model.history.group_intact_since(one.first.first) > asked; });
     move_clients("promotion", heads, mirrored);
     if (may_have_lost_commits) committed = surviving_offsets(committed, await_group_offsets(step_.admin().cluster()));
     judge_promotion(heads, committed, mirrored);
@@ -205,19 +204,20 @@ class LinkOperator {
   }
 
   void judge_promotion(const Heads& heads, const OffsetsByGroup& committed, const OffsetsByGroup& mirrored) {
-    Invariant& check = *run_.checks.nodes().link.promotion;
+    const Check& check = link_.checks.promotion;
     for (const auto& [directory, head] : heads) {
       const MirroredPartition& partition = link_.mirrors.partitions().at(directory);
       if (partition.source_lost_records) continue;
       const Offset end = partition.own_from.value_or(Offset{0});
-      check.require(end >= partition.source.end_of(head), "{} was promoted at offset {}, but the source had committed up to {}",
-                    partition.name.to_string(), end, partition.source.end_of(head));
+      check.expect(end >= partition.source.end_of(head), "records", partition.subject(),
+                   "{} was promoted at offset {}, but the source had committed up to {}", partition.name.to_string(), end,
+                   partition.source.end_of(head));
     }
     // A commit without a response may still have been applied later.
     OffsetsByGroup older = committed;
     std::erase_if(older, [&](const auto& one) { return mirrored.contains(one.first) && mirrored.at(one.first) > one.second; });
     const auto lost = find_unmirrored_offset(link_, older, mirrored);
-    check.require(!lost, "after the promotion, {}", lost.value_or(""));
+    check.expect(!lost, "group_offset", {}, "after the promotion, {}", lost.value_or(""));
   }
 
   void count_redeliveries(const OffsetsByGroup& mirrored) {
@@ -227,9 +227,8 @@ class LinkOperator {
         if (!workload.group || !workload.uses(partition.name.topic) || !partition.own_from) continue;
         const OffsetsByGroup::key_type key{workload.group->name, partition.name};
         if (!seen.insert(key).second) continue;
-        const PartitionId id = run_.checks.history().partition_id(partition.name.topic, partition.name.partition.value());
-        const std::int64_t processed =
-            std::min(run_.checks.groups().delivered->frontier(key.first, id), partition.own_from->value());
+        const PartitionId id = link_.model.history.partition_id(partition.name.topic, partition.name.partition.value());
+        const std::int64_t processed = std::min(link_.groups.delivered.frontier(key.first, id), partition.own_from->value());
         const Offset resumed = mirrored.contains(key) ? mirrored.at(key) : partition.source_start;
         link_.impact.records_redelivered += std::max<std::int64_t>(0, processed - resumed.value());
       }
@@ -259,7 +258,7 @@ class LinkOperator {
 
   LinkRunState& link_;
   RunningStep& step_;
-  RunContext& run_;
+  Cluster& run_;
   const std::string name_{scenario_link_name};
   client::Admin admin_;
   client::LinkAdmin links_{admin_};
@@ -268,7 +267,7 @@ class LinkOperator {
 // ---- steps on the source ----
 
 void write_to_source_topic(RunningStep& step, std::int32_t partitions, std::int64_t records) {
-  runtime::World& world = step.run.control_world();
+  runtime::World& world = step.cluster.control_world();
   client::ProducerOptions options;
   options.idempotence = false;
   options.linger = Duration{};
@@ -277,7 +276,7 @@ void write_to_source_topic(RunningStep& step, std::int32_t partitions, std::int6
   ByteBuffer payload(payload_bytes_min);
   for (std::int64_t written = 0; written < partitions * records;) {
     // A new producer forgets a topic that was deleted or had fewer partitions.
-    if (!producer) producer.emplace(world, step.run.cluster_options("operator", link_request_timeout), options);
+    if (!producer) producer.emplace(world, step.cluster.cluster_options("operator", link_request_timeout), options);
     write_payload(
         payload,
         {.workload = link_workload, .sequence = static_cast<std::uint64_t>(written), .timestamp_ms = to_ms(world.wall_now())});
@@ -366,7 +365,7 @@ StepResult delete_source_topic(RunningStep& step, Uuid id) {
 }
 
 StepResult recreate_source_topic(RunningStep& step, Random& random) {
-  const TopicPlan& plan = *std::ranges::find(step.run.plan.topics, step.spec.step.topic, &TopicPlan::name);
+  const TopicPlan& plan = *std::ranges::find(step.cluster.plan.topics, step.spec.step.topic, &TopicPlan::name);
   const std::int64_t records = step.spec.value("records").draw(random);
   step.begin("delete and re-create " + plan.name, "brokers");
   const auto [id, partitions] = await_source_topic(step);
@@ -389,7 +388,7 @@ StepResult recreate_source_topic(RunningStep& step, Random& random) {
 
 }  // namespace
 
-client::LinkSettings scenario_link_settings(const RunContext& run) {
+client::LinkSettings scenario_link_settings(const Cluster& run) {
   std::vector<std::string> servers;
   for (const runtime::Endpoint& endpoint : run.cluster_options("link", link_request_timeout).bootstrap) {
     servers.push_back(fmt::format("{}:{}", endpoint.host, endpoint.port));

@@ -7,7 +7,7 @@
 
 namespace squall::scenarios {
 
-[[nodiscard]] client::LinkSettings scenario_link_settings(const RunContext& run);
+[[nodiscard]] client::LinkSettings scenario_link_settings(const Cluster& run);
 // Whether the same request may succeed later.
 [[nodiscard]] bool is_transient(const client::LinkError& error);
 

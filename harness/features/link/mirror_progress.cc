@@ -5,7 +5,6 @@
 #include <array>
 
 #include "harness/features/link/mirror_watch.h"
-#include "harness/runner/node_checks.h"
 #include "raft/metadata/links.h"
 
 namespace squall::scenarios {
@@ -23,7 +22,7 @@ std::optional<std::string> own_topic_setting(const raft::MetadataImage& image, c
 }
 
 // The node of the partition's leader at the source, and its high watermark.
-std::optional<std::pair<NodeIndex, Offset>> source_leader_of(const RunContext& run, const client::TopicPartition& name) {
+std::optional<std::pair<NodeIndex, Offset>> source_leader_of(const Cluster& run, const client::TopicPartition& name) {
   for (const ServerNode& server : run.servers) {
     const ServerInspector* const process = run.inspect(server);
     if (process == nullptr || !server.serving) continue;
@@ -43,7 +42,7 @@ CommittedLog::Index last_committed_batch(const MirroredPartition& partition, Nod
 }
 
 // Whether the topic's retention lets a mirror delete the batches up to `last_deleted`. Unknown settings or clocks allow all.
-bool retention_explains(const RunContext& run, const MirroredPartition& partition, CommittedLog::Index last_deleted) {
+bool retention_explains(const Cluster& run, const MirroredPartition& partition, CommittedLog::Index last_deleted) {
   const auto blurs_it = [](const FaultSpec& fault) {
     return fault.kind == FaultKind::clock_jump || fault.kind == FaultKind::clock_drift ||
            std::ranges::any_of(fault.step.config, [](const auto& one) { return one.first.contains("retention"); });
@@ -209,28 +208,20 @@ void MirrorWatch::judge_end() {
     const bool lost_records = std::ranges::any_of(
         partitions_, [&](const auto& one) { return one.second.name.topic == topic && one.second.source_lost_records; });
     const bool is_explained =
-        lost_records || original == nullptr || original->id != mirror->source_topic_id || run_.quiet.had_data_destroyed();
-    run_.checks.nodes().link.catches_up->require(is_explained, "the mirror of {} has failed, but its source lost nothing: {}",
-                                                 topic, mirror->reason);
+        lost_records || original == nullptr || original->id != mirror->source_topic_id || model_.quiet.had_data_destroyed();
+    checks_.catches_up.expect(is_explained, "failed", {.topic = topic},
+                              "the mirror of {} has failed, but its source lost nothing: {}", topic, mirror->reason);
   }
-  std::map<std::string, std::vector<ReplicaContent>> contents;
   for (const auto& [server, status] : destination_.replicas()) {
     if (!is_mirrored(status.topic) || may_be_compacted(status.topic)) continue;
     const MirroredPartition& partition = *partition_of(status);
     const CommittedLog::Index last_deleted = partition.source.cut(partition.mirrored, status.log_start);
     if (!partition.own_from && status.log_start > partition.source_start && last_deleted != CommittedLog::none) {
-      run_.checks.nodes().link.prefix->require(
-          retention_explains(run_, partition, last_deleted),
-          "{} has deleted the records of {} below offset {}, which its retention and the source keep", server->name,
-          partition.name.to_string(), status.log_start);
+      checks_.prefix.expect(retention_explains(run_, partition, last_deleted), "early_deletion", partition.subject(),
+                            "{} has deleted the records of {} below offset {}, which its retention and the source keep",
+                            server->name, partition.name.to_string(), status.log_start);
     }
-    contents[fmt::format("{}/{}", status.topic, status.partition)].push_back(
-        {.node = server->name,
-         .log_start = status.log_start,
-         .high_watermark = status.high_watermark,
-         .batches = run_.inspector->stored_batches(server->node, status.path)});
   }
-  for (const auto& [name, replicas] : contents) run_.checks.nodes().replicas_equal->compare(name, replicas, run_.now());
 }
 
 }  // namespace squall::scenarios

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "harness/features/link/cutover_rules.h"
-#include "harness/runner/node_checks.h"
 #include "harness/targets/disk_loader.h"
 #include "log/topic_partition.h"
 #include "raft/metadata/links.h"
@@ -177,20 +176,22 @@ CommittedLog::Comparison MirrorWatch::compare_replica(MirroredPartition& partiti
   const ReplicaStatus& status = replica.status;
   const std::string name = fmt::format("{}'s replica of {}", replica.server->name, partition.name.to_string());
   CommittedLog::Comparison found = compare_files(partition.source, replica);
-  Invariant& check = *run_.checks.nodes().link.prefix;
-  check.require(!found.problem, "{} {}", name, found.problem.value_or(""));
-  check.require(!found.first_local || (allows_local_batches_ && found.first_local >= partition.own_from),
-                "{} has a batch at offset {} that the source never committed", name, found.first_local.value_or(no_offset));
+  const Subject subject{.topic = status.topic, .partition = status.partition, .server = replica.server->plan->id};
+  const Check& check = checks_.prefix;
+  check.expect(!found.problem, "differs", subject, "{} {}", name, found.problem.value_or(""));
+  check.expect(!found.first_local || (allows_local_batches_ && found.first_local >= partition.own_from), "foreign_batch",
+               subject, "{} has a batch at offset {} that the source never committed", name,
+               found.first_local.value_or(no_offset));
   const auto view = destination_.view().partition(status.topic, status.partition);
   const MirroredRecords records{.end = partition.source.end_of(found.last),
                                 .high_watermark = status.high_watermark,
                                 .is_current_leader = status.leads && view && view->leader_epoch == status.leader_epoch};
-  check.require(!partition.own_from || ends_by_cutover(records, *partition.own_from),
-                "{} has the source's records up to offset {}, but the mirror stopped at {}", name,
-                partition.source.end_of(found.last), partition.own_from.value_or(no_offset));
-  check.require(status.log_start <= partition.source_start || run_.plan.has_retention(status.topic),
-                "{} starts at offset {}, but the source has deleted only the records below {}", name, status.log_start,
-                partition.source_start);
+  check.expect(!partition.own_from || ends_by_cutover(records, *partition.own_from), "beyond_cutover", subject,
+               "{} has the source's records up to offset {}, but the mirror stopped at {}", name,
+               partition.source.end_of(found.last), partition.own_from.value_or(no_offset));
+  check.expect(status.log_start <= partition.source_start || run_.plan.has_retention(status.topic), "log_start", subject,
+               "{} starts at offset {}, but the source has deleted only the records below {}", name, status.log_start,
+               partition.source_start);
   // A leader that skips to the source's log start raises its high watermark without its followers, and commits nothing.
   if (status.high_watermark > status.log_start) partition.mirror_end = std::max(partition.mirror_end, status.high_watermark);
   if (!partition.own_from && partition.source.end_of(found.last) > partition.source.end_of(partition.mirrored)) {

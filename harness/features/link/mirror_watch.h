@@ -11,6 +11,7 @@
 #include "client/topic_partition.h"
 #include "harness/features/link/committed_log.h"
 #include "harness/features/link/destination_cluster.h"
+#include "harness/features/link/link_checks.h"
 #include "harness/verdict/impact/impact.h"
 
 namespace squall::scenarios {
@@ -35,13 +36,18 @@ struct MirroredPartition {
   CommittedLog::Index mirrored = CommittedLog::none;          // the furthest batch that a replica was seen to hold
   std::optional<Offset> own_from{};                           // after the cutover: the first offset that is not the source's
   std::map<NodeIndex, std::pair<Offset, Offset>> compared{};  // by replica: its log start and end at the last comparison
+
+  [[nodiscard]] Subject subject(std::string_view group = {}) const {
+    return {.topic = name.topic, .partition = name.partition.value(), .group = group};
+  }
 };
 
 class MirrorWatch {
  public:
   using Partitions = std::map<std::string, MirroredPartition, std::less<>>;  // by directory name
 
-  MirrorWatch(RunContext& run, const DestinationCluster& destination) : run_{run}, destination_{destination} {}
+  MirrorWatch(Cluster& run, ClusterModel& model, const LinkChecks& checks, const DestinationCluster& destination)
+      : run_{run}, model_{model}, checks_{checks}, destination_{destination} {}
 
   // Call when the source has its preloaded data and no other records. Earlier events are ignored.
   void start();
@@ -90,7 +96,9 @@ class MirrorWatch {
   [[nodiscard]] std::optional<std::string> unfinished_replica(const DestinationCluster::Replica& replica,
                                                               const raft::MetadataImage& destination);
 
-  RunContext& run_;
+  Cluster& run_;
+  ClusterModel& model_;
+  const LinkChecks& checks_;
   const DestinationCluster& destination_;
   Partitions partitions_;
   bool is_started_ = false;

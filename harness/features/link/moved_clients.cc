@@ -5,7 +5,6 @@
 
 #include "client/group_consumer.h"
 #include "client/transactional_producer.h"
-#include "harness/runner/node_checks.h"
 #include "harness/verdict/impact/meter.h"
 #include "raft/metadata/metadata_image.h"
 
@@ -68,9 +67,10 @@ class MovedProcess final : public client::RebalanceListener {
     // It has one batch in flight, so only the state of a producer at the source with the same id explains these.
     options.on_error = [this](const client::Error& error) {
       using enum protocol::ErrorCode;
-      link_.run.checks.nodes().link.writes->require(
+      link_.checks.writes.expect(
           error.code != out_of_order_sequence_number && error.code != invalid_producer_epoch && error.code != invalid_txn_state,
-          "the destination rejects a new idempotent producer of {} with {}", plan_.topic, protocol::to_string(error.code));
+          "rejected", {}, "the destination rejects a new idempotent producer of {} with {}", plan_.topic,
+          protocol::to_string(error.code));
     };
     client::Producer producer{world_, cluster(), std::move(options)};
     for (; keeps_writing(); pause()) {
@@ -158,13 +158,13 @@ bool moves_to_destination(const LinkRunState& link, const WorkloadPlan& workload
 }
 
 void stop_source_clients(LinkRunState& link) {
-  RunContext& run = link.run;
+  Cluster& run = link.run;
   const Duration elapsed = run.now() - run.begun;
   for (WorkloadPlan& workload : run.plan.workloads) {
     if (!moves_to_destination(link, workload)) continue;
     workload.stop = std::min(workload.stop.value_or(elapsed), elapsed);
     if (!workload.group) continue;
-    for (const std::string& topic : workload.all_topics()) run.impact->consumer(workload).unsubscribe(topic, run.now());
+    for (const std::string& topic : workload.all_topics()) link.meter.consumer(workload).unsubscribe(topic, run.now());
   }
 }
 

@@ -4,8 +4,8 @@
 #include "client/consumer.h"
 #include "harness/engine/client_settings.h"
 #include "harness/engine/client_versions.h"
-#include "harness/engine/workloads.h"
 #include "harness/features/records/reader.h"
+#include "harness/features/records/record_clients.h"
 #include "harness/verdict/impact/meter.h"
 
 namespace squall::scenarios {
@@ -15,21 +15,25 @@ constexpr Duration poll_for = std::chrono::milliseconds{500};
 
 class ConsumerClient {
  public:
-  ConsumerClient(RunContext& run, ClientNode& node, runtime::World& world)
-      : run_{run},
+  ConsumerClient(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, ClientNode& node,
+                 runtime::World& world)
+      : cluster_{cluster},
+        model_{model},
+        checks_{checks},
+        impact_{impact},
         node_{node},
         world_{world},
-        plan_{run.plan.workloads[node.workload]},
+        plan_{cluster.plan.workloads[node.workload]},
         random_{world.fork_random("workload")},
-        consumer_{world, client_options(run, node), options()},
-        reader_{run, consumer_, &node} {
+        consumer_{world, client_options(cluster, node), options()},
+        reader_{cluster, model, checks, impact, consumer_, &node} {
     std::size_t dealt = 0;
-    for (const TopicPlan& topic : run_.plan.topics) {
+    for (const TopicPlan& topic : cluster_.plan.topics) {
       if (!plan_.uses(topic.name)) continue;
       for (std::int32_t index = 0; index < topic.partitions; ++index) {
         if (dealt++ % plan_.clients != node.number) continue;
         partitions_.push_back({topic.name, PartitionIndex{index}});
-        reader_.watch(partitions_.back(), run_.checks.history().partition_id(topic.name, index));
+        reader_.watch(partitions_.back(), model_.history.partition_id(topic.name, index));
       }
     }
     node_.behind = [this] { return behind(); };
@@ -43,12 +47,12 @@ class ConsumerClient {
 
   void run() {
     if (partitions_.empty()) return;
-    while (!run_.stopping && run_.now() < run_.begun + plan_.start) world_.sleep_until(world_.now() + poll_for);
+    while (!cluster_.stopping && cluster_.now() < cluster_.begun + plan_.start) world_.sleep_until(world_.now() + poll_for);
     begun_ = true;
     consumer_.assign(partitions_);
     for (const auto& partition : partitions_) move(partition, plan_.from_earliest, reader_.first_offset(partition));
-    while (!run_.stopping && !(plan_.stop && run_.now() >= run_.begun + *plan_.stop)) {
-      const auto rewinds = static_cast<std::uint64_t>(run_.sending ? plan_.rewind.draw(random_) : 0);
+    while (!cluster_.stopping && !(plan_.stop && cluster_.now() >= cluster_.begun + *plan_.stop)) {
+      const auto rewinds = static_cast<std::uint64_t>(cluster_.sending ? plan_.rewind.draw(random_) : 0);
       if (random_.chance(rewinds, probability_certain)) {
         move(partitions_[random_.below(partitions_.size())], true);
       }
@@ -58,7 +62,7 @@ class ConsumerClient {
       } else {
         recover(polled.error());
       }
-      if (const Duration pause = plan_.think.draw_duration(random_); run_.sending && pause.count() > 0) {
+      if (const Duration pause = plan_.think.draw_duration(random_); cluster_.sending && pause.count() > 0) {
         reader_.set_busy(true);
         world_.sleep_until(world_.now() + pause);
         reader_.set_busy(false);
@@ -71,12 +75,12 @@ class ConsumerClient {
   [[nodiscard]] client::ConsumerOptions options() {
     client::ConsumerOptions options = consumer_settings(plan_);
     options.poll_records_max = 100'000;
-    options.on_error = [&run = run_](const client::Error& error) { run.impact->error("consumer", error); };
+    options.on_error = [&impact = impact_](const client::Error& error) { impact.error("consumer", error); };
     options.on_reset = [this](const client::TopicPartition& partition, Offset) {
       if (out_of_range_.erase(partition) == 0) return reader_.moved(partition);
       reader_.thrown_out(partition);  // the checks need the log start, wherever the consumer continues
       if (plan_.from_earliest || plan_.client.profile == ClientProfile::squall) return;
-      run_.impact->consumer(plan_).will_reset(partition, SkipCause::out_of_range);
+      impact_.consumer(plan_).will_reset(partition, SkipCause::out_of_range);
       move(partition, false);
     };
     return options;
@@ -88,7 +92,7 @@ class ConsumerClient {
   }
 
   void recover(const client::Error& error) {
-    ++run_.checks.tally().client_errors;
+    ++model_.tally.client_errors;
     const client::TopicPartition* failed = consumer_.failed_partition();
     if (failed == nullptr) {
       world_.sleep_until(world_.now() + std::chrono::milliseconds{100});
@@ -96,15 +100,15 @@ class ConsumerClient {
     }
     const client::TopicPartition partition = *failed;
     if (error.failure == client::Failure::out_of_range) {
-      run_.impact->consumer(plan_).will_reset(partition, SkipCause::out_of_range);
+      impact_.consumer(plan_).will_reset(partition, SkipCause::out_of_range);
       out_of_range_.insert(partition);
       move(partition, true);
     } else if (error.failure == client::Failure::corrupt) {
       // The damage was noticed, as it must be. The consumer waits for its repair, or else skips it.
-      ++run_.checks.tally().corruption_detected;
+      ++model_.tally.corruption_detected;
       reader_.met_corruption(partition);
-      if (!run_.atlas.expects_repair(run_.checks.history().partition_id(partition.topic, partition.partition.value()))) {
-        run_.impact->consumer(plan_).will_reset(partition, SkipCause::corrupt_batch);
+      if (!model_.atlas.expects_repair(model_.history.partition_id(partition.topic, partition.partition.value()))) {
+        impact_.consumer(plan_).will_reset(partition, SkipCause::corrupt_batch);
         return move(partition, false);
       }
       world_.sleep_until(world_.now() + std::chrono::milliseconds{100});
@@ -117,7 +121,7 @@ class ConsumerClient {
   [[nodiscard]] std::int64_t behind() const {
     std::int64_t records = 0;
     for (const auto& partition : partitions_) {
-      const PartitionHistory* const history = run_.checks.history().find(partition.topic, partition.partition.value());
+      const PartitionHistory* const history = model_.history.find(partition.topic, partition.partition.value());
       const auto position = consumer_.position(partition);
       // Who still looks for where to begin has not caught up.
       if (position || begun_) records += std::max<std::int64_t>(0, history->end() - position.value_or(Offset{0}).value());
@@ -125,7 +129,10 @@ class ConsumerClient {
     return records;
   }
 
-  RunContext& run_;
+  Cluster& cluster_;
+  ClusterModel& model_;
+  HistoryChecks& checks_;
+  ImpactMeter& impact_;
   ClientNode& node_;
   runtime::World& world_;
   const WorkloadPlan& plan_;
@@ -139,8 +146,9 @@ class ConsumerClient {
 
 }  // namespace
 
-void run_consumer(RunContext& run, ClientNode& client, runtime::World& world) {
-  ConsumerClient consumer{run, client, world};
+void run_consumer(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, ClientNode& client,
+                  runtime::World& world) {
+  ConsumerClient consumer{cluster, model, checks, impact, client, world};
   consumer.run();
 }
 

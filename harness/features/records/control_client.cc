@@ -8,7 +8,7 @@
 #include "client/admin.h"
 #include "client/consumer.h"
 #include "client/producer.h"
-#include "harness/engine/workloads.h"
+#include "harness/features/quorum/history/metadata_durable.h"
 #include "harness/features/records/reader.h"
 #include "harness/model/payload.h"
 #include "harness/verdict/impact/meter.h"
@@ -30,8 +30,8 @@ bool is_final(protocol::ErrorCode code) {
   return code == invalid_config || code == invalid_topic_exception || code == invalid_partitions || code == policy_violation;
 }
 
-bool create_topic(RunContext& run, client::Admin& admin, const TopicPlan& topic, Instant deadline, std::string& why,
-                  bool& refused) {
+bool create_topic(const Cluster& cluster, MetadataDurable& metadata, client::Admin& admin, const TopicPlan& topic,
+                  Instant deadline, std::string& why, bool& refused) {
   const std::array wanted{client::NewTopic{
       .name = topic.name, .partitions = topic.partitions, .replication_factor = topic.replication, .configs = topic.config}};
   const auto outcomes = admin.create_topics(wanted, deadline);
@@ -45,26 +45,25 @@ bool create_topic(RunContext& run, client::Admin& admin, const TopicPlan& topic,
     if (is_final(outcome.code)) refused = true;
     return false;
   }
-  if (run.plan.is_outside_topic(topic.name)) return true;  // the application may delete or widen it
+  if (cluster.plan.is_outside_topic(topic.name)) return true;  // the application may delete or widen it
   // After the heal, an existing topic may have been widened.
-  outcome.done() ? run.checks.metadata().created(topic.name, topic.partitions)
-                 : run.checks.metadata().widened(topic.name, topic.partitions);
+  outcome.done() ? metadata.created(topic.name, topic.partitions) : metadata.widened(topic.name, topic.partitions);
   return true;
 }
 
 // A write below replica.fetch.min.bytes is replicated only when the followers' fetches time out.
-Duration probe_timeout(const RunContext& run) {
+Duration probe_timeout(const Cluster& cluster) {
   const auto setting = [&](std::string_view key, std::int64_t otherwise) {
-    return parse_quantity(run.plan.broker_value(key).value_or(""), Unit::count).value_or(otherwise);
+    return parse_quantity(cluster.plan.broker_value(key).value_or(""), Unit::count).value_or(otherwise);
   };
   if (setting("replica.fetch.min.bytes", 1) <= 1) return try_for;
   return try_for + 2 * std::chrono::milliseconds{setting("replica.fetch.wait.max.ms", 500)};
 }
 
 // One write and one read of it.
-bool works(RunContext& run, runtime::World& world, client::Producer& producer, client::Consumer& consumer, PartitionId id,
-           ClientId client, Instant deadline) {
-  PartitionHistory& history = run.checks.history().partition(id);
+bool works(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime::World& world, client::Producer& producer,
+           client::Consumer& consumer, PartitionId id, ClientId client, Instant deadline) {
+  PartitionHistory& history = model.history.partition(id);
   const client::TopicPartition partition = named(history);
   const std::int64_t now_ms = to_ms(world.wall_now());
   const RecordTag tag{.workload = probe_workload,
@@ -74,9 +73,9 @@ bool works(RunContext& run, runtime::World& world, client::Producer& producer, c
                       .timestamp_ms = now_ms};
   std::array<std::uint8_t, 64> payload{};
   write_payload(payload, tag);
-  const Instant sent = run.now();
+  const Instant sent = cluster.now();
   // A table has its own history, and needs keys. Each probe has another, so that the cleaner keeps it.
-  const bool is_table = run.checks.tables().has_partition(id);
+  const bool is_table = cluster.plan.is_table(history.topic());
   const bool needs_key = is_table || history.has_gaps();  // a transactional topic may be compacted too
   const auto offset = producer.send_and_wait({.topic = partition.topic,
                                               .partition = partition.partition,
@@ -86,14 +85,14 @@ bool works(RunContext& run, runtime::World& world, client::Producer& producer, c
                                               .headers = {}});
   if (!offset) return false;
   if (!is_table) {
-    run.checks.acked({.partition = id,
-                      .client = client,
-                      .first_sequence = tag.sequence,
-                      .count = 1,
-                      .base_offset = offset->value(),
-                      .sent = sent,
-                      .at = run.now(),
-                      .probe = true});
+    checks.acked({.partition = id,
+                  .client = client,
+                  .first_sequence = tag.sequence,
+                  .count = 1,
+                  .base_offset = offset->value(),
+                  .sent = sent,
+                  .at = cluster.now(),
+                  .probe = true});
   }
   if (!consumer.seek(partition, *offset)) return false;
   while (world.now() < deadline) {
@@ -112,13 +111,13 @@ bool works(RunContext& run, runtime::World& world, client::Producer& producer, c
 
 // Deletion on purpose: what lies below the log start may be gone if the topic has a retention. What DeleteRecords may take is
 // told by who asks for it.
-void allow_retention(const RunContext& run, PartitionHistory& history, Offset log_start) {
-  if (run.plan.has_retention(history.topic())) history.allow_deletion_below(log_start.value());
+void allow_retention(const Cluster& cluster, PartitionHistory& history, Offset log_start) {
+  if (cluster.plan.has_retention(history.topic())) history.allow_deletion_below(log_start.value());
 }
 
 // Returns the offset from which it read everything up to `end`; nothing if it stalled, or the deadline came first.
-std::optional<Offset> sweep_one(RunContext& run, runtime::World& world, client::Consumer& consumer, Reader& reader,
-                                PartitionHistory& history, Offset end, Instant deadline) {
+std::optional<Offset> sweep_one(const Cluster& cluster, ClusterModel& model, runtime::World& world, client::Consumer& consumer,
+                                Reader& reader, PartitionHistory& history, Offset end, Instant deadline) {
   const client::TopicPartition partition = named(history);
   std::optional<Offset> from = consumer.position(partition);
   bool met_corruption = false;
@@ -134,7 +133,7 @@ std::optional<Offset> sweep_one(RunContext& run, runtime::World& world, client::
     const auto polled = consumer.poll(std::min(deadline, world.now() + try_for));
     if (polled) {
       // The final restore checks a table's own records.
-      const bool is_table = run.plan.is_table(history.topic());
+      const bool is_table = cluster.plan.is_table(history.topic());
       const auto is_table_write = [&](const client::ConsumedRecord& one) {
         return is_table && !is_preloaded_value(one.record.value.value_or(ByteView{}));
       };
@@ -145,7 +144,7 @@ std::optional<Offset> sweep_one(RunContext& run, runtime::World& world, client::
       continue;
     }
     if (polled.error().failure == client::Failure::corrupt) {
-      if (!std::exchange(met_corruption, true)) ++run.checks.tally().corruption_detected;
+      if (!std::exchange(met_corruption, true)) ++model.tally.corruption_detected;
       reader.met_corruption(partition);
       // The records after a corrupt batch are not lost. Unless a fault permits it, the checks report the skipped ones.
       if (!consumer.seek(partition, *consumer.position(partition) + 1)) break;
@@ -155,7 +154,7 @@ std::optional<Offset> sweep_one(RunContext& run, runtime::World& world, client::
     if (polled.error().failure == client::Failure::out_of_range) {
       const Instant stalled_at = std::min(deadline, progressed_at + final_read_stall_max);
       static_cast<void>(consumer.seek_to(partition, client::OffsetSpec::earliest(), stalled_at));
-      if (const auto start = consumer.position(partition)) allow_retention(run, history, *start);  // it goes on meanwhile
+      if (const auto start = consumer.position(partition)) allow_retention(cluster, history, *start);  // it goes on meanwhile
       from = consumer.position(partition);
       reader.moved(partition);
     }
@@ -166,9 +165,10 @@ std::optional<Offset> sweep_one(RunContext& run, runtime::World& world, client::
 
 using Partitions = std::span<const PartitionId>;
 
-void probe(RunContext& run, runtime::World& world, Partitions share, Instant deadline, const OnProbed& tell) {
-  const ClientId id = run.next_client++;
-  const Duration timeout = probe_timeout(run);
+void probe(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime::World& world, Partitions share,
+           Instant deadline, const OnProbed& tell) {
+  const ClientId id = model.next_client++;
+  const Duration timeout = probe_timeout(cluster);
   client::ProducerOptions producing;
   producing.idempotence = false;
   producing.linger = Duration{};
@@ -179,48 +179,50 @@ void probe(RunContext& run, runtime::World& world, Partitions share, Instant dea
   consuming.reset = client::OffsetReset::none;
   consuming.fetch_wait_max = std::chrono::milliseconds{100};
   consuming.request_timeout = try_for;
-  client::Producer producer{world, run.cluster_options("probe", timeout), producing};
-  client::Consumer consumer{world, run.cluster_options("probe", try_for), consuming};
+  client::Producer producer{world, cluster.cluster_options("probe", timeout), producing};
+  client::Consumer consumer{world, cluster.cluster_options("probe", try_for), consuming};
   for (const PartitionId partition : share) {
-    const std::array assigned{named(run.checks.history().partition(partition))};
+    const std::array assigned{named(model.history.partition(partition))};
     consumer.assign(assigned);
     bool worked = false;
     while (!worked && world.now() < deadline) {
-      worked = works(run, world, producer, consumer, partition, id, std::min(deadline, world.now() + timeout));
+      worked =
+          works(cluster, model, checks, world, producer, consumer, partition, id, std::min(deadline, world.now() + timeout));
       if (!worked) world.sleep_until(world.now() + rest);
     }
-    tell(run.checks.history().partition(partition), worked);
+    tell(model.history.partition(partition), worked);
   }
   consumer.close();
   producer.close(world.now() + try_for);
 }
 
-void sweep(RunContext& run, runtime::World& world, Partitions share, Instant deadline) {
+void sweep(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, runtime::World& world,
+           Partitions share, Instant deadline) {
   client::ConsumerOptions options;
   options.reset = client::OffsetReset::none;
   options.fetch_wait_max = std::chrono::milliseconds{10};
   options.poll_records_max = 100'000;
   options.request_timeout = try_for;
-  client::Consumer consumer{world, run.cluster_options("sweep", try_for), options};
-  client::Admin admin{world, run.cluster_options("sweep", try_for)};
-  Reader reader{run, consumer, nullptr};
+  client::Consumer consumer{world, cluster.cluster_options("sweep", try_for), options};
+  client::Admin admin{world, cluster.cluster_options("sweep", try_for)};
+  Reader reader{cluster, model, checks, impact, consumer, nullptr};
   for (const PartitionId id : share) {
-    if (run.atlas.lost_partitions().contains(id)) continue;  // it may be offline
-    PartitionHistory& history = run.checks.history().partition(id);
-    if (run.checks.tables().has_partition(id) && history.preload().batches == 0) continue;  // it has a final restore instead
+    if (model.atlas.lost_partitions().contains(id)) continue;  // it may be offline
+    PartitionHistory& history = model.history.partition(id);
+    if (cluster.plan.is_table(history.topic()) && history.preload().batches == 0) continue;  // it has a final restore instead
     const client::TopicPartition partition = named(history);
     const auto step_deadline = [&] { return std::min(deadline, world.now() + final_read_stall_max); };
     const auto begin = admin.list_offset(partition, client::OffsetSpec::earliest(), step_deadline());
     const auto end = admin.list_offset(partition, client::OffsetSpec::latest(), step_deadline());
     if (!begin || !end) continue;  // then everything in it counts as gone
-    allow_retention(run, history, begin->offset);
+    allow_retention(cluster, history, begin->offset);
     reader.watch(partition, id);
     consumer.assign(std::array{partition});
     if (!consumer.seek(partition, begin->offset)) continue;
-    const auto from = sweep_one(run, world, consumer, reader, history, end->offset, deadline);
+    const auto from = sweep_one(cluster, model, world, consumer, reader, history, end->offset, deadline);
     if (const CompactedKeys* const keys = history.compacted_keys())
-      run.impact->ledger_of(history.topic(), history.partition())->compacted(keys->replaced());
-    if (from) run.impact->fully_read(id, from->value(), end->offset.value());
+      impact.ledger_of(history.topic(), history.partition())->compacted(keys->replaced());
+    if (from) impact.fully_read(id, from->value(), end->offset.value());
   }
   admin.close();
   consumer.close();
@@ -243,20 +245,12 @@ void share_out(Partitions all, runtime::World& world, std::string_view name, con
 
 }  // namespace
 
-void await_brokers(const RunContext& run, runtime::World& world, Instant deadline) {
-  const auto leaves_one_out = [&](const TopicPlan& topic) { return topic.replication < run.plan.broker_count(); };
-  // Any other topic is refused until all are there.
-  if (!run.plan.outside_clients && std::ranges::none_of(run.plan.topics, leaves_one_out)) return;
-  const auto is_missing = [](const ServerNode& one) { return one.is_current_broker() && !one.serving; };
-  while (std::ranges::any_of(run.servers, is_missing) && world.now() < deadline) world.sleep_until(world.now() + rest);
-  world.sleep_until(world.now() + rest);  // until the others have heard of the last
-}
-
-bool create_declared_topics(RunContext& run, runtime::World& world, Instant deadline, std::string& why) {
-  client::Admin admin{world, run.cluster_options("control", try_for)};
+bool create_declared_topics(const Cluster& cluster, MetadataDurable& metadata, runtime::World& world, Instant deadline,
+                            std::string& why) {
+  client::Admin admin{world, cluster.cluster_options("control", try_for)};
   bool refused = false;
-  for (const TopicPlan& topic : run.plan.topics) {
-    while (!create_topic(run, admin, topic, std::min(deadline, world.now() + try_for), why, refused)) {
+  for (const TopicPlan& topic : cluster.plan.topics) {
+    while (!create_topic(cluster, metadata, admin, topic, std::min(deadline, world.now() + try_for), why, refused)) {
       if (refused || world.now() >= deadline) return false;
       world.sleep_until(world.now() + rest);
     }
@@ -265,34 +259,39 @@ bool create_declared_topics(RunContext& run, runtime::World& world, Instant dead
   return true;
 }
 
-void probe_partitions(RunContext& run, runtime::World& world, std::span<const PartitionId> partitions, Instant deadline,
-                      const OnProbed& tell) {
-  share_out(partitions, world, "probe", [&](Partitions share) { probe(run, world, share, deadline, tell); });
+void probe_partitions(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime::World& world,
+                      std::span<const PartitionId> partitions, Instant deadline, const OnProbed& tell) {
+  share_out(partitions, world, "probe", [&](Partitions share) { probe(cluster, model, checks, world, share, deadline, tell); });
 }
 
-void sweep_partitions(RunContext& run, runtime::World& world, Instant deadline) {
-  share_out(run.partitions, world, "sweep", [&](Partitions share) { sweep(run, world, share, deadline); });
+void sweep_partitions(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, runtime::World& world,
+                      Instant deadline) {
+  share_out(model.partitions, world, "sweep",
+            [&](Partitions share) { sweep(cluster, model, checks, impact, world, share, deadline); });
+}
+
+void list_declared_topics(const Cluster& cluster, MetadataDurable& metadata, runtime::World& world, Instant deadline) {
   deadline = std::min(deadline, world.now() + final_read_stall_max);
-  client::Admin admin{world, run.cluster_options("sweep", try_for)};
+  client::Admin admin{world, cluster.cluster_options("sweep", try_for)};
   auto listed = admin.list_topics(deadline);
   // A broker's metadata fetch can hang for its whole request timeout after the controller lost power.
   const Instant patience = world.now() + (deadline - world.now()) / 2;
   const auto lacks_a_partition = [&](const client::TopicInfo& topic) {
-    return std::ranges::count(run.plan.topics, topic.name, &TopicPlan::name) > 0 &&
-           run.view().partition(topic.name, static_cast<std::int32_t>(topic.partitions.size())).has_value();
+    return std::ranges::count(cluster.plan.topics, topic.name, &TopicPlan::name) > 0 &&
+           cluster.view().partition(topic.name, static_cast<std::int32_t>(topic.partitions.size())).has_value();
   };
   if (listed && std::ranges::any_of(*listed, lacks_a_partition)) {
-    const std::optional<Offset> end = run.metadata_written();
-    while (end && !run.brokers_have_heard(*end) && world.now() < patience) world.sleep_until(world.now() + rest);
+    const std::optional<Offset> end = cluster.metadata_written();
+    while (end && !cluster.brokers_have_heard(*end) && world.now() < patience) world.sleep_until(world.now() + rest);
     listed = admin.list_topics(deadline);
   }
   if (listed) {
-    for (const TopicPlan& topic : run.plan.topics) {
-      if (run.plan.is_outside_topic(topic.name)) continue;
+    for (const TopicPlan& topic : cluster.plan.topics) {
+      if (cluster.plan.is_outside_topic(topic.name)) continue;
       const auto found = std::ranges::find(*listed, topic.name, &client::TopicInfo::name);
       std::optional<std::int32_t> partitions;
       if (found != listed->end()) partitions = static_cast<std::int32_t>(found->partitions.size());
-      run.checks.metadata().listed(topic.name, partitions, run.now());
+      metadata.listed(topic.name, partitions, cluster.now());
     }
   }
   admin.close();

@@ -7,8 +7,9 @@
 #include "client/producer.h"
 #include "harness/engine/client_settings.h"
 #include "harness/engine/client_versions.h"
-#include "harness/engine/workloads.h"
+#include "harness/features/api/history/service_checks.h"
 #include "harness/features/records/producer_churn.h"
+#include "harness/features/records/record_clients.h"
 #include "harness/model/payload.h"
 #include "harness/verdict/impact/meter.h"
 #include "protocol/record_batch.h"
@@ -39,19 +40,23 @@ struct Outstanding {
 
 class ProducerClient final : public client::DeliveryListener {
  public:
-  ProducerClient(RunContext& run, ClientNode& node, runtime::World& world)
-      : run_{run},
+  ProducerClient(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, ClientNode& node,
+                 runtime::World& world)
+      : cluster_{cluster},
+        model_{model},
+        checks_{checks},
+        impact_{impact},
         node_{node},
         world_{world},
-        plan_{run.plan.workloads[node.workload]},
+        plan_{cluster.plan.workloads[node.workload]},
         random_{world.fork_random("workload")},
-        id_{run.next_client++},
-        producer_{world, client_options(run, node), options()} {
-    for (const TopicPlan& topic : run_.plan.topics) {
+        id_{model.next_client++},
+        producer_{world, client_options(cluster, node), options()} {
+    for (const TopicPlan& topic : cluster_.plan.topics) {
       if (topic.name != plan_.topic) continue;
       for (std::int32_t index = 0; index < topic.partitions; ++index) {
-        partitions_.push_back(run_.checks.history().partition_id(topic.name, index));
-        if (effectively_idempotent()) run_.checks.history().partition(partitions_.back()).set_idempotent(id_);
+        partitions_.push_back(model_.history.partition_id(topic.name, index));
+        if (effectively_idempotent()) model_.history.partition(partitions_.back()).set_idempotent(id_);
       }
     }
     payload_.resize(static_cast<std::size_t>(std::max<std::int64_t>(plan_.record_size_max, payload_bytes_min)));
@@ -69,18 +74,18 @@ class ProducerClient final : public client::DeliveryListener {
     count_unsent();
     node_.settle = nullptr;
     for (const ImpactMeter::Stream& stream : streams_) {
-      if (stream.sender != nullptr) stream.sender->outages.close(run_.now());
+      if (stream.sender != nullptr) stream.sender->outages.close(cluster_.now());
     }
   }
 
   void run() {
-    const Instant begin = run_.begun + plan_.start;
+    const Instant begin = cluster_.begun + plan_.start;
     sleep_to(begin);
-    run_.checks.availability().sending(plan_.index, run_.now());
+    checks_.availability().sending(plan_.index, cluster_.now());
     // Clients of one workload take turns instead of sending in step.
     const auto first_interval = static_cast<std::uint64_t>(plan_.interval_after({}).count());
     Duration due{first_interval == 0 ? 0 : static_cast<std::int64_t>(random_.below(first_interval))};
-    const Duration late = run_.now() - begin;  // a restarted client continues the schedule
+    const Duration late = cluster_.now() - begin;  // a restarted client continues the schedule
     const Instant origin = world_.now();
     schedule_start_ = origin - late;
     if (plan_.interval_ns > 0 && plan_.records == 0) uncounted_from_ = late + due;  // with `records`, it sends all in the end
@@ -90,7 +95,7 @@ class ProducerClient final : public client::DeliveryListener {
     if (Duration{plan_.interval_ns} >= tick) tick = {};
     std::optional<ProducerChurn> churn;
     if (plan_.churn_interval > Duration{} && effectively_idempotent()) churn.emplace(world_, producer_, plan_.churn_interval);
-    while (run_.sending && !over() && (plan_.records == 0 || sent < plan_.records)) {
+    while (cluster_.sending && !over() && (plan_.records == 0 || sent < plan_.records)) {
       if (plan_.interval_ns > 0) {
         const Instant next = origin + due;
         if (next > world_.now())
@@ -112,7 +117,7 @@ class ProducerClient final : public client::DeliveryListener {
     }
     count_unsent();
     uncounted_from_.reset();
-    run_.checks.availability().stopped(plan_.index, run_.now());
+    checks_.availability().stopped(plan_.index, cluster_.now());
     static_cast<void>(producer_.flush(world_.now() + plan_.delivery_timeout));
     producer_.close(world_.now() + plan_.request_timeout);
     report_pending();
@@ -124,17 +129,17 @@ class ProducerClient final : public client::DeliveryListener {
     if (record.key > 0) note_key(record, delivery);
     if (!delivery.acknowledged()) {
       if (plan_.churn_interval > Duration{} && !delivery.certainly_not_appended) may_arrive_late(record.partition);
-      run_.impact->failed(record.stream);
-      ++run_.checks.tally().records_failed;
-      ++run_.checks.tally().client_errors;
+      impact_.failed(record.stream);
+      ++model_.tally.records_failed;
+      ++model_.tally.client_errors;
       return;
     }
-    if (run_.healed) node_.goes_on = true;
+    if (cluster_.healed) node_.goes_on = true;
     last_acknowledged_[static_cast<std::size_t>(delivery.partition.value())] = {record.sent, delivery.offset.value()};
-    const Instant now = run_.now();
+    const Instant now = cluster_.now();
     const std::int64_t offset = delivery.offset.value();
-    run_.impact->acknowledged(record.stream, record.sequence, record.bytes,
-                              {now, delivery.broker, offset, delivery.retried && !effectively_idempotent()});
+    impact_.acknowledged(record.stream, record.sequence, record.bytes,
+                         {now, delivery.broker, offset, delivery.retried && !effectively_idempotent()});
     if (pending_.count > 0 && pending_.partition == record.partition && pending_.at == now &&
         pending_.first_sequence + pending_.count == record.sequence && offset >= 0 && survives_ &&
         pending_.base_offset + pending_.count == offset) {
@@ -149,7 +154,7 @@ class ProducerClient final : public client::DeliveryListener {
                           .base_offset = survives_ ? offset : -1,
                           .sent = record.sent,
                           .at = now};
-    run_.checks.availability().acknowledged(plan_.index, now);
+    checks_.availability().acknowledged(plan_.index, now);
   }
 
  private:
@@ -161,7 +166,7 @@ class ProducerClient final : public client::DeliveryListener {
     const Duration elapsed = world_.now() - schedule_start_;
     Duration until = from + catch_up_max < elapsed ? elapsed : from;
     if (plan_.stop) until = std::min(until, *plan_.stop - plan_.start);
-    if (!run_.sending) until = std::min(until, run_.scenario.run.duration - plan_.start);
+    if (!cluster_.sending) until = std::min(until, cluster_.scenario.run.duration - plan_.start);
     std::int64_t records = 0;
     while (from < until) {
       const Duration interval = std::max(plan_.interval_after(from), Duration{1});
@@ -169,17 +174,17 @@ class ProducerClient final : public client::DeliveryListener {
       records += step;
       from += step * interval;
     }
-    run_.impact->unsent(records);
+    impact_.unsent(records);
   }
 
   [[nodiscard]] bool effectively_idempotent() const { return plan_.idempotence && plan_.acks == "all" && plan_.in_flight <= 5; }
 
   [[nodiscard]] client::ProducerOptions options() {
     client::ProducerOptions options = producer_settings(plan_);
-    options.on_error = [&run = run_](const client::Error& error) { run.impact->error("producer", error); };
+    options.on_error = [&impact = impact_](const client::Error& error) { impact.error("producer", error); };
     options.on_sequence_lost = [this](PartitionIndex index, const client::Error& error) { sequence_lost(index, error); };
     // The probes write after the heal.
-    if (is_only_writer()) options.is_first_writer = [&run = run_] { return !run.healed; };
+    if (is_only_writer()) options.is_first_writer = [&cluster = cluster_] { return !cluster.healed; };
     return options;
   }
 
@@ -189,26 +194,27 @@ class ProducerClient final : public client::DeliveryListener {
       return other.index != plan_.index && other.kind != WorkloadKind::consume && other.uses(plan_.topic);
     };
     const auto is_preloaded = [this](const TopicPlan& topic) { return topic.name == plan_.topic && topic.is_preloaded(); };
-    return run_.inspector != nullptr && !run_.plan.outside_clients && plan_.clients == 1 && node_.incarnations == 1 &&
-           std::ranges::none_of(run_.plan.workloads, also_writes) && std::ranges::none_of(run_.plan.topics, is_preloaded);
+    return cluster_.inspector != nullptr && !cluster_.plan.outside_clients && plan_.clients == 1 && node_.incarnations == 1 &&
+           std::ranges::none_of(cluster_.plan.workloads, also_writes) &&
+           std::ranges::none_of(cluster_.plan.topics, is_preloaded);
   }
 
   // Only the permitted loss of the last acknowledged batch explains it, or its deletion before a change of leader.
   void sequence_lost(PartitionIndex index, const client::Error& error) {
-    if (run_.quiet.had_injected_error(node_.node, error.code)) return;
+    if (model_.quiet.had_injected_error(node_.node, error.code)) return;
     const auto at = static_cast<std::size_t>(index.value());
-    const PartitionHistory& history = run_.checks.history().partition(partitions_[at]);
+    const PartitionHistory& history = model_.history.partition(partitions_[at]);
     const auto [sent, offset] = last_acknowledged_[at];
     const bool permitted = history.excused(sent, INT64_MAX - 1) || history.may_have_missed_deleted_record(sent, offset) ||
-                           run_.inspector == nullptr;
-    run_.checks.service().responses->expect(permitted, run_.now(), [&] {
+                           cluster_.inspector == nullptr;
+    Check{checks_.list(), responses_valid_check}.expect(permitted, "sequence_lost", history.subject(), [&] {
       return fmt::format("{} got {} from {} for the batch that follows its last acknowledged one, but no loss is permitted",
                          node_.name, protocol::to_string(error.code), history.name());
     });
   }
 
   void note_key(const Outstanding& record, const client::Delivery& delivery) {
-    const PartitionHistory& history = run_.checks.history().partition(record.partition);
+    const PartitionHistory& history = model_.history.partition(record.partition);
     const std::int64_t offset = delivery.offset.value();
     const bool is_guaranteed = offset >= 0 && survives_ && !history.excused(record.sent, offset);
     if (offset >= 0) history.compacted_keys()->seen(record.key, offset, is_guaranteed);
@@ -218,15 +224,15 @@ class ProducerClient final : public client::DeliveryListener {
 
   // No broker fences an earlier producer id, so its failed batch may be appended after the next producer's records.
   void may_arrive_late(PartitionId partition) {
-    const std::pair batch{partition, run_.now()};
-    if (std::exchange(last_failed_, batch) != batch) run_.checks.history().partition(partition).note_unfenced_producer_id(id_);
+    const std::pair batch{partition, cluster_.now()};
+    if (std::exchange(last_failed_, batch) != batch) model_.history.partition(partition).note_unfenced_producer_id(id_);
   }
 
-  [[nodiscard]] bool over() const { return plan_.stop && run_.now() >= run_.begun + *plan_.stop; }
+  [[nodiscard]] bool over() const { return plan_.stop && cluster_.now() >= cluster_.begun + *plan_.stop; }
 
   void sleep_to(Instant simulated) {
-    while (run_.sending && run_.now() < simulated) {
-      const Duration left = simulated - run_.now();
+    while (cluster_.sending && cluster_.now() < simulated) {
+      const Duration left = simulated - cluster_.now();
       world_.sleep_until(world_.now() + std::min<Duration>(left, std::chrono::milliseconds{500}));
     }
   }
@@ -255,7 +261,7 @@ class ProducerClient final : public client::DeliveryListener {
     const auto size = static_cast<std::size_t>(std::max<std::int64_t>(payload_bytes_min, plan_.record_size.draw(random_)));
     const std::size_t chosen = choose_partition(key, size);
     const PartitionId partition = partitions_[chosen];
-    PartitionHistory& history = run_.checks.history().partition(partition);
+    PartitionHistory& history = model_.history.partition(partition);
     const std::int64_t now_ms = to_ms(world_.wall_now());
     const RecordTag tag{.workload = static_cast<std::uint16_t>(plan_.index),
                         .client = id_,
@@ -288,33 +294,36 @@ class ProducerClient final : public client::DeliveryListener {
       free_.pop_back();
     }
     ImpactMeter::Stream& stream = streams_[chosen];
-    if (stream.sender == nullptr) stream = run_.impact->open_stream(partition, id_, plan_);
-    outstanding_[slot] = {partition, tag.sequence, run_.now(), stream, std::ssize(payload)};
+    if (stream.sender == nullptr) stream = impact_.open_stream(partition, id_, plan_);
+    outstanding_[slot] = {partition, tag.sequence, cluster_.now(), stream, std::ssize(payload)};
     CompactedKeys* const keys = history.compacted_keys();
     if (keys != nullptr) {
       outstanding_[slot].key = key;
       keys->sent(key);
     }
-    run_.impact->sent(stream);
-    ++run_.checks.tally().records_sent;
+    impact_.sent(stream);
+    ++model_.tally.records_sent;
     const auto sent = producer_.send(record, this, slot);
     if (sent) return;
     if (keys != nullptr) keys->resolved(key);
-    run_.impact->error("producer", sent.error());
-    run_.impact->failed(stream);
+    impact_.error("producer", sent.error());
+    impact_.failed(stream);
     free_.push_back(slot);
-    ++run_.checks.tally().records_failed;
-    ++run_.checks.tally().client_errors;
+    ++model_.tally.records_failed;
+    ++model_.tally.client_errors;
     if (plan_.interval_ns == 0) world_.sleep_until(world_.now() + std::chrono::milliseconds{10});
   }
 
   void report_pending() {
     if (pending_.count == 0) return;
     const AckedBatch batch = std::exchange(pending_, AckedBatch{});
-    run_.checks.acked(batch);
+    checks_.acked(batch);
   }
 
-  RunContext& run_;
+  Cluster& cluster_;
+  ClusterModel& model_;
+  HistoryChecks& checks_;
+  ImpactMeter& impact_;
   ClientNode& node_;
   runtime::World& world_;
   const WorkloadPlan& plan_;
@@ -330,7 +339,7 @@ class ProducerClient final : public client::DeliveryListener {
   std::vector<protocol::RecordHeader> headers_;
   ByteBuffer payload_;
   // With acks=1 a record that its leader alone holds may be lost with it, and its offset given to another.
-  bool survives_ = plan_.acks != "1" || run_.plan.replication_of(plan_.topic) == 1;
+  bool survives_ = plan_.acks != "1" || cluster_.plan.replication_of(plan_.topic) == 1;
   AckedBatch pending_;
   Instant schedule_start_{};                // the start of the workload, on the client's clock
   std::optional<Duration> uncounted_from_;  // the records due before this time were sent or counted as unsent
@@ -343,8 +352,9 @@ class ProducerClient final : public client::DeliveryListener {
 
 }  // namespace
 
-void run_producer(RunContext& run, ClientNode& client, runtime::World& world) {
-  ProducerClient producer{run, client, world};
+void run_producer(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, ClientNode& client,
+                  runtime::World& world) {
+  ProducerClient producer{cluster, model, checks, impact, client, world};
   producer.run();
 }
 

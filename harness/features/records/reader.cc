@@ -4,15 +4,23 @@
 
 #include <algorithm>
 
+#include "harness/features/api/history/service_checks.h"
 #include "harness/verdict/impact/meter.h"
 
 namespace squall::scenarios {
 
-Reader::Reader(RunContext& run, client::Consumer& consumer, const ClientNode* node)
-    : run_{run}, consumer_{consumer}, node_{node}, sweep_{node == nullptr} {
-  consumer.stamp_fetches_by([&run] { return run.now(); });
+Reader::Reader(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, client::Consumer& consumer,
+               const ClientNode* node)
+    : cluster_{cluster},
+      model_{model},
+      checks_{checks},
+      impact_{impact},
+      consumer_{consumer},
+      node_{node},
+      sweep_{node == nullptr} {
+  consumer.stamp_fetches_by([&cluster] { return cluster.now(); });
   if (sweep_) return;
-  meter_ = &run.impact->consumer(run.plan.workloads[node->workload]);
+  meter_ = &impact.consumer(cluster.plan.workloads[node->workload]);
   member_ = &meter_->member(node->name);
   member_->client = &consumer;
   member_->busy = false;
@@ -24,8 +32,8 @@ Reader::~Reader() {
 
 void Reader::watch(const client::TopicPartition& partition, PartitionId id) {
   Watched watched{.id = id,
-                  .create_time = run_.plan.keeps_create_time(partition.topic),
-                  .replicated = run_.plan.replication_of(partition.topic) > 1,
+                  .create_time = cluster_.plan.keeps_create_time(partition.topic),
+                  .replicated = cluster_.plan.replication_of(partition.topic) > 1,
                   .session = {}};
   watched_[partition] = std::move(watched);
 }
@@ -35,26 +43,27 @@ void Reader::moved(const client::TopicPartition& partition) {
   session.position = -1;
   session.last.clear();
   const auto position = consumer_.position(partition);
-  if (meter_ != nullptr && position) meter_->seeked(partition, position->value(), run_.now());
+  if (meter_ != nullptr && position) meter_->seeked(partition, position->value(), cluster_.now());
 }
 
 void Reader::thrown_out(const client::TopicPartition& partition) {
-  if (!sweep_ && run_.quiet.had_injected_error(node_->node, protocol::ErrorCode::offset_out_of_range)) return moved(partition);
+  if (!sweep_ && model_.quiet.had_injected_error(node_->node, protocol::ErrorCode::offset_out_of_range))
+    return moved(partition);
   Watched& watched = watched_.at(partition);
   const auto start = consumer_.position(partition);
-  if (start) run_.impact->saw_log_start(watched.id, start->value());
-  run_.checks.thrown_out({.partition = watched.id,
-                          .position = watched.session.position,
-                          .log_start = start ? start->value() : -1,
-                          .begun = watched.session.begun,
-                          .at = run_.now()});
+  if (start) impact_.saw_log_start(watched.id, start->value());
+  checks_.thrown_out({.partition = watched.id,
+                      .position = watched.session.position,
+                      .log_start = start ? start->value() : -1,
+                      .begun = watched.session.begun,
+                      .at = cluster_.now()});
   moved(partition);
 }
 
 Offset Reader::first_offset(const client::TopicPartition& partition) const {
-  const WorkloadPlan& workload = run_.plan.workloads[node_->workload];
+  const WorkloadPlan& workload = cluster_.plan.workloads[node_->workload];
   if (!workload.from_earliest || workload.reads_preload) return Offset{0};
-  return Offset{run_.checks.history().partition(watched_.at(partition).id).preload().end()};
+  return Offset{model_.history.partition(watched_.at(partition).id).preload().end()};
 }
 
 std::uint64_t Reader::seen(const client::TopicPartition& partition) const { return watched_.at(partition).seen; }
@@ -62,11 +71,11 @@ std::uint64_t Reader::seen(const client::TopicPartition& partition) const { retu
 // A leader that truncates below its high watermark may overwrite records that it is still sending.
 void Reader::met_corruption(const client::TopicPartition& partition) {
   const Watched& watched = watched_.at(partition);
-  const PartitionHistory& history = run_.checks.history().partition(watched.id);
-  const bool explained = run_.atlas.was_damaged_anywhere(fmt::format("{}-{}", history.topic(), history.partition())) ||
-                         run_.atlas.controller_wiped() || run_.quiet.had_disk_errors() ||
+  const PartitionHistory& history = model_.history.partition(watched.id);
+  const bool explained = model_.atlas.was_damaged_anywhere(fmt::format("{}-{}", history.topic(), history.partition())) ||
+                         model_.atlas.controller_wiped() || model_.quiet.had_disk_errors() ||
                          (!sweep_ && history.excused(watched.session.begun, INT64_MAX - 1));
-  run_.checks.service().responses->expect(explained, run_.now(), [&] {
+  Check{checks_.list(), responses_valid_check}.expect(explained, "corrupt_batch", history.subject(), [&] {
     return fmt::format("a consumer received a corrupt batch of {}, but no fault has corrupted a disk", history.name());
   });
 }
@@ -87,14 +96,14 @@ void Reader::observe_run(std::span<const client::ConsumedRecord> records) {
   batch_.clear();
   for (const client::ConsumedRecord& record : records) {
     ObservedRecord observed{.offset = record.record.offset.value(), .timestamp_ms = record.record.timestamp_ms, .tag = {}};
-    run_.checks.identify(watched.id, record.record.value.value_or(ByteView{}), observed);
+    checks_.identify(watched.id, record.record.value.value_or(ByteView{}), observed);
     batch_.push_back(observed);
   }
   watched.seen += batch_.size();
   const client::LeaderNews& news = *records.front().news;
   const bool may_be_new_leader = news.leader_epoch == no_epoch || news.leader_epoch != watched.told_in;
   // As in Kafka, a broker reports a new log start before it is durable. Only an acknowledged deletion must survive a restart.
-  const PartitionHistory& history = run_.checks.history().partition(watched.id);
+  const PartitionHistory& history = model_.history.partition(watched.id);
   if (may_be_new_leader && !history.deleted(records.front().fetch_sent, watched.session.log_start - 1)) {
     watched.session.log_start = -1;
   }
@@ -104,17 +113,17 @@ void Reader::observe_run(std::span<const client::ConsumedRecord> records) {
     watched.session.log_start = -1;
   }
   watched.told_in = news.leader_epoch;
-  if (news.log_start) run_.impact->saw_log_start(watched.id, news.log_start->value());
-  run_.checks.read({.partition = watched.id,
-                    .records = batch_,
-                    .session = &watched.session,
-                    .begun = records.front().fetch_sent,
-                    .at = run_.now(),
-                    .high_watermark = news.high_watermark ? news.high_watermark->value() : -1,
-                    .log_start = news.log_start ? news.log_start->value() : -1,
-                    .create_time = watched.create_time,
-                    .sweep = sweep_});
-  if (CompactedKeys* const keys = run_.checks.history().partition(watched.id).compacted_keys()) {
+  if (news.log_start) impact_.saw_log_start(watched.id, news.log_start->value());
+  checks_.read({.partition = watched.id,
+                .records = batch_,
+                .session = &watched.session,
+                .begun = records.front().fetch_sent,
+                .at = cluster_.now(),
+                .high_watermark = news.high_watermark ? news.high_watermark->value() : -1,
+                .log_start = news.log_start ? news.log_start->value() : -1,
+                .create_time = watched.create_time,
+                .sweep = sweep_});
+  if (CompactedKeys* const keys = model_.history.partition(watched.id).compacted_keys()) {
     for (std::size_t at = 0; at < records.size(); ++at) {
       const ByteView key = records[at].record.key.value_or(ByteView{});
       if (key.size() != sizeof(std::int64_t) || batch_[at].state != TagState::intact) continue;  // no workload's record
@@ -123,7 +132,7 @@ void Reader::observe_run(std::span<const client::ConsumedRecord> records) {
       keys->seen(load_be<std::int64_t>(key.data()), offset, !history.excused(records[at].fetch_sent, offset));
     }
   }
-  const std::int64_t of_workloads = run_.impact->read(meter_, partition, watched.id, batch_);
+  const std::int64_t of_workloads = impact_.read(meter_, partition, watched.id, batch_);
   if (member_ != nullptr) member_->records += of_workloads;
 }
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "client/consumer.h"
-#include "harness/engine/context.h"
+#include "harness/features/records/record_clients.h"
 #include "harness/verdict/impact/consumer_meter.h"
 
 namespace squall::scenarios {
@@ -14,7 +14,8 @@ namespace squall::scenarios {
 class Reader {
  public:
   // `node` runs a consume workload; null for the final read.
-  Reader(RunContext& run, client::Consumer& consumer, const ClientNode* node);
+  Reader(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, client::Consumer& consumer,
+         const ClientNode* node);
   ~Reader();
   Reader(const Reader&) = delete;
   Reader& operator=(const Reader&) = delete;
@@ -47,7 +48,10 @@ class Reader {
   };
   void observe_run(std::span<const client::ConsumedRecord> records);
 
-  RunContext& run_;
+  Cluster& cluster_;
+  ClusterModel& model_;
+  HistoryChecks& checks_;
+  ImpactMeter& impact_;
   client::Consumer& consumer_;
   const ClientNode* node_;
   bool sweep_;

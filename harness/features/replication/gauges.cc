@@ -1,10 +1,14 @@
 #include "harness/features/replication/gauges.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <map>
 #include <utility>
 
 #include "broker/config/config.h"
-#include "harness/features/replication/cluster_bounds.h"
+#include "harness/features/groups/group_watch.h"
+#include "harness/features/replication/rebuild_meter.h"
 #include "harness/features/replication/resource_meter.h"
 #include "harness/verdict/impact/meter.h"
 
@@ -28,39 +32,95 @@ std::vector<std::size_t> min_isr_of_topics(const Plan& plan) {
   return values;
 }
 
-Duration broker_session_timeout(const RunContext& run) {
-  if (run.servers.empty()) return Duration::max();
-  return run.servers.back().config->milliseconds(run.znodes_decide ? "zookeeper.session.timeout.ms"
-                                                                   : "broker.session.timeout.ms");
+Duration broker_session_timeout(const Cluster& cluster) {
+  if (cluster.servers.empty()) return Duration::max();
+  return cluster.servers.back().config->milliseconds(cluster.znodes_decide ? "zookeeper.session.timeout.ms"
+                                                                           : "broker.session.timeout.ms");
+}
+
+// This and the next function return whether a bounded time is still running, so that its bound is undecided.
+bool check_replication_bounds(const ImpactBounds& bounds, ImpactMeter& impact, const PartitionHealth& health) {
+  if (!bounds.under_replicated_max && !bounds.below_min_isr_max && !bounds.leader_imbalance_max) return false;
+  bool is_undecided = false;
+  const auto check = [&](std::string_view key, const std::optional<Value>& bound, const DegradedTime& time,
+                         std::string_view state) {
+    if (!bound) return;
+    if (time.longest.count() <= bound->least()) {
+      is_undecided = is_undecided || time.partitions_left > 0;
+      return;
+    }
+    impact.breach(key,
+                  fmt::format("{} {} {}, but {} is {}", time.partition, state, show(time.longest), key, bound->to_string()));
+  };
+  const ReplicationImpact times = health.times();
+  check("under_replicated_max", bounds.under_replicated_max, times.under_replicated, "was under-replicated for");
+  check("below_min_isr_max", bounds.below_min_isr_max, times.below_min_isr, "was below min.insync.replicas for");
+  check("leader_imbalance_max", bounds.leader_imbalance_max, times.leader_imbalance,
+        "lacked its preferred leader after an imbalance of");
+  return is_undecided;
+}
+
+bool check_rebuild_bound(const ImpactBounds& bounds, ImpactMeter& impact, const RebuildMeter& rebuilds) {
+  const auto& bound = bounds.rebuild_max;
+  if (!bound) return false;
+  const auto [time, broker] = rebuilds.longest();
+  if (time.count() <= bound->least()) return rebuilds.has_unfinished();
+  impact.breach("rebuild_max", fmt::format("the rebuild of {} has taken {}, but rebuild_max is {}", broker_name(broker),
+                                           show(time), bound->to_string()));
+  return false;
+}
+
+void check_resource_bounds(const ImpactBounds& bounds, ImpactMeter& impact, const std::vector<ResourcePeaks>& brokers) {
+  using Figure = std::int64_t ResourcePeaks::*;
+  const auto check = [&](std::string_view key, const std::optional<Value>& bound, std::string_view what, Figure amount,
+                         Figure share, std::string_view suffix) {
+    if (!bound || brokers.empty()) return;
+    const Figure figure = bound->unit() == Unit::probability ? share : amount;
+    const ResourcePeaks& worst = *std::ranges::max_element(brokers, {}, figure);
+    if (worst.*figure <= bound->least()) return;
+    const auto shown = [&](std::int64_t value) {
+      return bound->unit() == Unit::bytes ? show_size(value).append(suffix) : show_quantity(value, bound->unit());
+    };
+    impact.breach(key, fmt::format("{} of broker-{} reached {}, but {} is {}", what, worst.broker, shown(worst.*figure), key,
+                                   shown(bound->least())));
+  };
+  using Peaks = ResourcePeaks;
+  check("disk_space_max", bounds.disk_space_max, "the used disk space", &Peaks::disk_bytes, &Peaks::disk_space_share, "");
+  check("disk_load_max", bounds.disk_load_max, "the disk load", &Peaks::disk_bytes_per_second, &Peaks::disk_busy_share, "/s");
+  check("network_load_max", bounds.network_load_max, "the network load", &Peaks::network_bytes_per_second,
+        &Peaks::network_busy_share, "/s");
+  check("producer_ids_max", bounds.producer_ids_max, "the producer id count", &Peaks::producer_ids, &Peaks::producer_ids, "");
 }
 
 }  // namespace
 
-Gauges::Gauges(RunContext& run, const GroupWatch& groups)
-    : run_{run},
+Gauges::Gauges(const Cluster& cluster, const Tally& tally, ImpactMeter& impact, const GroupWatch& groups)
+    : cluster_{cluster},
+      tally_{tally},
+      impact_{impact},
       groups_{groups},
-      health_{topics_of(run.plan), min_isr_of_topics(run.plan), broker_session_timeout(run)},
-      series_{run.now()},
-      acknowledged_{run.checks.tally().records_acked} {
-  if (run.inspector != nullptr && run.plan.has_brokers()) {
-    rebuilds_ = std::make_unique<RebuildMeter>(run);
-    resources_ = std::make_unique<ResourceMeter>(run);
+      health_{topics_of(cluster.plan), min_isr_of_topics(cluster.plan), broker_session_timeout(cluster)},
+      series_{cluster.now()},
+      acknowledged_{tally_.records_acked} {
+  if (cluster.inspector != nullptr && cluster.plan.has_brokers()) {
+    rebuilds_ = std::make_unique<RebuildMeter>(cluster);
+    resources_ = std::make_unique<ResourceMeter>(cluster);
   }
-  run.impact->measure_cluster_with([this] { return finished_ ? *finished_ : measure_last(); });
+  impact_.measure_cluster_with([this] { return finished_ ? *finished_ : measure_last(); });
 }
 
 Gauges::~Gauges() = default;
 
 void Gauges::finish() {
   finished_ = measure_last();
-  check_resource_bounds(run_, finished_->resources);
+  check_resource_bounds(cluster_.scenario.expect.impact, impact_, finished_->resources);
 }
 
 ClusterImpact Gauges::measure_last() {
   ClusterImpact cluster;
-  if (has_seen_metadata_ && !run_.plan.topics.empty()) cluster.replication = health_.times();
+  if (has_seen_metadata_ && !cluster_.plan.topics.empty()) cluster.replication = health_.times();
   if (rebuilds_ == nullptr) return cluster;
-  if (run_.inspector != nullptr) {  // null after a failed assert
+  if (cluster_.inspector != nullptr) {  // null after a failed assert
     rebuilds_->measure();
     resources_->finish();
   }
@@ -70,33 +130,33 @@ ClusterImpact Gauges::measure_last() {
 }
 
 void Gauges::sample() {
-  const std::uint64_t acknowledged = run_.checks.tally().records_acked;
+  const std::uint64_t acknowledged = tally_.records_acked;
   const std::uint64_t more = acknowledged - std::exchange(acknowledged_, acknowledged);
-  series_.tell("acknowledged", "", Joined::summed, static_cast<std::int64_t>(more), run_.now());
+  series_.tell("acknowledged", "", Joined::summed, static_cast<std::int64_t>(more), cluster_.now());
   look_at_partitions();
-  if (groups_.has_groups()) series_.tell("rebalancing", "", Joined::highest, groups_.restless(), run_.now());
-  run_.impact->sample(series_);
+  if (groups_.has_groups()) series_.tell("rebalancing", "", Joined::highest, groups_.restless(), cluster_.now());
+  impact_.sample(series_);
 }
 
 void Gauges::look_at_partitions() {
   std::vector<NodeId> up;
-  for (const ServerNode& server : run_.servers) {
-    if (run_.is_up(server) && server.serving) up.push_back(server.plan->id);
+  for (const ServerNode& server : cluster_.servers) {
+    if (cluster_.is_up(server) && server.serving) up.push_back(server.plan->id);
   }
-  auto image = run_.newest_image();
+  auto image = cluster_.newest_image();
   has_seen_metadata_ = has_seen_metadata_ || image != nullptr;
-  health_.look(image.get(), up, run_.now());
-  series_.tell("without leader", "", Joined::highest, static_cast<std::int64_t>(health_.without_leader()), run_.now());
-  series_.tell("under-replicated", "", Joined::highest, static_cast<std::int64_t>(health_.under_replicated()), run_.now());
-  series_.tell("below min ISR", "", Joined::highest, static_cast<std::int64_t>(health_.below_min_isr()), run_.now());
+  health_.look(image.get(), up, cluster_.now());
+  series_.tell("without leader", "", Joined::highest, static_cast<std::int64_t>(health_.without_leader()), cluster_.now());
+  series_.tell("under-replicated", "", Joined::highest, static_cast<std::int64_t>(health_.under_replicated()), cluster_.now());
+  series_.tell("below min ISR", "", Joined::highest, static_cast<std::int64_t>(health_.below_min_isr()), cluster_.now());
   series_.tell("without preferred leader", "", Joined::highest, static_cast<std::int64_t>(health_.without_preferred_leader()),
-               run_.now());
+               cluster_.now());
   if (finished_) return;
-  has_undecided_bound_ = check_replication_bounds(run_, health_);
+  has_undecided_bound_ = check_replication_bounds(cluster_.scenario.expect.impact, impact_, health_);
   if (rebuilds_ == nullptr) return;
   rebuilds_->sample(std::move(image), series_);
-  if (check_rebuild_bound(run_, *rebuilds_)) has_undecided_bound_ = true;
-  if (resources_->sample(series_)) check_resource_bounds(run_, resources_->peaks());
+  if (check_rebuild_bound(cluster_.scenario.expect.impact, impact_, *rebuilds_)) has_undecided_bound_ = true;
+  if (resources_->sample(series_)) check_resource_bounds(cluster_.scenario.expect.impact, impact_, resources_->peaks());
 }
 
 }  // namespace squall::scenarios

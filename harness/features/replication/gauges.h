@@ -5,20 +5,22 @@
 #include <memory>
 #include <optional>
 
-#include "harness/engine/context.h"
-#include "harness/features/groups/group_watch.h"
+#include "harness/engine/cluster.h"
 #include "harness/features/replication/partition_health.h"
+#include "harness/model/tally.h"
 #include "harness/verdict/series.h"
 
 namespace squall::scenarios {
 
+class GroupWatch;
+class ImpactMeter;
 class RebuildMeter;
 class ResourceMeter;
 
 class Gauges {
  public:
   // The workloads begin now.
-  Gauges(RunContext& run, const GroupWatch& groups);
+  Gauges(const Cluster& cluster, const Tally& tally, ImpactMeter& impact, const GroupWatch& groups);
   ~Gauges();
   Gauges(const Gauges&) = delete;
   Gauges& operator=(const Gauges&) = delete;
@@ -42,7 +44,9 @@ class Gauges {
   void look_at_partitions();
   [[nodiscard]] ClusterImpact measure_last();
 
-  RunContext& run_;
+  const Cluster& cluster_;
+  const Tally& tally_;
+  ImpactMeter& impact_;
   const GroupWatch& groups_;
   PartitionHealth health_;
   SeriesSet series_;

@@ -32,9 +32,9 @@ bool is_assigned(const raft::MetadataImage& image, const LaggingReplicas::Name& 
 
 }  // namespace
 
-RebuildMeter::RebuildMeter(const RunContext& run) : run_{run}, throttles_{run} {
-  for (const ServerNode& server : run.servers) served_in_.push_back(run.target.incarnation(server.node));
-  const broker::BrokerConfig& config = *run.servers.front().config;
+RebuildMeter::RebuildMeter(const Cluster& cluster) : cluster_{cluster}, throttles_{cluster} {
+  for (const ServerNode& server : cluster.servers) served_in_.push_back(cluster.target.incarnation(server.node));
+  const broker::BrokerConfig& config = *cluster.servers.front().config;
   const std::int64_t seconds =
       config.integer("replication.quota.window.num") * config.integer("replication.quota.window.size.seconds");
   window_ = std::max<Duration>(window_, 3 * std::chrono::seconds{std::min<std::int64_t>(seconds, 3'600)});
@@ -43,33 +43,33 @@ RebuildMeter::RebuildMeter(const RunContext& run) : run_{run}, throttles_{run} {
 // A broker fetches while it starts, before it is unfenced. One that is fenced later is cut off or shutting down.
 bool RebuildMeter::can_copy(const ServerNode& server, const std::set<Name>& lagging) const {
   const NodeId id = server.plan->id;
-  const bool is_starting = served_in_[server.node] != run_.target.incarnation(server.node);
-  if (!run_.is_up(server) || !(is_starting || (server.serving && lagging_.image().is_active(id)))) return false;
+  const bool is_starting = served_in_[server.node] != cluster_.target.incarnation(server.node);
+  if (!cluster_.is_up(server) || !(is_starting || (server.serving && lagging_.image().is_active(id)))) return false;
   return std::ranges::any_of(lagging, [&](const Name& name) {
     return throttles_.log_of(id, name.first, name.second) && lagging_.leader_of(name) != no_node;
   });
 }
 
 void RebuildMeter::begin(const ServerNode& server) {
-  const Duration round_trip = run_.target.hardware_costs().value_or(HardwareCosts{}).round_trip;
-  const std::int64_t fetch_bytes = server.config->integer("replica.fetch.max.bytes") * run_.plan.scale;
+  const Duration round_trip = cluster_.target.hardware_costs().value_or(HardwareCosts{}).round_trip;
+  const std::int64_t fetch_bytes = server.config->integer("replica.fetch.max.bytes") * cluster_.plan.scale;
   open_.emplace(server.plan->id,
-                Open{{.broker = server.plan->id.value(), .begin = run_.now()},
+                Open{{.broker = server.plan->id.value(), .begin = cluster_.now()},
                      {.follower = server.plan->id, .round_trip_rate = rate_per_second(fetch_bytes, round_trip)}});
 }
 
 void RebuildMeter::sample(std::shared_ptr<const raft::MetadataImage> image, SeriesSet& series) {
   lagging_.update(std::move(image));
-  bool is_due = run_.now() >= next_measurement_;
-  for (const ServerNode& server : run_.servers) {
-    if (server.serving) served_in_[server.node] = run_.target.incarnation(server.node);
+  bool is_due = cluster_.now() >= next_measurement_;
+  for (const ServerNode& server : cluster_.servers) {
+    if (server.serving) served_in_[server.node] = cluster_.target.incarnation(server.node);
     const auto lagging = lagging_.by_broker().find(server.plan->id);
     const bool lags = lagging != lagging_.by_broker().end();
     // A rebuild has not really started if it loses its disk or all its leaders at once, as when the disks are full.
     const auto has_leader = [this](const Name& name) { return lagging_.leader_of(name) != no_node; };
     if (lags && ((server.dir_failed && !server.serving) || std::ranges::none_of(lagging->second, has_leader))) {
       const auto open = open_.find(server.plan->id);
-      if (open != open_.end() && run_.now() - open->second.figures.begin < false_start_max) open_.erase(open);
+      if (open != open_.end() && cluster_.now() - open->second.figures.begin < false_start_max) open_.erase(open);
       continue;
     }
     if (lags == open_.contains(server.plan->id) || (lags && !can_copy(server, lagging->second))) continue;
@@ -79,17 +79,17 @@ void RebuildMeter::sample(std::shared_ptr<const raft::MetadataImage> image, Seri
   if (is_due) measure();
   std::int64_t bytes_left = 0;
   for (const auto& [id, open] : open_) bytes_left += open.figures.bytes_left;
-  series.tell("rebuild backlog MB", "", Joined::highest, bytes_left / 1'000'000, run_.now());
+  series.tell("rebuild backlog MB", "", Joined::highest, bytes_left / 1'000'000, cluster_.now());
 }
 
 void RebuildMeter::watch_closely() {
-  watched_since_ = run_.now();
+  watched_since_ = cluster_.now();
   measure();
 }
 
 void RebuildMeter::measure() {
   if (open_.empty()) return;
-  const Instant now = run_.now();
+  const Instant now = cluster_.now();
   std::int64_t logs_read = throttles_.measure(lagging_.image());
   const auto brokers = std::make_shared<const std::map<NodeId, BrokerWork>>(throttles_.brokers());
   Instant newest = watched_since_;
@@ -126,7 +126,7 @@ void RebuildMeter::measure_replicas(Open& open) {
   figures.replicas = std::max<std::int64_t>(figures.replicas, std::ssize(open.replicas));
   std::erase_if(open.replicas, [&](const auto& one) { return !lagging.contains(one.first); });
   figures.replicas_left = std::ssize(open.replicas);
-  figures.until = run_.now();
+  figures.until = cluster_.now();
   figures.bytes_left = 0;
   for (const auto& [name, replica] : open.replicas) figures.bytes_left += replica.bytes_left;
 }
@@ -138,13 +138,13 @@ void RebuildMeter::measure_replica(Open& open, const Name& name, Replica& replic
   if (!log) return;
   const std::int64_t copied = bytes_between(std::exchange(replica.log, log).value_or(*log), *log);
   open.figures.bytes_copied += copied;
-  if (copied > 0) replica.advanced = run_.now();
+  if (copied > 0) replica.advanced = cluster_.now();
   const NodeId leader = lagging_.leader_of(name);
   const std::optional<LogExtent> source = throttles_.log_of(leader, name.first, name.second);
   if (!source) return;
   replica.leader_end = source->end;
   replica.bytes_left = bytes_between(*log, *source);
-  if (!leader_end_before || log->end < *leader_end_before) replica.behind = run_.now();
+  if (!leader_end_before || log->end < *leader_end_before) replica.behind = cluster_.now();
   const bool as_follower = throttles_.throttles_follower(name, route.follower);
   const bool as_leader = throttles_.throttles_leader(name, leader);
   replica.is_throttled = as_follower || as_leader;
@@ -182,7 +182,7 @@ void RebuildMeter::keep_finished(const Rebuild& rebuild) {
 
 LimitedRebuilds RebuildMeter::limited() {
   measure();
-  const Instant from = run_.now() - window_;
+  const Instant from = cluster_.now() - window_;
   LimitedRebuilds result;
   std::set<std::pair<NodeId, Name>> covered;
   for (const auto& [id, open] : open_) {
@@ -215,7 +215,7 @@ LimitedRebuilds RebuildMeter::limited() {
 
 std::pair<Duration, NodeId> RebuildMeter::longest() const {
   std::pair<Duration, NodeId> longest = longest_finished_;
-  for (const auto& [id, open] : open_) longest = std::max(longest, std::pair{run_.now() - open.figures.begin, id});
+  for (const auto& [id, open] : open_) longest = std::max(longest, std::pair{cluster_.now() - open.figures.begin, id});
   return longest;
 }
 

@@ -24,7 +24,7 @@ struct LimitedRebuilds {
 
 class RebuildMeter {
  public:
-  explicit RebuildMeter(const RunContext& run);
+  explicit RebuildMeter(const Cluster& cluster);
 
   // `image` is the newest, or null.
   void sample(std::shared_ptr<const raft::MetadataImage> image, SeriesSet& series);
@@ -66,7 +66,7 @@ class RebuildMeter {
   [[nodiscard]] Rebuild figures_of(const Open& open) const;
   void keep_finished(const Rebuild& rebuild);
 
-  const RunContext& run_;
+  const Cluster& cluster_;
   LaggingReplicas lagging_;
   ThrottleMeter throttles_;
   Duration window_ = std::chrono::seconds{30};

@@ -9,13 +9,13 @@ namespace {
 void raise_peak(std::int64_t& peak, std::int64_t value) { peak = std::max(peak, value); }
 
 // Scaling divides the rate of churn, but keeps every long-lived producer. Those are assumed to write to all partitions.
-ProducerStateSize real_producer_state(const RunContext& run, const ServerInspector& process) {
+ProducerStateSize real_producer_state(const Cluster& cluster, const ServerInspector& process) {
   const ProducerStateSize state = process.producer_state();
   const auto churns = [](const WorkloadPlan& one) { return one.churn_interval > Duration{}; };
-  if (run.plan.scale == 1 || std::ranges::none_of(run.plan.workloads, churns)) return state;
+  if (cluster.plan.scale == 1 || std::ranges::none_of(cluster.plan.workloads, churns)) return state;
   std::map<std::string_view, std::int64_t> per_replica;
-  for (const TopicPlan& topic : run.plan.topics) per_replica[topic.name] = run.healed ? 1 : 0;  // the run's own probe
-  for (const WorkloadPlan& one : run.plan.workloads) {
+  for (const TopicPlan& topic : cluster.plan.topics) per_replica[topic.name] = cluster.healed ? 1 : 0;  // the run's own probe
+  for (const WorkloadPlan& one : cluster.plan.workloads) {
     const bool has_id =
         (one.kind == WorkloadKind::produce && one.idempotence) || one.table || one.kind == WorkloadKind::transactions;
     if (has_id && !churns(one)) per_replica[one.topic] += static_cast<std::int64_t>(one.clients);
@@ -24,7 +24,7 @@ ProducerStateSize real_producer_state(const RunContext& run, const ServerInspect
   for (const ReplicaStatus& replica : process.replicas()) {
     if (const auto found = per_replica.find(replica.topic); found != per_replica.end()) churned -= found->second;
   }
-  const std::int64_t entries = state.entries + std::max<std::int64_t>(0, churned) * (run.plan.scale - 1);
+  const std::int64_t entries = state.entries + std::max<std::int64_t>(0, churned) * (cluster.plan.scale - 1);
   return {state.replicas, entries, in_proportion(state.bytes, entries, state.entries)};
 }
 
@@ -54,10 +54,11 @@ std::int64_t DeviceLoad::busy_share(Duration least) const {
                        std::max(least, done_.back().at - done_.front().at).count());
 }
 
-ResourceMeter::ResourceMeter(const RunContext& run) : run_{run}, begun_{run.now()}, next_load_{begun_}, next_sizes_{begun_} {
-  for (const ServerNode& server : run.servers) {
+ResourceMeter::ResourceMeter(const Cluster& cluster)
+    : cluster_{cluster}, begun_{cluster.now()}, next_load_{begun_}, next_sizes_{begun_} {
+  for (const ServerNode& server : cluster.servers) {
     if (!server.plan->is_broker) continue;
-    const MachineWork work = run.inspector->machine_work(server.node);
+    const MachineWork work = cluster.inspector->machine_work(server.node);
     brokers_.push_back({server.node, {work.network_in, begun_}, {work.network_out, begun_}});
     for (const MachineWork::Device& disk : work.disks) brokers_.back().disks.emplace_back(disk, begun_);
     peaks_.push_back({.broker = server.plan->id.value()});
@@ -65,7 +66,7 @@ ResourceMeter::ResourceMeter(const RunContext& run) : run_{run}, begun_{run.now(
 }
 
 bool ResourceMeter::sample(SeriesSet& series) {
-  const Instant now = run_.now();
+  const Instant now = cluster_.now();
   if (now < next_load_) return false;
   next_load_ = now + std::chrono::seconds{1};
   measure_load(DeviceLoad::window);
@@ -79,17 +80,17 @@ bool ResourceMeter::sample(SeriesSet& series) {
 }
 
 void ResourceMeter::finish() {
-  measure_load(std::min(DeviceLoad::window, run_.now() - begun_));
+  measure_load(std::min(DeviceLoad::window, cluster_.now() - begun_));
   measure_sizes();
 }
 
 void ResourceMeter::measure_load(Duration least) {
-  const Instant now = run_.now();
+  const Instant now = cluster_.now();
   latest_.disk_busy_share = latest_.network_busy_share = 0;
   for (std::size_t at = 0; at < brokers_.size(); ++at) {
     Broker& broker = brokers_[at];
     ResourcePeaks& peaks = peaks_[at];
-    const MachineWork work = run_.inspector->machine_work(broker.node);
+    const MachineWork work = cluster_.inspector->machine_work(broker.node);
     broker.network_in.sample(work.network_in, now);
     broker.network_out.sample(work.network_out, now);
     raise_peak(peaks.network_in_bytes_per_second, broker.network_in.bytes_per_second(least));
@@ -116,20 +117,20 @@ void ResourceMeter::measure_sizes() {
   for (std::size_t at = 0; at < brokers_.size(); ++at) {
     ResourcePeaks& peaks = peaks_[at];
     std::int64_t bytes = 0;
-    for (const DiskUse& disk : run_.inspector->disk_use(brokers_[at].node)) {
+    for (const DiskUse& disk : cluster_.inspector->disk_use(brokers_[at].node)) {
       bytes += disk.bytes;
       raise_peak(peaks.disk_space_share, in_proportion(probability_certain, disk.bytes, disk.capacity));
     }
     raise_peak(peaks.disk_bytes, bytes);
-    const ServerInspector* const process = run_.inspector->server(brokers_[at].node);
-    if (process == nullptr || !run_.target.has_process(brokers_[at].node)) continue;
-    const ProducerStateSize state = real_producer_state(run_, *process);
+    const ServerInspector* const process = cluster_.inspector->server(brokers_[at].node);
+    if (process == nullptr || !cluster_.target.has_process(brokers_[at].node)) continue;
+    const ProducerStateSize state = real_producer_state(cluster_, *process);
     replicas += state.replicas;
     raise_peak(peaks.producer_ids, state.entries);
     raise_peak(peaks.producer_state_bytes, state.bytes);
     raise_peak(latest_.producer_ids, state.entries);
   }
-  const Instant now = run_.now();
+  const Instant now = cluster_.now();
   next_sizes_ =
       now + std::max<Duration>({std::chrono::seconds{5}, replicas * std::chrono::milliseconds{1}, (now - begun_) / 200});
 }

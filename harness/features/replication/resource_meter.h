@@ -4,7 +4,7 @@
 #include <deque>
 #include <vector>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/targets/node_inspector.h"
 #include "harness/verdict/impact/cluster_impact.h"
 #include "harness/verdict/series.h"
@@ -34,7 +34,7 @@ class DeviceLoad {
 
 class ResourceMeter {
  public:
-  explicit ResourceMeter(const RunContext& run);
+  explicit ResourceMeter(const Cluster& cluster);
 
   // Returns whether a measurement was due.
   bool sample(SeriesSet& series);
@@ -52,7 +52,7 @@ class ResourceMeter {
   void measure_load(Duration least);
   void measure_sizes();
 
-  const RunContext& run_;
+  const Cluster& cluster_;
   Instant begun_;
   Instant next_load_;
   Instant next_sizes_;

@@ -24,32 +24,33 @@ broker::ThrottledReplicas throttled_replicas_in(const raft::ConfigValues& values
 
 }  // namespace
 
-ThrottleMeter::ThrottleMeter(const RunContext& run) : run_{run} {
-  for (const ServerNode& server : run.servers) {
+ThrottleMeter::ThrottleMeter(const Cluster& cluster) : cluster_{cluster} {
+  for (const ServerNode& server : cluster.servers) {
     if (server.plan->is_broker) nodes_[server.plan->id] = server.node;
   }
 }
 
 const ServerInspector* ThrottleMeter::process_of(NodeId broker) const {
   const auto found = nodes_.find(broker);
-  return found != nodes_.end() && run_.target.has_process(found->second) ? run_.inspector->server(found->second) : nullptr;
+  return found != nodes_.end() && cluster_.target.has_process(found->second) ? cluster_.inspector->server(found->second)
+                                                                             : nullptr;
 }
 
 std::optional<LogExtent> ThrottleMeter::log_of(NodeId broker, std::string_view topic, std::int32_t index) const {
   const ServerInspector* const process = process_of(broker);
   std::optional<LogExtent> log = process == nullptr ? std::nullopt : process->log_extent(topic, index);
-  if (log) log->bytes *= run_.plan.scale;
+  if (log) log->bytes *= cluster_.plan.scale;
   return log;
 }
 
 std::int64_t ThrottleMeter::measure(const raft::MetadataImage& image) {
   for (const auto& [id, node] : nodes_) {
     BrokerWork& work = brokers_[id];
-    work.machine = run_.inspector->machine_work(node);
+    work.machine = cluster_.inspector->machine_work(node);
     const auto own = process_of(id) == nullptr ? nullptr : process_of(id)->image();
     if (own == nullptr) continue;
-    work.as_follower.rate = throttle_rate_in(*own, id, "follower.replication.throttled.rate", run_.plan.scale);
-    work.as_leader.rate = throttle_rate_in(*own, id, "leader.replication.throttled.rate", run_.plan.scale);
+    work.as_follower.rate = throttle_rate_in(*own, id, "follower.replication.throttled.rate", cluster_.plan.scale);
+    work.as_leader.rate = throttle_rate_in(*own, id, "leader.replication.throttled.rate", cluster_.plan.scale);
   }
   std::int64_t replicas = 0;
   std::map<std::string, Topic> before = std::exchange(topics_, {});

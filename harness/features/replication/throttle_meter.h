@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/config/throttled_replicas.h"
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/features/replication/lagging_replicas.h"
 #include "harness/features/replication/rebuild_pace.h"
 
@@ -16,7 +16,7 @@ namespace squall::scenarios {
 
 class ThrottleMeter {
  public:
-  explicit ThrottleMeter(const RunContext& run);
+  explicit ThrottleMeter(const Cluster& cluster);
 
   // Visits every replica of the throttled topics, and returns their number.
   std::int64_t measure(const raft::MetadataImage& image);
@@ -37,7 +37,7 @@ class ThrottleMeter {
   [[nodiscard]] const ServerInspector* process_of(NodeId broker) const;
   void measure_topic(const raft::TopicImage& image, Topic& topic);
 
-  const RunContext& run_;
+  const Cluster& cluster_;
   std::map<NodeId, NodeIndex> nodes_;
   std::map<NodeId, BrokerWork> brokers_;
   std::map<std::string, Topic> topics_;

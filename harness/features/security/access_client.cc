@@ -41,66 +41,69 @@ client::Result<protocol::ProduceResponse> produce_one_record(client::Connection&
 
 }  // namespace
 
-AccessClient::AccessClient(RunContext& run, const ClientNode& node, runtime::World& world, client::Admin& admin,
-                           SecuritySpec security)
-    : run_{run},
+AccessClient::AccessClient(Cluster& cluster, ClusterModel& model, CheckList& checks, const ClientNode& node,
+                           runtime::World& world, client::Admin& admin, SecuritySpec security)
+    : cluster_{cluster},
+      model_{model},
+      granted_{checks, nothing_without_grant_check},
+      quotas_{checks, quotas_enforced_check},
       world_{world},
       admin_{admin},
       security_{std::move(security)},
       random_{world.fork_random("access")},
-      timeout_{run.plan.workloads[node.workload].request_timeout},
+      timeout_{cluster.plan.workloads[node.workload].request_timeout},
       user_{access_tester_name(node.workload, node.number)},
       topic_{fmt::format("access-{}-{}-{}-topic", node.workload + 1, node.number + 1, node.incarnations)},
       is_first_process_{node.incarnations == 1} {
   // A rotation by the previous process may still be in flight.
-  if (!is_first_process_) model_.doubt_password(-1);
+  if (!is_first_process_) access_.doubt_password(-1);
 }
 
 void AccessClient::run_round() {
   if (prepared_at_ == no_offset && !prepare()) return;
   if (security_.uses_scram() && random_.below(5) == 0) {
-    const std::int64_t old = model_.current().password;
+    const std::int64_t old = access_.current().password;
     if (random_.below(2) == 0) {
       if (!delete_password()) return;
       try_password(old);
     }
     if (!rotate_password()) return;
     try_password(old);
-    try_password(model_.current().password);
+    try_password(access_.current().password);
   } else {
     toggle_rule();
   }
   // Sometimes the attempts race with the change, and sometimes they follow it.
   runtime::sleep_for(world_, random_.exponential(std::chrono::milliseconds{100}));
   for (const protocol::AclOperation operation : tested_operations) {
-    if (run_.sending) try_operation(operation);
+    if (cluster_.sending) try_operation(operation);
   }
-  if (run_.sending && random_.below(3) == 0) try_bad_credential();
-  if (run_.sending && !quota_tested_ && random_.below(10) == 0) try_quota();
-  ++run_.checks.tally().operations;
+  if (cluster_.sending && random_.below(3) == 0) try_bad_credential();
+  if (cluster_.sending && !quota_tested_ && random_.below(10) == 0) try_quota();
+  ++model_.tally.operations;
 }
 
 // ---- changes ----
 
 // Repeats `send` until it succeeds. After `abandoned` the workloads have stopped, and no attempt follows.
 AccessClient::Change AccessClient::change(const std::function<bool()>& send, AccessState next) {
-  const std::uint64_t forwards = run_.inspector->unanswered_forwards();
+  const std::uint64_t forwards = cluster_.inspector->unanswered_forwards();
   bool repeated = false;
   const auto waits = [&] {
     runtime::sleep_for(world_, std::chrono::milliseconds{100});
-    return run_.sending;
+    return cluster_.sending;
   };
   while (!send()) {
     repeated = true;
     if (!waits()) return Change::abandoned;
   }
-  repeated = repeated || admin_.sendings() > 1 || forwards != run_.inspector->unanswered_forwards();
-  std::optional<Offset> end = run_.metadata_written();
-  for (; !end; end = run_.metadata_written()) {
+  repeated = repeated || admin_.sendings() > 1 || forwards != cluster_.inspector->unanswered_forwards();
+  std::optional<Offset> end = cluster_.metadata_written();
+  for (; !end; end = cluster_.metadata_written()) {
     if (!waits()) return Change::abandoned;
   }
   next.end = *end;
-  model_.record(next);
+  access_.record(next);
   if (!repeated) return Change::done_once;
   reached<"access: a change of an ACL or a password is repeated">();
   return Change::maybe_repeated;
@@ -111,7 +114,7 @@ bool AccessClient::prepare() {
     client::NewTopic topic;
     topic.name = topic_;
     topic.partitions = 1;
-    topic.replication_factor = run_.plan.topics.empty() ? std::int16_t{1} : run_.plan.topics.front().replication;
+    topic.replication_factor = cluster_.plan.topics.empty() ? std::int16_t{1} : cluster_.plan.topics.front().replication;
     const auto created = admin_.create_topics(std::array{topic}, deadline());
     if (!created || (!created->front().done() && created->front().code != protocol::ErrorCode::topic_already_exists)) {
       return false;
@@ -120,14 +123,14 @@ bool AccessClient::prepare() {
                                             metered_bytes_per_second, deadline());
     return limited && limited->done();
   };
-  if (change(create, model_.current()) == Change::abandoned) return false;
-  prepared_at_ = model_.current().end;
+  if (change(create, access_.current()) == Change::abandoned) return false;
+  prepared_at_ = access_.current().end;
   return !security_.uses_scram() || rotate_password();
 }
 
 void AccessClient::toggle_rule() {
   AccessRule rule{random_.below(AccessRule::count)};
-  AccessState next = model_.current();
+  AccessState next = access_.current();
   // Otherwise most attempts would be denied.
   if (rule.denies() && !next.rules[rule.index] && random_.below(2) == 0) --rule.index;
   next.rules.flip(rule.index);
@@ -141,11 +144,11 @@ void AccessClient::toggle_rule() {
     const auto created = admin_.create_acls(std::array{acl}, deadline());
     return created && created->front().done();
   };
-  if (change(send, next) != Change::done_once) model_.doubt(rule);
+  if (change(send, next) != Change::done_once) access_.doubt(rule);
 }
 
 bool AccessClient::change_password(const protocol::AlterUserScramCredentialsRequest& request) {
-  AccessState next = model_.current();
+  AccessState next = access_.current();
   ++next.password;
   const auto send = [&] {
     const auto connection = admin_.cluster().controller_connection(deadline());
@@ -156,12 +159,12 @@ bool AccessClient::change_password(const protocol::AlterUserScramCredentialsRequ
     return code == 0 || code == protocol::to_wire(protocol::ErrorCode::resource_not_found);
   };
   const Change outcome = change(send, next);
-  if (outcome != Change::done_once) model_.doubt_password(next.password);
+  if (outcome != Change::done_once) access_.doubt_password(next.password);
   return outcome != Change::abandoned;
 }
 
 bool AccessClient::rotate_password() {
-  return change_password(scram_change(security_, user_, password_text(model_.current().password + 1)));
+  return change_password(scram_change(security_, user_, password_text(access_.current().password + 1)));
 }
 
 // In the model, a deletion sets a password that is never tried.
@@ -174,17 +177,19 @@ bool AccessClient::delete_password() {
 // ---- attempts ----
 
 void AccessClient::judge(Permitted permitted, bool succeeded, const std::string& action) {
-  if (permitted == Permitted::maybe || run_.checks.metadata().destroyed()) return;
-  run_.checks.service().granted->expect(succeeded == (permitted == Permitted::always), run_.now(), [&] {
-    if (succeeded) return fmt::format("{} let {} {} without a grant", broker_name_, user_, action);
-    return fmt::format("{} did not let {} {}, although every server knew of its grant", broker_name_, user_, action);
-  });
+  if (permitted == Permitted::maybe || model_.atlas.metadata_destroyed()) return;
+  granted_.expect(succeeded == (permitted == Permitted::always), permitted == Permitted::always ? "denied" : "no_grant",
+                  {.item = user_}, [&] {
+                    if (succeeded) return fmt::format("{} let {} {} without a grant", broker_name_, user_, action);
+                    return fmt::format("{} did not let {} {}, although every server knew of its grant", broker_name_, user_,
+                                       action);
+                  });
 }
 
 void AccessClient::try_operation(protocol::AclOperation operation) {
   const Offset oldest = oldest_metadata();
   if (link_ == nullptr || link_->broken() || random_.below(30) == 0) {
-    link_ = connect(credentials(model_.current().password), "tester").value_or(nullptr);
+    link_ = connect(credentials(access_.current().password), "tester").value_or(nullptr);
     link_broker_ = broker_name_;
     session_id_ = session_epoch_ = 0;
     if (link_ == nullptr) return;
@@ -200,7 +205,7 @@ void AccessClient::try_operation(protocol::AclOperation operation) {
   if (code != 0 && code != protocol::to_wire(protocol::ErrorCode::topic_authorization_failed)) return;
   broker_name_ = link_broker_;
   const bool reads = operation == protocol::AclOperation::read;
-  judge(model_.permits(operation, oldest), code == 0,
+  judge(access_.permits(operation, oldest), code == 0,
         fmt::format("{} {}",
                     reads                                        ? "read"
                     : operation == protocol::AclOperation::write ? "write to"
@@ -242,7 +247,7 @@ void AccessClient::try_password(std::int64_t password) {
   const Offset oldest = oldest_metadata();
   const auto link = connect(credentials(password), "tester");
   if (!link && !client::is_authentication_failure(link.error())) return;
-  judge(model_.accepts(password, oldest), link.has_value(), fmt::format("log in with password {}", password));
+  judge(access_.accepts(password, oldest), link.has_value(), fmt::format("log in with password {}", password));
 }
 
 void AccessClient::try_bad_credential() {
@@ -257,7 +262,7 @@ void AccessClient::try_bad_credential() {
     flaw = {expired_token, "an expired token"};
   }
   // A prefix of the right password, and the right one with more, catch comparisons that ignore the length.
-  std::string password = password_text(model_.current().password);
+  std::string password = password_text(access_.current().password);
   password = random_.below(2) == 0 ? password.substr(0, user_.size()) : password + "x";
   const auto link = connect(client_security(world_, security_, user_, password, flaw.first), "intruder");
   const bool served = link && (*link)->call(protocol::MetadataRequest{}, deadline()).has_value();
@@ -267,34 +272,34 @@ void AccessClient::try_bad_credential() {
 // One request uses more than the window's allowance. Its response must say so, and the next request must wait.
 void AccessClient::try_quota() {
   if (!is_first_process_ || oldest_metadata() < prepared_at_) return;
-  const broker::BrokerConfig& config = *run_.servers.front().config;
+  const broker::BrokerConfig& config = *cluster_.servers.front().config;
   const std::int64_t window = config.integer("quota.window.num") * config.integer("quota.window.size.seconds");
-  const auto link = connect(credentials(model_.current().password), "metered");
+  const auto link = connect(credentials(access_.current().password), "metered");
   if (!link || window > 1000) return;
   quota_tested_ = true;
-  const Instant sent = run_.now();
+  const Instant sent = cluster_.now();
   const auto bytes = static_cast<std::size_t>(window * metered_bytes_per_second);
   const auto response = produce_one_record(**link, topic_, bytes, world_, deadline());
-  if (!response || run_.checks.metadata().destroyed()) return;
+  if (!response || model_.atlas.metadata_destroyed()) return;
   const Duration throttle = std::chrono::milliseconds{response->throttle_time_ms};
   const bool answered = (*link)->call(protocol::MetadataRequest{}, deadline() + throttle).has_value();
-  const bool clocks_drift = std::ranges::count(run_.plan.faults, FaultKind::clock_drift, &FaultSpec::kind) > 0;
-  const Duration waited = run_.now() - sent;
-  run_.checks.service().quotas->expect(
-      throttle > Duration{} && (!answered || clocks_drift || waited >= throttle), run_.now(), [&] {
-        return fmt::format(
-            "{} throttled {} for {} and served it again after {}, although it had sent {} s of its quota at once", broker_name_,
-            user_, show(throttle), show(waited), window);
-      });
+  const bool clocks_drift = std::ranges::count(cluster_.plan.faults, FaultKind::clock_drift, &FaultSpec::kind) > 0;
+  const Duration waited = cluster_.now() - sent;
+  quotas_.expect(throttle > Duration{} && (!answered || clocks_drift || waited >= throttle), "not_throttled", {.item = user_},
+                 [&] {
+                   return fmt::format(
+                       "{} throttled {} for {} and served it again after {}, although it had sent {} s of its quota at once",
+                       broker_name_, user_, show(throttle), show(waited), window);
+                 });
 }
 
 // ---- connections ----
 
 const ServerNode* AccessClient::choose_broker() {
-  const auto partition = random_.below(4) == 0 ? std::nullopt : run_.view().partition(topic_, 0);
+  const auto partition = random_.below(4) == 0 ? std::nullopt : cluster_.view().partition(topic_, 0);
   const NodeId leader = partition ? partition->leader : no_node;
   std::vector<const ServerNode*> brokers;
-  for (const ServerNode& server : run_.servers) {
+  for (const ServerNode& server : cluster_.servers) {
     if (server.is_current_broker() && (leader == no_node || server.plan->id == leader)) brokers.push_back(&server);
   }
   return brokers.empty() ? nullptr : brokers[random_.below(brokers.size())];
@@ -307,7 +312,7 @@ client::Result<AccessClient::Link> AccessClient::connect(std::shared_ptr<client:
   broker_name_ = broker->name;
   const client::ConnectionOptions options{
       .client_id = client_id, .setup_timeout = timeout_, .request_timeout = timeout_, .security = std::move(security)};
-  return client::Connection::open(world_, run_.target.endpoint(broker->node, ListenerKind::client), options);
+  return client::Connection::open(world_, cluster_.target.endpoint(broker->node, ListenerKind::client), options);
 }
 
 std::shared_ptr<client::Security> AccessClient::credentials(std::int64_t password) {
@@ -320,9 +325,9 @@ std::string AccessClient::password_text(std::int64_t password) const {
 
 // A server that starts later must catch up before it serves anyone.
 Offset AccessClient::oldest_metadata() const {
-  Offset oldest = model_.current().end;
-  for (const ServerNode& server : run_.servers) {
-    if (const ServerInspector* inspector = run_.inspect(server)) oldest = std::min(oldest, inspector->metadata_end());
+  Offset oldest = access_.current().end;
+  for (const ServerNode& server : cluster_.servers) {
+    if (const ServerInspector* inspector = cluster_.inspect(server)) oldest = std::min(oldest, inspector->metadata_end());
   }
   return oldest;
 }

@@ -8,16 +8,19 @@
 #include <string>
 
 #include "client/admin.h"
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/engine/credentials.h"
+#include "harness/features/api/history/service_checks.h"
 #include "harness/features/security/access_model.h"
+#include "harness/model/cluster_model.h"
 
 namespace squall::scenarios::conformance {
 
 class AccessClient {
  public:
   // `admin` acts as the super user.
-  AccessClient(RunContext& run, const ClientNode& node, runtime::World& world, client::Admin& admin, SecuritySpec security);
+  AccessClient(Cluster& cluster, ClusterModel& model, CheckList& checks, const ClientNode& node, runtime::World& world,
+               client::Admin& admin, SecuritySpec security);
 
   // One change, and then a few attempts. May wait.
   void run_round();
@@ -50,7 +53,10 @@ class AccessClient {
   [[nodiscard]] Offset oldest_metadata() const;
   [[nodiscard]] Instant deadline() const { return world_.now() + timeout_; }
 
-  RunContext& run_;
+  Cluster& cluster_;
+  ClusterModel& model_;
+  Check granted_;
+  Check quotas_;
   runtime::World& world_;
   client::Admin& admin_;
   SecuritySpec security_;
@@ -58,7 +64,7 @@ class AccessClient {
   Duration timeout_;
   std::string user_;
   std::string topic_;
-  AccessModel model_;
+  AccessModel access_;
   Offset prepared_at_ = no_offset;  // the metadata end from which the topic and the quota exist
   bool quota_tested_ = false;
   bool is_first_process_;

@@ -1,17 +1,15 @@
-#include "harness/features/transactions/committed_reader.h"
-
+// Reports the results of a read_committed consumer to the transaction checks.
 #include <algorithm>
 #include <vector>
 
 #include "harness/engine/client_versions.h"
 #include "harness/features/records/existing_data.h"
-#include "harness/features/transactions/history/transaction_checks.h"
-#include "harness/verdict/impact/meter.h"
+#include "harness/features/transactions/transaction_clients.h"
 
 namespace squall::scenarios {
 
-PartitionId history_id(RunContext& run, const client::TopicPartition& partition) {
-  return run.checks.history().partition_id(partition.topic, partition.partition.value());
+Offset TransactionClients::preloaded_end(const client::TopicPartition& partition) const {
+  return existing_data_end(cluster, model.history.partition(id_of(partition)));
 }
 
 std::vector<client::TopicPartition> partitions_of_topic(const Plan& plan, const std::string& topic) {
@@ -28,41 +26,40 @@ bool is_workload_record(const client::ConsumedRecord& record) {
   return tag && tag->workload != probe_workload && tag->workload != preload_workload;
 }
 
-void report_committed(RunContext& run, std::span<const client::ConsumedRecord> records, ReadPositions& positions, bool is_final,
-                      CommittedReads* reads) {
+void report_committed(const TransactionClients& run, std::span<const client::ConsumedRecord> records, ReadPositions& positions,
+                      bool is_final, CommittedReads* reads) {
   std::vector<ObservedRecord> observed;
   while (!records.empty()) {
     const client::TopicPartition* const partition = records.front().partition;
-    const PartitionId id = history_id(run, *partition);
+    const PartitionId id = run.id_of(*partition);
     observed.clear();
     for (; !records.empty() && records.front().partition == partition; records = records.subspan(1)) {
       ObservedRecord& one = observed.emplace_back();
       one.offset = records.front().record.offset.value();
-      if (reads != nullptr) reads->read(id, one.offset, run.now());
-      run.checks.identify(id, records.front().record.value.value_or(ByteView{}), one);
+      if (reads != nullptr) reads->read(id, one.offset, run.cluster.now());
+      run.records.identify(id, records.front().record.value.value_or(ByteView{}), one);
     }
     std::int64_t& position = positions.try_emplace(*partition, -1).first->second;
-    run.checks.transactions().read(
-        {.partition = id, .from = position, .records = observed, .at = run.now(), .is_final = is_final});
+    run.checks.read({.partition = id, .from = position, .records = observed, .at = run.cluster.now(), .is_final = is_final});
     position = observed.back().offset + 1;
   }
 }
 
-void read_committed_forever(RunContext& run, const ClientNode& node, runtime::World& world) {
-  const WorkloadPlan& plan = run.plan.workloads[node.workload];
+void read_committed_forever(const TransactionClients& run, const ClientNode& node, runtime::World& world) {
+  const WorkloadPlan& plan = run.cluster.plan.workloads[node.workload];
   client::ConsumerOptions options;
   options.reset = client::OffsetReset::none;
   options.isolation = client::IsolationLevel::read_committed;
   options.request_timeout = std::max<Duration>(plan.request_timeout, 2 * options.fetch_wait_max);
   options.partition_bytes_max = static_cast<std::int32_t>(plan.max_bytes);
-  options.on_error = [&run](const client::Error& error) { run.impact->error("consumer", error); };
+  options.on_error = [&run](const client::Error& error) { run.impact.error("consumer", error); };
   if (plan.rack > 0) options.rack = rack_name(plan.rack);
-  client::Consumer consumer{world, client_options(run, node), options};
-  const std::vector<client::TopicPartition> partitions = partitions_of_topic(run.plan, plan.topic);
+  client::Consumer consumer{world, client_options(run.cluster, node), options};
+  const std::vector<client::TopicPartition> partitions = partitions_of_topic(run.cluster.plan, plan.topic);
   consumer.assign(partitions);
   Random random = world.fork_random("committed reader");
   ReadPositions positions;
-  CommittedReads& reads = run.impact->committed_reads(plan);
+  CommittedReads& reads = run.impact.committed_reads(plan);
   for (;;) {
     const auto polled = consumer.poll(world.now() + std::chrono::seconds{1});
     if (polled) report_committed(run, *polled, positions, false, &reads);
@@ -72,7 +69,7 @@ void read_committed_forever(RunContext& run, const ClientNode& node, runtime::Wo
         world.sleep_until(world.now() + std::chrono::milliseconds{500});
       }
       const auto start = consumer.seek_to(failed, client::OffsetSpec::earliest(), world.now() + options.request_timeout);
-      const Offset first = existing_data_end(run, history_id(run, failed));
+      const Offset first = run.preloaded_end(failed);
       if (start && *start < first) (void)consumer.seek(failed, first);
     }
     // A fetch from the middle of an old transaction needs the transaction index.

@@ -11,12 +11,8 @@
 #include "base/reached.h"
 #include "client/group_consumer.h"
 #include "harness/engine/client_versions.h"
-#include "harness/engine/workloads.h"
-#include "harness/features/records/existing_data.h"
-#include "harness/features/transactions/committed_reader.h"
-#include "harness/features/transactions/transaction_init.h"
+#include "harness/features/transactions/transaction_clients.h"
 #include "harness/features/transactions/transaction_instance.h"
-#include "harness/verdict/impact/meter.h"
 #include "runtime/task.h"
 
 namespace squall::scenarios {
@@ -39,14 +35,14 @@ enum class StepResult : std::uint8_t { done, must_abort, must_restart };
 
 class TransactionClient final : public client::RebalanceListener {
  public:
-  TransactionClient(RunContext& run, ClientNode& node, runtime::World& world)
+  TransactionClient(const TransactionClients& run, ClientNode& node, runtime::World& world)
       : run_{&run},
         node_{&node},
         world_{&world},
-        plan_{&run.plan.workloads[node.workload]},
+        plan_{&run.cluster.plan.workloads[node.workload]},
         own_{&plan_->transactions},
         random_{world.fork_random("workload")},
-        timer_{run.impact->operation(*plan_, Operation::transaction), plan_->topic} {}
+        timer_{run.impact.operation(*plan_, Operation::transaction), plan_->topic} {}
   TransactionClient(const TransactionClient&) = delete;
   TransactionClient& operator=(const TransactionClient&) = delete;
   TransactionClient(TransactionClient&&) = delete;
@@ -54,7 +50,7 @@ class TransactionClient final : public client::RebalanceListener {
   virtual ~TransactionClient() = default;
 
   void run() {
-    while (continues() && run_->now() < run_->begun + plan_->start) pause(transaction_client_tick);
+    while (continues() && run_->cluster.now() < run_->cluster.begun + plan_->start) pause(transaction_client_tick);
     runtime::Task<void> reader;
     if (std::cmp_less(node_->number, own_->readers)) {
       reader = runtime::start_task(*world_, "committed reader", [this] { read_committed_forever(*run_, *node_, *world_); });
@@ -63,7 +59,7 @@ class TransactionClient final : public client::RebalanceListener {
       while (continues()) run_instance();
     });
     while (continues()) pause(transaction_client_tick);
-    if (own_->readers > 0) run_->impact->committed_reads(*plan_).close(run_->now());
+    if (own_->readers > 0) run_->impact.committed_reads(*plan_).close(run_->cluster.now());
     // The last transaction may finish. A consumer that waits for stable offsets would never return.
     (void)work.wait_until(world_->now() + std::min<Duration>(plan_->delivery_timeout, std::chrono::seconds{30}));
   }
@@ -73,33 +69,33 @@ class TransactionClient final : public client::RebalanceListener {
   void on_lost(std::span<const client::TopicPartition> /*partitions*/) override {}
   void on_given(std::int32_t generation, std::span<const client::TopicPartition> /*partitions*/) override {
     generation_ = generation;
-    given_at_ = run_->now();
+    given_at_ = run_->cluster.now();
   }
   void on_committed_found(const client::GroupOffset& found, Instant /*asked*/) override {
-    run_->checks.transactions().offset_found(
-        {.group = own_->group.name, .partition = history_id(*run_, found.partition), .offset = found.offset.value()},
-        generation_, given_at_, run_->now());
+    run_->checks.offset_found(
+        {.group = own_->group.name, .partition = run_->id_of(found.partition), .offset = found.offset.value()}, generation_,
+        given_at_, run_->cluster.now());
     if (found.offset != no_offset) return;
     // The pipeline has processed the preloaded records before the run.
-    const Offset first = existing_data_end(*run_, history_id(*run_, found.partition));
+    const Offset first = run_->preloaded_end(found.partition);
     if (first > Offset{0}) (void)consumer_->seek(found.partition, first);
   }
 
  private:
   [[nodiscard]] bool continues() const {
-    if (plan_->stop && run_->now() >= run_->begun + *plan_->stop) return false;
-    return own_->is_pipeline() ? !run_->stopping : run_->sending;
+    if (plan_->stop && run_->cluster.now() >= run_->cluster.begun + *plan_->stop) return false;
+    return own_->is_pipeline() ? !run_->cluster.stopping : run_->cluster.sending;
   }
   void pause(Duration time) { world_->sleep_until(world_->now() + time); }
   void pause_until_heal(Duration time) {
     const Instant until = world_->now() + time;
     timer_.pause(time, [&] {
-      while (!run_->healed && continues() && world_->now() < until)
+      while (!run_->cluster.healed && continues() && world_->now() < until)
         pause(std::min(transaction_client_tick, until - world_->now()));
     });
   }
   [[nodiscard]] bool happens(std::int64_t probability) {
-    return !run_->healed && random_.chance(static_cast<std::uint64_t>(probability), probability_certain);
+    return !run_->cluster.healed && random_.chance(static_cast<std::uint64_t>(probability), probability_certain);
   }
   [[nodiscard]] std::unique_ptr<TransactionInstance> new_instance() {
     const std::string suffix = renames_ == 0 ? "" : fmt::format("-{}.{}", node_->incarnations, renames_);
@@ -110,15 +106,15 @@ class TransactionClient final : public client::RebalanceListener {
   void run_instance() {
     const bool is_initialised = successor_ != nullptr;
     instance_ = is_initialised ? std::exchange(successor_, nullptr) : new_instance();
-    const Instant began = run_->now();
+    const Instant began = run_->cluster.now();
     const bool is_ready = is_initialised ? end_first_transaction() : instance_->init();
-    measure_init(timer_, *run_, *plan_, began, is_ready);
+    measure_init(timer_, run_->cluster, *plan_, began, is_ready);
     if (is_ready) {
       if (own_->is_pipeline()) start_consumer();
       while (continues() && run_transaction()) {
       }
     }
-    if (consumer_ && (!continues() || random_.chance(1, 2) || run_->healed))
+    if (consumer_ && (!continues() || random_.chance(1, 2) || run_->cluster.healed))
       consumer_->close(world_->now() + plan_->request_timeout);
     consumer_.reset();
     instance_.reset();
@@ -133,8 +129,9 @@ class TransactionClient final : public client::RebalanceListener {
     options.consumer.request_timeout = std::max<Duration>(plan_->request_timeout, 2 * options.consumer.fetch_wait_max);
     options.consumer.poll_records_max = std::min(poll_records_, static_cast<std::size_t>(group.poll_records));
     options.consumer.on_error = [this](const client::Error& error) {
-      run_->impact->error("consumer", error);
-      if (error.code == protocol::ErrorCode::offset_out_of_range && run_->quiet.had_injected_error(node_->node, error.code))
+      run_->impact.error("consumer", error);
+      if (error.code == protocol::ErrorCode::offset_out_of_range &&
+          run_->model.quiet.had_injected_error(node_->node, error.code))
         was_misled_ = true;
     };
     was_misled_ = false;
@@ -145,7 +142,7 @@ class TransactionClient final : public client::RebalanceListener {
     options.heartbeat_interval = group.heartbeat_interval;
     options.max_poll_interval = group.max_poll_interval;
     options.auto_commit = false;
-    consumer_.emplace(*world_, client_options(*run_, *node_), std::move(options), this);
+    consumer_.emplace(*world_, client_options(run_->cluster, *node_), std::move(options), this);
     consumer_->subscribe({own_->input});
   }
 
@@ -167,15 +164,15 @@ class TransactionClient final : public client::RebalanceListener {
       }
       content.offsets.back() = {.partition = *record.partition, .offset = offset + 1, .leader_epoch = record.leader_epoch};
       if (!is_workload_record(record)) continue;
-      content.inputs.emplace_back(PipelineOffset{
-          .group = own_->group.name, .partition = history_id(*run_, *record.partition), .offset = offset.value()});
+      content.inputs.emplace_back(
+          PipelineOffset{.group = own_->group.name, .partition = run_->id_of(*record.partition), .offset = offset.value()});
     }
     return content;
   }
 
   [[nodiscard]] std::optional<TransactionContent> next_content() {
     // A pipeline catches up at full speed after the heal.
-    while (continues() && world_->now() < next_due_ && !(consumer_ && run_->healed)) {
+    while (continues() && world_->now() < next_due_ && !(consumer_ && run_->cluster.healed)) {
       pause(std::min(transaction_client_tick, next_due_ - world_->now()));
     }
     const Duration interval{plan_->interval_ns};
@@ -301,7 +298,7 @@ class TransactionClient final : public client::RebalanceListener {
     const std::optional<TransactionContent> content = next_content();
     if (!content) return false;
     if (content->inputs.empty() && content->offsets.empty()) return true;
-    const bool after_heal = run_->healed;
+    const bool after_heal = run_->cluster.healed;
     const Instant began = world_->now();
     const StepResult result = write_and_measure(*content);
     if (result == StepResult::done && after_heal) node_->goes_on = true;
@@ -323,7 +320,7 @@ class TransactionClient final : public client::RebalanceListener {
     return successor_ == nullptr;
   }
 
-  RunContext* run_;
+  const TransactionClients* run_;
   ClientNode* node_;
   runtime::World* world_;
   const WorkloadPlan* plan_;
@@ -347,7 +344,7 @@ class TransactionClient final : public client::RebalanceListener {
 
 }  // namespace
 
-void run_transactions(RunContext& run, ClientNode& client, runtime::World& world) {
+void run_transactions(const TransactionClients& run, ClientNode& client, runtime::World& world) {
   TransactionClient transactions{run, client, world};
   transactions.run();
 }

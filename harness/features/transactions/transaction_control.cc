@@ -8,10 +8,7 @@
 #include <set>
 
 #include "client/coordinator_link.h"
-#include "harness/engine/workloads.h"
-#include "harness/features/records/existing_data.h"
-#include "harness/features/transactions/committed_reader.h"
-#include "harness/features/transactions/history/transaction_checks.h"
+#include "harness/features/transactions/transaction_clients.h"
 #include "protocol/messages/offset_fetch.h"
 
 namespace squall::scenarios {
@@ -19,18 +16,18 @@ namespace {
 
 class TransactionAudit {
  public:
-  TransactionAudit(RunContext& run, runtime::World& world, Instant deadline)
+  TransactionAudit(const TransactionClients& run, runtime::World& world, Instant deadline)
       : run_{&run},
         world_{&world},
-        checks_{&run.checks.transactions()},
+        checks_{&run.checks},
         // Hanging transactions are permitted after a loss, so they are not waited for as long.
         deadline_{checks_->may_hang() ? std::min(deadline, world.now() + std::chrono::seconds{40}) : deadline},
-        consumer_{world, run.cluster_options("transactions", timeout), consumer_options()} {}
+        consumer_{world, run.cluster.cluster_options("transactions", timeout), consumer_options()} {}
 
   void drain(const TransactionPlan& pipeline) {
     const Duration limit = deadline_ - world_->now();
     client::CoordinatorLink coordinator{consumer_.cluster(), client::CoordinatorType::group, pipeline.group.name};
-    for (const client::TopicPartition& partition : partitions_of_topic(run_->plan, pipeline.input)) {
+    for (const client::TopicPartition& partition : partitions_of_topic(run_->cluster.plan, pipeline.input)) {
       const std::optional<std::int64_t> end = read_all(partition, false);
       if (!end) return;
       std::optional<std::int64_t> committed = stable_offset(coordinator, partition);
@@ -40,25 +37,27 @@ class TransactionAudit {
         if (committed > before) deadline_ = world_->now() + limit;  // a backlog may take longer
       }
       if (!committed) return;
-      checks_->progress().expect(*committed >= *end || checks_->may_hang(), run_->now(), [&] {
-        return fmt::format("pipeline \"{}\" stays at offset {} of {}/{} after the heal, but its input ends at {}",
-                           pipeline.group.name, *committed, partition.topic, partition.partition.value(), *end);
-      });
+      checks_->progress().expect(
+          *committed >= *end || checks_->may_hang(), "pipeline_stalls", {.group = pipeline.group.name}, [&] {
+            return fmt::format("pipeline \"{}\" stays at offset {} of {}/{} after the heal, but its input ends at {}",
+                               pipeline.group.name, *committed, partition.topic, partition.partition.value(), *end);
+          });
     }
   }
 
   void read_topic(const std::string& topic) {
     if (!read_topics_.insert(topic).second) return;
-    for (const client::TopicPartition& partition : partitions_of_topic(run_->plan, topic)) (void)read_all(partition, true);
+    for (const client::TopicPartition& partition : partitions_of_topic(run_->cluster.plan, topic))
+      (void)read_all(partition, true);
   }
 
   void judge_offsets(const TransactionPlan& pipeline) {
     client::CoordinatorLink coordinator{consumer_.cluster(), client::CoordinatorType::group, pipeline.group.name};
-    for (const client::TopicPartition& partition : partitions_of_topic(run_->plan, pipeline.input)) {
+    for (const client::TopicPartition& partition : partitions_of_topic(run_->cluster.plan, pipeline.input)) {
       const std::optional<std::int64_t> committed = stable_offset(coordinator, partition);
       if (!committed) return;
-      checks_->judge_pipeline({.group = pipeline.group.name, .partition = history_id(*run_, partition), .offset = *committed},
-                              run_->now());
+      checks_->judge_pipeline({.group = pipeline.group.name, .partition = run_->id_of(partition), .offset = *committed},
+                              run_->cluster.now());
     }
   }
 
@@ -72,6 +71,10 @@ class TransactionAudit {
     options.fetch_wait_max = std::chrono::milliseconds{100};
     options.request_timeout = timeout;
     return options;
+  }
+
+  static Subject subject_of(const client::TopicPartition& partition) {
+    return {.topic = partition.topic, .partition = partition.partition.value()};
   }
 
   // Returns false at the deadline.
@@ -98,7 +101,7 @@ class TransactionAudit {
       return last = static_cast<protocol::ErrorCode>(response.topics.front().partitions.front().error_code);
     };
     const auto response = coordinator.call(request, last_single_group_version, code_of, request_deadline());
-    checks_->hanging().expect(response || checks_->may_hang(), run_->now(), [&] {
+    checks_->hanging().expect(response || checks_->may_hang(), "unstable_offset", {.group = coordinator.key()}, [&] {
       return fmt::format("the offset of group \"{}\" for {}/{} is not stable after the heal: {}", coordinator.key(),
                          partition.topic, partition.partition.value(), protocol::to_string(last));
     });
@@ -120,7 +123,7 @@ class TransactionAudit {
       stable = end_for(client::IsolationLevel::read_committed);
     }
     const bool is_stable = end != no_offset && stable >= end;
-    checks_->hanging().expect(is_stable || checks_->may_hang(), run_->now(), [&] {
+    checks_->hanging().expect(is_stable || checks_->may_hang(), "open_transaction", subject_of(partition), [&] {
       return fmt::format("the last stable offset of {}/{} stays at {} after the heal, but the high watermark is {}",
                          partition.topic, partition.partition.value(), stable.value(), end.value());
     });
@@ -140,14 +143,14 @@ class TransactionAudit {
     Instant progressed_at = world_->now();
     while (!start || consumer_.position(partition) < end) {
       // With a slow store and small blocks, each batch takes several round trips. Only a stall counts towards the deadlines.
-      if (run_->plan.store && consumer_.position(partition) > furthest) {
+      if (run_->cluster.plan.store && consumer_.position(partition) > furthest) {
         furthest = consumer_.position(partition);
         const Duration taken = world_->now() - std::exchange(progressed_at, world_->now());
         limit += taken;
         deadline_ += taken;
       }
       if (world_->now() >= limit) {
-        checks_->hanging().expect(checks_->may_hang(), run_->now(), [&] {
+        checks_->hanging().expect(checks_->may_hang(), "read_stalls", subject_of(partition), [&] {
           return fmt::format("a read_committed consumer does not reach offset {} of {}/{} after the heal", end->value(),
                              partition.topic, partition.partition.value());
         });
@@ -157,7 +160,7 @@ class TransactionAudit {
         positions.clear();
         if (const auto found = consumer_.seek_to(partition, client::OffsetSpec::earliest(), limit)) start = *found;
         if (!start) (void)wait();
-        const Offset first = existing_data_end(*run_, history_id(*run_, partition));
+        const Offset first = run_->preloaded_end(partition);
         if (start && *start < first) (void)consumer_.seek(partition, first);
         continue;
       }
@@ -173,11 +176,11 @@ class TransactionAudit {
       }
     }
     consumer_.assign({});
-    if (is_final) checks_->fully_read(history_id(*run_, partition), start->value());
+    if (is_final) checks_->fully_read(run_->id_of(partition), start->value());
     return records_end;
   }
 
-  RunContext* run_;
+  const TransactionClients* run_;
   runtime::World* world_;
   TransactionChecks* checks_;
   Instant deadline_;
@@ -187,19 +190,19 @@ class TransactionAudit {
 
 }  // namespace
 
-void drain_pipeline(RunContext& run, runtime::World& world, const TransactionPlan& pipeline, Instant deadline) {
+void drain_pipeline(const TransactionClients& run, runtime::World& world, const TransactionPlan& pipeline, Instant deadline) {
   TransactionAudit{run, world, deadline}.drain(pipeline);
 }
 
-void audit_transactions(RunContext& run, runtime::World& world, Instant deadline) {
+void audit_transactions(const TransactionClients& run, runtime::World& world, Instant deadline) {
   TransactionAudit audit{run, world, deadline};
-  for (const WorkloadPlan& workload : run.plan.workloads) {
+  for (const WorkloadPlan& workload : run.cluster.plan.workloads) {
     if (workload.kind != WorkloadKind::transactions) continue;
     if (workload.transactions.is_pipeline()) audit.read_topic(workload.transactions.input);
     audit.read_topic(workload.topic);
   }
-  run.checks.transactions().judge_transactions(run.now());
-  for (const WorkloadPlan& workload : run.plan.workloads) {
+  run.checks.judge_transactions(run.cluster.now());
+  for (const WorkloadPlan& workload : run.cluster.plan.workloads) {
     if (workload.transactions.is_pipeline()) audit.judge_offsets(workload.transactions);
   }
 }

@@ -8,8 +8,7 @@
 #include "broker/config/config.h"
 #include "harness/engine/client_settings.h"
 #include "harness/engine/client_versions.h"
-#include "harness/features/transactions/committed_reader.h"
-#include "harness/verdict/impact/meter.h"
+#include "harness/features/transactions/transaction_clients.h"
 #include "protocol/internal_topics.h"
 
 namespace squall::scenarios {
@@ -32,38 +31,38 @@ TransactionRequest transaction_request(protocol::ApiKey api) {
 
 }  // namespace
 
-TransactionInstance::TransactionInstance(RunContext& run, const ClientNode& node, runtime::World& world,
+TransactionInstance::TransactionInstance(const TransactionClients& run, const ClientNode& node, runtime::World& world,
                                          const std::string& transactional_id, int timeout_factor)
     : run_{&run},
       world_{&world},
       node_{node.node},
-      plan_{&run.plan.workloads[node.workload]},
-      checks_{&run.checks.transactions()},
-      reads_{plan_->transactions.readers > 0 ? &run.impact->committed_reads(*plan_) : nullptr},
-      partitions_{partitions_of_topic(run.plan, plan_->topic)},
-      timeout_{std::min(
-          timeout_factor * plan_->transactions.timeout,
-          std::max(plan_->transactions.timeout, run.servers.front().config->milliseconds("transaction.max.timeout.ms")))},
+      plan_{&run.cluster.plan.workloads[node.workload]},
+      checks_{&run.checks},
+      reads_{plan_->transactions.readers > 0 ? &run.impact.committed_reads(*plan_) : nullptr},
+      partitions_{partitions_of_topic(run.cluster.plan, plan_->topic)},
+      timeout_{std::min(timeout_factor * plan_->transactions.timeout,
+                        std::max(plan_->transactions.timeout,
+                                 run.cluster.servers.front().config->milliseconds("transaction.max.timeout.ms")))},
       delivery_timeout_{timeout_factor * plan_->delivery_timeout},
       is_compacted_{
-          run.plan.topic_value(plan_->topic, "cleanup.policy", "log.cleanup.policy").value_or("").contains("compact")},
-      client_{run.next_client++},
-      state_partition_{run.checks.history().partition_id(protocol::transaction_state_topic_name,
-                                                         run.plan.transaction_state_partition_of(transactional_id))},
-      instance_{checks_->start_instance({.transactional_id = transactional_id,
-                                         .state_partition = state_partition_,
-                                         .safe_duration = safe_duration(run.plan, timeout_),
-                                         .may_expire = run.plan.broker_value("transactional.id.expiration.ms").has_value()})},
-      producer_{world, client_options(run, node), producer_options(), transaction_options(transactional_id)} {
-  for (const client::TopicPartition& one : partitions_)
-    run.checks.history().partition(history_id(run, one)).set_idempotent(client_);
+          run.cluster.plan.topic_value(plan_->topic, "cleanup.policy", "log.cleanup.policy").value_or("").contains("compact")},
+      client_{run.model.next_client++},
+      state_partition_{run.model.history.partition_id(protocol::transaction_state_topic_name,
+                                                      run.cluster.plan.transaction_state_partition_of(transactional_id))},
+      instance_{
+          checks_->start_instance({.transactional_id = transactional_id,
+                                   .state_partition = state_partition_,
+                                   .safe_duration = safe_duration(run.cluster.plan, timeout_),
+                                   .may_expire = run.cluster.plan.broker_value("transactional.id.expiration.ms").has_value()})},
+      producer_{world, client_options(run.cluster, node), producer_options(), transaction_options(transactional_id)} {
+  for (const client::TopicPartition& one : partitions_) run.model.history.partition(run.id_of(one)).set_idempotent(client_);
 }
 
 client::ProducerOptions TransactionInstance::producer_options() const {
   client::ProducerOptions options = producer_settings(*plan_);
   options.delivery_timeout = delivery_timeout_;
   options.block_max = delivery_timeout_;
-  options.on_error = [run = run_](const client::Error& error) { run->impact->error("producer", error); };
+  options.on_error = [run = run_](const client::Error& error) { run->impact.error("producer", error); };
   return options;
 }
 
@@ -72,18 +71,18 @@ client::TransactionOptions TransactionInstance::transaction_options(const std::s
           .timeout = timeout_,
           .old_protocol = plan_->transactions.old_protocol,
           .on_failed_attempt = [this](protocol::ApiKey api, const client::Error& error) {
-            run_->impact->error("producer", error);
+            run_->impact.error("producer", error);
             checks_->attempt_failed(instance_, transaction_request(api), error.failure == client::Failure::refused);
           }};
 }
 
 bool TransactionInstance::succeeded(const client::Result<void>& result) {
   if (result) return true;
-  ++run_->checks.tally().client_errors;
+  ++run_->model.tally.client_errors;
   if (producer_.state() == client::TransactionalProducer::State::fatal && !std::exchange(failed_fatally_, true)) {
-    run_->impact->error("producer", result.error());
-    if (run_->quiet.had_injected_error(node_, result.error().code)) return false;
-    checks_->failed_fatally(instance_, result.error().to_string(), run_->now());
+    run_->impact.error("producer", result.error());
+    if (run_->model.quiet.had_injected_error(node_, result.error().code)) return false;
+    checks_->failed_fatally(instance_, result.error().to_string(), run_->cluster.now());
   }
   return false;
 }
@@ -91,12 +90,13 @@ bool TransactionInstance::succeeded(const client::Result<void>& result) {
 void TransactionInstance::report_epoch(bool by_end_txn) {
   const std::pair<std::int64_t, std::int32_t> epoch{producer_.producer_id().value(), producer_.producer_epoch().value()};
   // An exhausted epoch changes the producer id. Only verification then rejects a late Produce of the old protocol.
-  if (epoch.first != reported_epoch_.first && !producer_.uses_version_2() && !run_->plan.verifies_transactions()) {
+  if (epoch.first != reported_epoch_.first && !producer_.uses_version_2() && !run_->cluster.plan.verifies_transactions()) {
     for (const client::TopicPartition& one : partitions_)
-      run_->checks.history().partition(history_id(*run_, one)).note_unfenced_producer_id(client_);
+      run_->model.history.partition(run_->id_of(one)).note_unfenced_producer_id(client_);
   }
   if (std::exchange(reported_epoch_, epoch) == epoch && !by_end_txn) return;
-  checks_->granted(instance_, {.producer_id = epoch.first, .epoch = epoch.second, .by_end_txn = by_end_txn}, run_->now());
+  checks_->granted(instance_, {.producer_id = epoch.first, .epoch = epoch.second, .by_end_txn = by_end_txn},
+                   run_->cluster.now());
 }
 
 bool TransactionInstance::init() {
@@ -109,7 +109,7 @@ void TransactionInstance::begin() {
   const bool begun = producer_.begin().has_value();
   SQUALL_ASSERT(begun, "a transaction begins after the previous one has ended");
   sent_.clear();
-  transaction_ = checks_->begin(instance_, producer_.uses_version_2(), run_->now());
+  transaction_ = checks_->begin(instance_, producer_.uses_version_2(), run_->cluster.now());
 }
 
 bool TransactionInstance::send(std::span<const std::optional<PipelineOffset>> inputs, Random& random) {
@@ -124,19 +124,19 @@ bool TransactionInstance::send(std::span<const std::optional<PipelineOffset>> in
 
 bool TransactionInstance::send_one(const client::TopicPartition& partition, const std::optional<PipelineOffset>& input,
                                    Random& random) {
-  const PartitionId id = history_id(*run_, partition);
+  const PartitionId id = run_->id_of(partition);
   const std::int64_t now_ms = to_ms(world_->wall_now());
   const RecordTag tag{.workload = static_cast<std::uint16_t>(plan_->index),
                       .client = client_,
                       .partition = id,
-                      .sequence = run_->checks.history().partition(id).next_sequence(client_, now_ms),
+                      .sequence = run_->model.history.partition(id).next_sequence(client_, now_ms),
                       .timestamp_ms = now_ms};
   ByteBuffer payload;
   payload.resize(static_cast<std::size_t>(
       std::clamp<std::int64_t>(plan_->record_size.draw(random), payload_bytes_min, plan_->record_size_max)));
   write_payload(payload, tag);
-  sent_.push_back({.tag = tag, .number = checks_->sent(transaction_, tag, input), .at = run_->now()});
-  ++run_->checks.tally().records_sent;
+  sent_.push_back({.tag = tag, .number = checks_->sent(transaction_, tag, input), .at = run_->cluster.now()});
+  ++run_->model.tally.records_sent;
   // Each key is unique, so compaction may remove only aborted records and markers.
   std::array<std::uint8_t, sizeof(std::uint32_t)> key{};
   store_be(key.data(), sent_.back().number);
@@ -151,23 +151,23 @@ bool TransactionInstance::send_one(const client::TopicPartition& partition, cons
 
 void TransactionInstance::on_delivery(std::uint64_t tag, const client::Delivery& delivery) {
   if (!delivery.acknowledged()) {
-    ++run_->checks.tally().records_failed;
+    ++run_->model.tally.records_failed;
     return;
   }
   Sent& sent = sent_[tag];
   sent.offset = delivery.offset.value();
-  run_->impact->add_produce_latency(run_->now() - sent.at);
+  run_->impact.add_produce_latency(run_->cluster.now() - sent.at);
   if (reads_ != nullptr) reads_->acknowledged(sent.tag.partition, sent.offset, sent.at);
-  checks_->acknowledged(sent.number, delivery.offset.value(), run_->now());
+  checks_->acknowledged(sent.number, delivery.offset.value(), run_->cluster.now());
   // A coordinator that lost its state gives out an epoch again, and a leader then takes a new batch for a duplicate.
-  const bool may_share_epoch = run_->checks.history().partition(state_partition_).excused_until() > Instant{};
-  run_->checks.acked({.partition = sent.tag.partition,
-                      .client = client_,
-                      .first_sequence = sent.tag.sequence,
-                      .count = 1,
-                      .base_offset = is_compacted_ || may_share_epoch ? -1 : delivery.offset.value(),
-                      .sent = sent.at,
-                      .at = run_->now()});
+  const bool may_share_epoch = run_->model.history.partition(state_partition_).excused_until() > Instant{};
+  run_->records.acked({.partition = sent.tag.partition,
+                       .client = client_,
+                       .first_sequence = sent.tag.sequence,
+                       .count = 1,
+                       .base_offset = is_compacted_ || may_share_epoch ? -1 : delivery.offset.value(),
+                       .sent = sent.at,
+                       .at = run_->cluster.now()});
 }
 
 bool TransactionInstance::flush() { return succeeded(producer_.flush(deadline())); }
@@ -175,7 +175,7 @@ bool TransactionInstance::flush() { return succeeded(producer_.flush(deadline())
 bool TransactionInstance::send_offsets(const client::GroupMetadata& group, std::span<const client::GroupOffset> offsets) {
   for (const client::GroupOffset& one : offsets) {
     checks_->offset_sent(transaction_,
-                         {.group = group.group, .partition = history_id(*run_, one.partition), .offset = one.offset.value()},
+                         {.group = group.group, .partition = run_->id_of(one.partition), .offset = one.offset.value()},
                          group.membership.generation);
   }
   return succeeded(producer_.send_offsets(group, offsets, deadline()));
@@ -186,9 +186,9 @@ bool TransactionInstance::commit() {
   const bool bumps = producer_.uses_version_2();
   checks_->commit_requested(transaction_);
   if (!succeeded(producer_.commit(deadline()))) return false;
-  checks_->committed(transaction_, run_->now());
+  checks_->committed(transaction_, run_->cluster.now());
   if (reads_ != nullptr) {
-    for (const Sent& sent : sent_) reads_->committed(sent.tag.partition, sent.offset, run_->now());
+    for (const Sent& sent : sent_) reads_->committed(sent.tag.partition, sent.offset, run_->cluster.now());
   }
   report_epoch(bumps);
   return true;
@@ -198,7 +198,7 @@ bool TransactionInstance::abort() {
   if (producer_.state() == client::TransactionalProducer::State::committing) return false;
   const bool bumps = producer_.uses_version_2() && !sent_.empty();
   if (!succeeded(producer_.abort(deadline()))) return false;
-  checks_->aborted(transaction_, run_->now());
+  checks_->aborted(transaction_, run_->cluster.now());
   report_epoch(bumps);
   return true;
 }

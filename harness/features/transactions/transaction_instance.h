@@ -7,19 +7,16 @@
 #include <vector>
 
 #include "client/transactional_producer.h"
-#include "harness/engine/context.h"
-#include "harness/features/transactions/history/transaction_checks.h"
+#include "harness/features/transactions/transaction_clients.h"
 
 namespace squall::scenarios {
-
-class CommittedReads;
 
 // After a call that returns false, `abort` says whether the instance can continue.
 class TransactionInstance final : private client::DeliveryListener {
  public:
   // The workload's transaction and delivery timeouts are multiplied by `timeout_factor`.
-  TransactionInstance(RunContext& run, const ClientNode& node, runtime::World& world, const std::string& transactional_id,
-                      int timeout_factor);
+  TransactionInstance(const TransactionClients& run, const ClientNode& node, runtime::World& world,
+                      const std::string& transactional_id, int timeout_factor);
   TransactionInstance(const TransactionInstance&) = delete;
   TransactionInstance& operator=(const TransactionInstance&) = delete;
   TransactionInstance(TransactionInstance&&) = delete;
@@ -52,7 +49,7 @@ class TransactionInstance final : private client::DeliveryListener {
   void report_epoch(bool by_end_txn);
   [[nodiscard]] Instant deadline() const { return world_->now() + delivery_timeout_ + plan_->request_timeout; }
 
-  RunContext* run_;
+  const TransactionClients* run_;
   runtime::World* world_;
   NodeIndex node_;
   const WorkloadPlan* plan_;

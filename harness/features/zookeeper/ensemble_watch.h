@@ -1,24 +1,27 @@
-// Looks at the servers of the ensemble while the run goes on, and tells the checks what they do.
+// Passes the events and the live state of the ZooKeeper servers to the checks. It needs an inspector.
 #pragma once
 
-#include "harness/engine/context.h"
+#include <map>
+
+#include "harness/engine/run_driver.h"
 #include "harness/features/zookeeper/history/znode_checks.h"
 
 namespace squall::scenarios {
 
 class EnsembleWatch {
  public:
-  explicit EnsembleWatch(RunContext& run) : run_{run}, checks_{run.checks.znodes()} {}
+  EnsembleWatch(Cluster& cluster, ZnodeChecks& checks) : cluster_{cluster}, checks_{checks} {}
 
   void event(const runtime::ProductEvent& event);
-  // Whether every server serves, and all have come as far.
-  [[nodiscard]] bool settled() const;
-  // Compares them, once they have settled or should have.
-  void compare();
+  // Waits until all servers serve and have applied the same zxid, then compares them.
+  void compare(RunDriver& driver);
 
  private:
-  RunContext& run_;
-  const ZnodeChecks& checks_;
+  [[nodiscard]] bool settled() const;
+
+  Cluster& cluster_;
+  ZnodeChecks& checks_;
+  std::map<NodeIndex, Instant> leading_since_;
 };
 
 }  // namespace squall::scenarios

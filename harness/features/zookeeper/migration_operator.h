@@ -5,21 +5,23 @@
 #include <functional>
 #include <string>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
+#include "harness/features/zookeeper/znode_clients.h"
+#include "harness/model/cluster_model.h"
 
 namespace squall::scenarios {
 
 class MigrationOperator {
  public:
-  // `run` outlives it, and has a migration.
-  explicit MigrationOperator(RunContext& run) : run_{run}, plan_{*run.plan.migration} {}
+  // The cluster has a migration.
+  explicit MigrationOperator(const ZnodeClients& clients) : clients_{clients}, plan_{*clients.cluster.plan.migration} {}
 
   // The workloads begin.
   void start();
   // Takes note of who decides.
   void event(const runtime::ProductEvent& event);
   [[nodiscard]] bool ended() const { return ended_; }
-  [[nodiscard]] bool in_progress() const { return !ended_ && run_.now() >= run_.begun + plan_.at; }
+  [[nodiscard]] bool in_progress() const { return !ended_ && cluster_.now() >= cluster_.begun + plan_.at; }
   // What he does, or waits for.
   [[nodiscard]] const std::string& step() const { return step_; }
 
@@ -38,7 +40,8 @@ class MigrationOperator {
   void stop_controllers();
   void resume_mirroring();
 
-  RunContext& run_;
+  const ZnodeClients& clients_;
+  Cluster& cluster_ = clients_.cluster;
   MigrationPlan plan_;
   std::string step_ = "not started";
   bool has_elected_ = false;               // the quorum has had an active controller

@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "harness/engine/workloads.h"
+#include "harness/features/records/history/stays_available.h"
 #include "harness/features/zookeeper/znode_reporter.h"
 #include "harness/features/zookeeper/znode_round.h"
 #include "harness/verdict/impact/meter.h"
@@ -27,19 +27,22 @@ constexpr int ephemerals_of_a_session = 3;
 // without waiting for the answers of those before. A session that has expired is followed by the next one.
 class ZnodeClient {
  public:
-  ZnodeClient(RunContext& run, ClientNode& node, runtime::World& world)
-      : run_{run},
+  ZnodeClient(const ZnodeClients& clients, StaysAvailable& availability, ImpactMeter& impact, ClientNode& node,
+              runtime::World& world)
+      : clients_{clients},
+        availability_{availability},
+        impact_{impact},
         world_{world},
-        plan_{run.plan.workloads[node.workload]},
+        plan_{clients.cluster.plan.workloads[node.workload]},
         random_{world.fork_random("workload")},
-        id_{run.next_client++},
+        id_{clients.model.next_client++},
         answered_{world} {}
 
   void run() {
-    while (run_.sending && run_.now() < run_.begun + plan_.start) pause(std::chrono::milliseconds{500});
-    run_.checks.availability().sending(plan_.index, run_.now());
+    while (cluster_.sending && cluster_.now() < cluster_.begun + plan_.start) pause(std::chrono::milliseconds{500});
+    availability_.sending(plan_.index, cluster_.now());
     while (goes_on()) live();
-    run_.checks.availability().stopped(plan_.index, run_.now());
+    availability_.stopped(plan_.index, cluster_.now());
   }
 
  private:
@@ -48,14 +51,16 @@ class ZnodeClient {
     std::int32_t version = 0;
   };
 
-  [[nodiscard]] bool goes_on() const { return run_.sending && !(plan_.stop && run_.now() >= run_.begun + *plan_.stop); }
+  [[nodiscard]] bool goes_on() const {
+    return cluster_.sending && !(plan_.stop && cluster_.now() >= cluster_.begun + *plan_.stop);
+  }
   void pause(Duration duration) { runtime::sleep_for(world_, duration); }
 
   // One session, from its beginning to its end.
   void live() {
-    ZnodeReporter reporter{run_};
+    ZnodeReporter reporter{clients_};
     zookeeper::Session session{world_,
-                               {.servers = run_.ensemble_endpoints(),
+                               {.servers = cluster_.ensemble_endpoints(),
                                 .timeout = plan_.session_timeout,
                                 .in_flight_max = static_cast<std::size_t>(plan_.in_flight)},
                                &reporter};
@@ -65,7 +70,7 @@ class ZnodeClient {
     ephemerals_ = 0;
     watched_.clear();
     while (goes_on() && !session.is_over()) {
-      const Instant waits_since = run_.now();
+      const Instant waits_since = cluster_.now();
       if (!session.wait_until_connected(world_.now() + std::chrono::milliseconds{200})) {
         timer_.was_disconnected(waits_since);
         continue;
@@ -77,7 +82,7 @@ class ZnodeClient {
     (void)answered_.wait_until(runtime::deadline_in(world_, plan_.request_timeout), [this] { return under_way_ == 0; });
     if (!session.is_over()) look_once_more();
     if (session.is_over()) return;
-    run_.checks.znodes().ephemerals->ending(session.id());
+    clients_.checks.ephemerals.ending(session.id());
     const auto closed = session.close(runtime::deadline_in(world_, plan_.request_timeout));
     if (closed) reporter.closed(*closed);
   }
@@ -104,7 +109,7 @@ class ZnodeClient {
       case ZnodeOperation::sequential: return sequential();
       case ZnodeOperation::ephemeral: return ephemeral();
       case ZnodeOperation::test_znodes:
-        return conformance::run_znode_round(run_, *session_, random_,
+        return conformance::run_znode_round(clients_, *session_, random_,
                                             fmt::format("{}/api-{}-{}", plan_.topic, id_ + 1, ++written_));
     }
   }
@@ -130,15 +135,15 @@ class ZnodeClient {
       has_response ? timer_.succeeded(began) : timer_.failed();
       answered_.tell();
       if (result) {
-        ++run_.checks.tally().operations;
+        ++clients_.model.tally.operations;
       } else if (result.error().fate != Error::Fate::refused) {
-        ++run_.checks.tally().client_errors;
+        ++clients_.model.tally.client_errors;
       }
       if (!result) reporter_->failed(result.error());
       take(std::move(result));
     });
   }
-  void acknowledged() { run_.checks.availability().acknowledged(plan_.index, run_.now()); }
+  void acknowledged() { availability_.acknowledged(plan_.index, cluster_.now()); }
 
   void create(const std::string& path) {
     const ByteBuffer data = next_data();
@@ -170,7 +175,7 @@ class ZnodeClient {
   void forget(const std::string& path) { known_.erase(path); }
 
   void remove(const std::string& path) {
-    ZnodesSurvive& survive = *run_.checks.znodes().survive;
+    ZnodesSurvive& survive = clients_.checks.survive;
     const ZnodeSent sent = reporter_->sending();
     survive.deleting(path);
     send(zookeeper::DeleteRequest{.path = path}, [=, this, &survive](const Result<zookeeper::DeleteRequest>& result) {
@@ -231,7 +236,7 @@ class ZnodeClient {
     send(zookeeper::SyncRequest{.path = path},
          [synced](const Result<zookeeper::SyncRequest>& result) { *synced = result.has_value(); });
     read(path, zookeeper::GetDataRequest{.path = path}, [this, sent, synced](zookeeper::Zxid shown) {
-      if (*synced) run_.checks.znodes().zxids->synced(shown, sent.before, run_.now());
+      if (*synced) clients_.checks.zxids.synced(shown, sent.before);
     });
   }
 
@@ -286,13 +291,16 @@ class ZnodeClient {
          });
   }
 
-  RunContext& run_;
+  const ZnodeClients& clients_;
+  Cluster& cluster_ = clients_.cluster;
+  StaysAvailable& availability_;
+  ImpactMeter& impact_;
   runtime::World& world_;
   const WorkloadPlan& plan_;
   Random random_;
   ClientId id_;
   runtime::News answered_;
-  OperationTimer timer_{run_.impact->operation(plan_, Operation::znode_request), plan_.topic};
+  OperationTimer timer_{impact_.operation(plan_, Operation::znode_request), plan_.topic};
   std::size_t under_way_ = 0;
   std::uint64_t written_ = 0;
   std::map<std::string, Known> known_;
@@ -305,9 +313,9 @@ class ZnodeClient {
 
 }  // namespace
 
-void run_znodes(RunContext& run, ClientNode& client, runtime::World& world) {
-  ZnodeClient znodes{run, client, world};
-  znodes.run();
+void run_znodes(const ZnodeClients& clients, StaysAvailable& availability, ImpactMeter& impact, ClientNode& client,
+                runtime::World& world) {
+  ZnodeClient{clients, availability, impact, client, world}.run();
 }
 
 }  // namespace squall::scenarios

@@ -2,7 +2,6 @@
 
 #include <functional>
 
-#include "harness/engine/workloads.h"
 #include "harness/features/zookeeper/znode_reporter.h"
 #include "runtime/deadline.h"
 
@@ -13,12 +12,12 @@ constexpr Duration control_session = std::chrono::seconds{10};
 constexpr Duration between_tries = std::chrono::milliseconds{100};
 
 // Runs `body` in sessions of the run's own client until it is true, or `deadline`.
-bool with_session(RunContext& run, runtime::World& world, Instant deadline,
+bool with_session(const ZnodeClients& clients, runtime::World& world, Instant deadline,
                   const std::function<bool(zookeeper::Session&, ZnodeReporter&)>& body) {
   bool done = false;
   while (!done && !runtime::has_passed(world, deadline)) {
-    ZnodeReporter reporter{run};
-    zookeeper::Session session{world, {.servers = run.ensemble_endpoints(), .timeout = control_session}, &reporter};
+    ZnodeReporter reporter{clients};
+    zookeeper::Session session{world, {.servers = clients.cluster.ensemble_endpoints(), .timeout = control_session}, &reporter};
     reporter.follow(session);
     while (!done && session.wait_until_connected(deadline) && !runtime::has_passed(world, deadline)) {
       done = body(session, reporter);
@@ -41,12 +40,12 @@ bool create_path(zookeeper::Session& session, const std::string& path, std::stri
   }
 }
 
-bool read_all(RunContext& run, zookeeper::Session& session, ZnodeReporter& reporter) {
+bool read_all(const ZnodeClients& clients, zookeeper::Session& session, ZnodeReporter& reporter) {
   const ZnodeSent sent = reporter.sending();
   const auto synced = session.call(zookeeper::SyncRequest{.path = "/"});
   if (!synced) return false;
-  run.checks.znodes().zxids->synced(synced->zxid, sent.before, run.now());
-  for (const std::string& path : run.checks.znodes().survive->known()) {
+  clients.checks.zxids.synced(synced->zxid, sent.before);
+  for (const std::string& path : clients.checks.survive.known()) {
     const auto read = session.call(zookeeper::GetDataRequest{.path = path});
     if (read) {
       reporter.found(path, *read, false);
@@ -60,9 +59,9 @@ bool read_all(RunContext& run, zookeeper::Session& session, ZnodeReporter& repor
 }
 
 // What is left of the ephemeral znodes; nothing if no server answered.
-std::optional<std::set<std::string>> ephemerals_left(RunContext& run, zookeeper::Session& session) {
+std::optional<std::set<std::string>> ephemerals_left(const ZnodeClients& clients, zookeeper::Session& session) {
   std::set<std::string> left;
-  for (const WorkloadPlan& workload : run.plan.workloads) {
+  for (const WorkloadPlan& workload : clients.cluster.plan.workloads) {
     if (workload.kind != WorkloadKind::znodes) continue;
     const std::string parent = ephemerals_path(workload);
     const auto listed = session.call(zookeeper::GetChildrenRequest{.path = parent});
@@ -76,16 +75,16 @@ std::optional<std::set<std::string>> ephemerals_left(RunContext& run, zookeeper:
 
 std::string ephemerals_path(const WorkloadPlan& workload) { return workload.topic + "/live"; }
 
-bool create_znodes(RunContext& run, runtime::World& world, Instant deadline, std::string& why) {
-  return with_session(run, world, deadline, [&](zookeeper::Session& session, ZnodeReporter&) {
-    return std::ranges::all_of(run.plan.workloads, [&](const WorkloadPlan& workload) {
+bool create_znodes(const ZnodeClients& clients, runtime::World& world, Instant deadline, std::string& why) {
+  return with_session(clients, world, deadline, [&](zookeeper::Session& session, ZnodeReporter&) {
+    return std::ranges::all_of(clients.cluster.plan.workloads, [&](const WorkloadPlan& workload) {
       return workload.kind != WorkloadKind::znodes || create_path(session, ephemerals_path(workload), why);
     });
   });
 }
 
-void remove_znodes(RunContext& run, runtime::World& world, const std::vector<std::string>& paths) {
-  (void)with_session(run, world, end_of_time, [&](zookeeper::Session& session, ZnodeReporter&) {
+void remove_znodes(const ZnodeClients& clients, runtime::World& world, const std::vector<std::string>& paths) {
+  (void)with_session(clients, world, end_of_time, [&](zookeeper::Session& session, ZnodeReporter&) {
     return std::ranges::all_of(paths, [&](const std::string& path) {
       const auto removed = session.call(zookeeper::DeleteRequest{.path = path});
       return removed || removed.error().code == zookeeper::ErrorCode::no_node;
@@ -93,29 +92,25 @@ void remove_znodes(RunContext& run, runtime::World& world, const std::vector<std
   });
 }
 
-void probe_ensemble(RunContext& run, runtime::World& world, Instant deadline) {
-  const bool took = with_session(run, world, deadline, [](zookeeper::Session& session, ZnodeReporter&) {
+void probe_ensemble(const ZnodeClients& clients, runtime::World& world, Instant deadline) {
+  const bool took = with_session(clients, world, deadline, [](zookeeper::Session& session, ZnodeReporter&) {
     return session.call(zookeeper::SetDataRequest{.path = "/"}).has_value();
   });
-  if (took) {
-    run.checks.znodes().recovers->took_a_write();
-  } else {
-    run.checks.znodes().recovers->never_took_a_write(run.now());
-  }
+  clients.checks.recovers.expect(took, "no_write", {}, "the ensemble has not accepted a write since the heal");
 }
 
-void sweep_znodes(RunContext& run, runtime::World& world, Instant deadline) {
+void sweep_znodes(const ZnodeClients& clients, runtime::World& world, Instant deadline) {
   std::set<std::string> left;
-  const bool read = with_session(run, world, deadline, [&](zookeeper::Session& session, ZnodeReporter& reporter) {
-    return read_all(run, session, reporter);
+  const bool read = with_session(clients, world, deadline, [&](zookeeper::Session& session, ZnodeReporter& reporter) {
+    return read_all(clients, session, reporter);
   });
-  (void)with_session(run, world, deadline, [&](zookeeper::Session& session, ZnodeReporter&) {
-    const auto seen = ephemerals_left(run, session);
+  (void)with_session(clients, world, deadline, [&](zookeeper::Session& session, ZnodeReporter&) {
+    const auto seen = ephemerals_left(clients, session);
     if (seen) left = *seen;
     return seen && left.empty();
   });
-  if (!read) run.checks.znodes().recovers->never_took_a_write(run.now());
-  run.checks.znodes().ephemerals->left(left, run.now());
+  if (!read) clients.checks.recovers.fail("no_read", {}, "the znodes could not be read after the heal");
+  clients.checks.ephemerals.left(left);
 }
 
 }  // namespace squall::scenarios

@@ -4,8 +4,10 @@
 #include <cstdint>
 #include <string>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/features/zookeeper/history/znode_checks.h"
+#include "harness/features/zookeeper/znode_clients.h"
+#include "harness/model/cluster_model.h"
 #include "zookeeper/client/session.h"
 
 namespace squall::scenarios {
@@ -18,7 +20,7 @@ struct ZnodeSent {
 
 class ZnodeReporter final : public zookeeper::SessionListener {
  public:
-  explicit ZnodeReporter(RunContext& run) : run_{run}, checks_{run.checks.znodes()} {}
+  explicit ZnodeReporter(const ZnodeClients& clients) : clients_{clients}, checks_{clients.checks} {}
   ~ZnodeReporter() = default;
   // Before it hears anything; the session outlives no reporter.
   void follow(const zookeeper::Session& session) { session_ = &session; }
@@ -31,7 +33,7 @@ class ZnodeReporter final : public zookeeper::SessionListener {
   void failed(const zookeeper::Error& error);
 
   // ---- writes that were answered ----
-  [[nodiscard]] ZnodeSent sending() const { return {checks_.zxids->answered(), run_.now()}; }
+  [[nodiscard]] ZnodeSent sending() const { return {checks_.zxids.answered(), cluster_.now()}; }
   void created(const std::string& path, const zookeeper::Stat& stat, ByteView data, ZnodeSent sent);
   void ephemeral_created(const std::string& path, zookeeper::Zxid zxid, ZnodeSent sent);
   void updated(const std::string& path, std::int32_t expected, const zookeeper::Stat& stat, ByteView data, ZnodeSent sent);
@@ -50,10 +52,11 @@ class ZnodeReporter final : public zookeeper::SessionListener {
   void wrote(zookeeper::Zxid zxid, ZnodeSent sent);
   void judge_expiry();
 
-  RunContext& run_;
-  const ZnodeChecks& checks_;
+  const ZnodeClients& clients_;
+  Cluster& cluster_ = clients_.cluster;
+  ZnodeChecks& checks_;
   const zookeeper::Session* session_ = nullptr;
-  Instant started_ = run_.now();
+  Instant started_ = cluster_.now();
   Instant last_write_sent_ = started_;  // of the writes that succeeded
 };
 

@@ -8,7 +8,10 @@
 #include <optional>
 #include <variant>
 
+#include "harness/features/api/history/service_checks.h"
+#include "harness/features/zookeeper/history/znode_checks.h"
 #include "harness/features/zookeeper/znode_model.h"
+#include "harness/model/cluster_model.h"
 
 namespace squall::scenarios::conformance {
 namespace {
@@ -23,8 +26,8 @@ constexpr auto invalid_znode_names =
 
 class ZnodeRound {
  public:
-  ZnodeRound(RunContext& run, zk::Session& session, Random& random, const std::string& root)
-      : run_{run}, session_{session}, random_{random}, root_{root}, model_{session.id()} {}
+  ZnodeRound(const ZnodeClients& clients, zk::Session& session, Random& random, const std::string& root)
+      : clients_{clients}, session_{session}, random_{random}, root_{root}, model_{session.id()} {}
 
   void run() {
     const auto created = session_.call(zk::Create2Request{.path = root_});
@@ -36,7 +39,7 @@ class ZnodeRound {
     const std::map<std::string, ModelZnode> remaining = model_.znodes;
     for (auto znode = remaining.rbegin(); znode->first != root_; ++znode) test_write(zk::DeleteRequest{znode->first});
     if (!is_active_) return;
-    ++run_.checks.tally().operations;
+    ++clients_.model.tally.operations;
     static_cast<void>(session_.call(zk::DeleteRequest{root_}));
   }
 
@@ -90,9 +93,9 @@ class ZnodeRound {
   // ---- verdicts ----
   bool expect(bool holds, std::string_view path, std::string_view problem) {
     is_active_ = is_active_ && holds;
-    run_.checks.service().conforms->expect(holds || run_.quiet.had_data_destroyed(), run_.now(), [&] {
-      return fmt::format("a ZooKeeper request with op code {} for {} {}", static_cast<int>(op_), path, problem);
-    });
+    Check{clients_.checks.list, api_conforms_check}.expect(holds || clients_.model.quiet.had_data_destroyed(), "znode_request",
+                                                           {.item = root_}, "a ZooKeeper request with op code {} for {} {}",
+                                                           static_cast<int>(op_), path, problem);
     return holds;
   }
   bool expect_error(zk::ErrorCode error, zk::ErrorCode expected, std::string_view path) {
@@ -199,7 +202,7 @@ class ZnodeRound {
     }
   }
 
-  RunContext& run_;
+  const ZnodeClients& clients_;
   zk::Session& session_;
   Random& random_;
   std::string root_;
@@ -211,8 +214,8 @@ class ZnodeRound {
 
 }  // namespace
 
-void run_znode_round(RunContext& run, zookeeper::Session& session, Random& random, const std::string& root) {
-  ZnodeRound{run, session, random, root}.run();
+void run_znode_round(const ZnodeClients& clients, zookeeper::Session& session, Random& random, const std::string& root) {
+  ZnodeRound{clients, session, random, root}.run();
 }
 
 }  // namespace squall::scenarios::conformance

@@ -7,12 +7,12 @@
 #include <string>
 
 #include "base/random.h"
-#include "harness/engine/context.h"
+#include "harness/features/zookeeper/znode_clients.h"
 #include "zookeeper/client/session.h"
 
 namespace squall::scenarios::conformance {
 
 // May wait. `root` is a path that no client has used, and whose parent exists.
-void run_znode_round(RunContext& run, zookeeper::Session& session, Random& random, const std::string& root);
+void run_znode_round(const ZnodeClients& clients, zookeeper::Session& session, Random& random, const std::string& root);
 
 }  // namespace squall::scenarios::conformance

@@ -116,13 +116,16 @@ std::vector<Finding> application_failures(const ApplicationReport& report, const
   for (const ApplicationFinding& finding : report.findings) {
     if (!fails_run(finding.kind, bounds)) continue;
     failures.push_back({info_of(finding.kind).name,
-                        fmt::format("client \"{}\": {}", quote(finding.client_id), describe(finding)), finding.first_at});
+                        fmt::format("client \"{}\": {}", quote(finding.client_id), describe(finding)),
+                        finding.first_at,
+                        "application",
+                        {.item = finding.client_id}});
   }
   // A bound that the workloads breach alone has stopped the run already.
   const auto check = [&](std::string_view key, const std::optional<Value>& bound, std::int64_t outside, std::int64_t all,
                          const std::string& what) {
     if (!bound || outside == 0 || all <= bound->least()) return;
-    failures.push_back({key, fmt::format("{}, but {} is {}", what, key, bound->to_string()), now});
+    failures.push_back({key, fmt::format("{}, but {} is {}", what, key, bound->to_string()), now, "application"});
   };
   const Impact& own = report.impact;
   check("lost_max", bounds.lost_max, own.records_lost, total.records_lost,

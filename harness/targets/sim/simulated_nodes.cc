@@ -2,10 +2,10 @@
 
 #include <functional>
 
+#include "harness/model/invariant_scope.h"
 #include "harness/scenario/plan/ensemble_config.h"
 #include "harness/scenario/plan/node_config.h"
 #include "harness/targets/sim/hardware.h"
-#include "harness/targets/sim/observers/invariant_checks.h"
 #include "harness/targets/sim/replica_files.h"
 #include "log/manager/manager_state.h"
 
@@ -66,7 +66,7 @@ NodeIndex SimulatedNodes::add(sim::Simulation& simulation, const TargetSetup& se
   return added.index();
 }
 
-void SimulatedNodes::check_invariants(const InvariantChecks& checks, const InvariantScope& scope) {
+void SimulatedNodes::check_invariants(CheckList& checks, const InvariantScope& scope) {
   InvariantScope with_traffic = scope;
   with_traffic.has_pending_markers = [this](NodeIndex server, Instant time) {
     return tap_.has_pending_request(server, protocol::ApiKey::write_txn_markers, time);

@@ -44,7 +44,7 @@ class SimulatedNodes final : public NodeInspector {
   void watch_store(sim::ObjectStore& store) { tiers_ = invariants_ ? &invariants_->watch_store(store) : nullptr; }
 
   [[nodiscard]] TierInspector* tiers() const override { return tiers_; }
-  void check_invariants(const InvariantChecks& checks, const InvariantScope& scope) override;
+  void check_invariants(CheckList& checks, const InvariantScope& scope) override;
   [[nodiscard]] std::uint64_t unanswered_forwards() const override {
     return invariants_ ? invariants_->unanswered_forwards() : 0;
   }

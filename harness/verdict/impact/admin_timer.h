@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/scenario/language/admin_effect.h"
 #include "harness/verdict/impact/meter.h"
 
@@ -12,16 +12,16 @@ namespace squall::scenarios {
 
 class AdminTimer {
  public:
-  AdminTimer(RunContext& run, const WorkloadPlan& workload)
-      : run_{run},
+  AdminTimer(const Cluster& cluster, ImpactMeter& impact, const WorkloadPlan& workload)
+      : cluster_{cluster},
         timeout_{workload.request_timeout},
-        changes_{run.impact->operation(workload, Operation::admin_change), workload.topic},
-        queries_{run.impact->operation(workload, Operation::admin_query), workload.topic} {}
+        changes_{impact.operation(workload, Operation::admin_change), workload.topic},
+        queries_{impact.operation(workload, Operation::admin_query), workload.topic} {}
 
   // An operation that finds nothing to do is discarded instead of finished.
   void start(AdminOperation operation) {
     current_ = timer_of(operation);
-    began_ = run_.now();
+    began_ = cluster_.now();
   }
 
   void discard() { current_ = nullptr; }
@@ -32,7 +32,7 @@ class AdminTimer {
     timer->start_at(began_);
     if (succeeded) return timer->succeeded(began_);
     // The client retries until its deadline, so an earlier error is the cluster's decision.
-    run_.now() - began_ < timeout_ / 2 ? timer->rejected() : timer->failed();
+    cluster_.now() - began_ < timeout_ / 2 ? timer->rejected() : timer->failed();
   }
 
  private:
@@ -42,7 +42,7 @@ class AdminTimer {
     return effect == AdminEffect::change ? &changes_ : &queries_;
   }
 
-  const RunContext& run_;
+  const Cluster& cluster_;
   Duration timeout_;
   OperationTimer changes_;
   OperationTimer queries_;

@@ -14,6 +14,7 @@
 #include "harness/verdict/impact/cluster_impact.h"
 #include "harness/verdict/impact/link_impact.h"
 #include "harness/verdict/impact/transaction_counts.h"
+#include "harness/verdict/waiver_ledger.h"
 
 namespace squall::scenarios {
 
@@ -191,10 +192,17 @@ struct FullDisk {
   Instant at{};
 };
 
+// The waivers of one rule in one cluster.
 struct Waiver {
   std::vector<std::string_view> checks;
   std::string subject;
   std::string reason;
+  std::string_view rule{};
+  std::string cluster{};
+  std::uint64_t opened = 0;
+  std::uint64_t comparisons = 0;
+  std::uint64_t anomalies = 0;
+  std::vector<WaiverRecord> records{};  // a sample; those with anomalies come first
 };
 
 struct Impact {

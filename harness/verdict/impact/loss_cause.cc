@@ -6,7 +6,7 @@
 #include <iterator>
 #include <set>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 
 namespace squall::scenarios {
 namespace {

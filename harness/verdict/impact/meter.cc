@@ -2,7 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
+#include "harness/model/cluster_model.h"
 #include "harness/targets/node_inspector.h"
 #include "runtime/events.h"
 
@@ -34,12 +35,14 @@ Duration startup_time(const Plan& plan, const WorkloadPlan& workload) {
 
 }  // namespace
 
-ImpactMeter::ImpactMeter(RunContext& run) : run_{run} {
-  for (const TopicPlan& topic : run.plan.topics) {
+ImpactMeter::ImpactMeter(Cluster& cluster, ClusterModel& model, CheckList& checks)
+    : cluster_{cluster}, model_{model}, checks_{checks} {
+  for (const TopicPlan& topic : cluster.plan.topics) {
     const auto uses_it = [&](const WorkloadPlan& one) {
       return one.uses(topic.name) && (one.kind == WorkloadKind::produce || one.kind == WorkloadKind::consume);
     };
-    if (std::ranges::none_of(run.plan.workloads, uses_it) && (!topic.is_preloaded() || run.plan.outside_clients)) continue;
+    if (std::ranges::none_of(cluster.plan.workloads, uses_it) && (!topic.is_preloaded() || cluster.plan.outside_clients))
+      continue;
     for (std::int32_t index = 0; index < topic.partitions; ++index) {
       partitions_.push_back({topic.name, index, fmt::format("{}/{}", topic.name, index)});
       const std::string directory = fmt::format("{}-{}", topic.name, index);
@@ -50,44 +53,45 @@ ImpactMeter::ImpactMeter(RunContext& run) : run_{run} {
 
 void ImpactMeter::start() {
   // The restart that loads existing data is no part of an incident.
-  if (std::ranges::any_of(run_.plan.topics, &TopicPlan::is_preloaded)) journal_.forget_entries();
+  if (std::ranges::any_of(cluster_.plan.topics, &TopicPlan::is_preloaded)) journal_.forget_entries();
   for (MeteredPartition& partition : partitions_) {
-    const PartitionId id = run_.checks.history().partition_id(partition.topic, partition.index);
+    const PartitionId id = model_.history.partition_id(partition.topic, partition.index);
     if (id >= by_id_.size()) by_id_.resize(id + 1);
     by_id_[id] = &partition;
     note_existing_data(partition);
-    const PreloadedRecords& preload = run_.checks.history().partition(id).preload();
+    const PreloadedRecords& preload = model_.history.partition(id).preload();
     preloaded_ += preload.end();
     partition.preload_span = std::chrono::milliseconds{preload.span_ms};
-    partition.existing_at = run_.now();
+    partition.existing_at = cluster_.now();
   }
-  for (const WorkloadPlan& workload : run_.plan.workloads) {
+  for (const WorkloadPlan& workload : cluster_.plan.workloads) {
     if (workload.kind != WorkloadKind::consume) continue;
     ConsumerMeter& meter = add_consumer(workload);
     by_workload_[workload.index] = &meter;
-    const Instant stop = workload.stop ? run_.begun + *workload.stop : end_of_time;
+    const Instant stop = workload.stop ? cluster_.begun + *workload.stop : end_of_time;
     for (MeteredPartition& partition : partitions_) {
       if (!workload.uses(partition.topic)) continue;
-      meter.subscribe(partition, {run_.begun + workload.start, stop, startup_time(run_.plan, workload), workload.max_wait,
-                                  workload.from_earliest, workload.reads_preload});
+      meter.subscribe(partition, {cluster_.begun + workload.start, stop, startup_time(cluster_.plan, workload),
+                                  workload.max_wait, workload.from_earliest, workload.reads_preload});
     }
   }
-  if (run_.inspector == nullptr) poll_leaders();
-  for (const auto& client : run_.clients) {
-    const WorkloadPlan& workload = run_.plan.workloads[client->workload];
+  if (cluster_.inspector == nullptr) poll_leaders();
+  for (const auto& client : cluster_.clients) {
+    const WorkloadPlan& workload = cluster_.plan.workloads[client->workload];
     members_.push_back(workload.kind == WorkloadKind::consume ? &consumer(workload).member(client->name) : nullptr);
   }
 }
 
 void ImpactMeter::note_existing_data(MeteredPartition& partition) {
-  const auto leader = std::ranges::find(run_.servers, partition.leader(), [](const ServerNode& one) { return one.plan->id; });
-  const ServerInspector* const process = leader == run_.servers.end() ? nullptr : run_.inspect(*leader);
+  const auto leader =
+      std::ranges::find(cluster_.servers, partition.leader(), [](const ServerNode& one) { return one.plan->id; });
+  const ServerInspector* const process = leader == cluster_.servers.end() ? nullptr : cluster_.inspect(*leader);
   const std::optional<LogExtent> log =
       process == nullptr ? std::nullopt : process->log_extent(partition.topic, partition.index);
   if (!log) return;
   partition.log_start = std::max(partition.log_start, log->start.value());
   partition.existing_end = log->end.value();
-  partition.commits.advance(partition.existing_end, run_.now());
+  partition.commits.advance(partition.existing_end, cluster_.now());
 }
 
 RecordLedger* ImpactMeter::ledger_of(std::string_view topic, std::int32_t partition) {
@@ -96,12 +100,12 @@ RecordLedger* ImpactMeter::ledger_of(std::string_view topic, std::int32_t partit
 }
 
 void ImpactMeter::disk_filled(const std::string& node) {
-  if (std::ranges::count(full_disks_, node, &FullDisk::node) == 0) full_disks_.push_back({node, run_.now()});
-  journal_.add(std::string{Journal::full_disks}, {run_.now(), "node", node, "its disk is full"});
+  if (std::ranges::count(full_disks_, node, &FullDisk::node) == 0) full_disks_.push_back({node, cluster_.now()});
+  journal_.add(std::string{Journal::full_disks}, {cluster_.now(), "node", node, "its disk is full"});
 }
 
 void ImpactMeter::prune_commit_times() {
-  next_pruning_ = run_.now() + std::chrono::seconds{30};
+  next_pruning_ = cluster_.now() + std::chrono::seconds{30};
   for (MeteredPartition& partition : partitions_) partition.lowest_position = partition.commits.end();
   for (const ConsumerMeter& one : consumers_) one.report_positions();
   for (MeteredPartition& partition : partitions_) partition.commits.forget_below(partition.lowest_position);
@@ -124,18 +128,18 @@ void ImpactMeter::event(const runtime::ProductEvent& event) {
     default: break;
   }
   if (event.name == leader_elected || event.name == group_rebalancing || event.name == group_stable) disturbed_ = event.at;
-  if (event.name != group_rebalancing || !run_.stopping) journal_.event(event);
+  if (event.name != group_rebalancing || !cluster_.stopping) journal_.event(event);
 }
 
 void ImpactMeter::replica_event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
   // Servers are the first nodes. These events begin with the partition and, if they have one, the offset.
-  if (event.node >= run_.servers.size()) return;
+  if (event.node >= cluster_.servers.size()) return;
   MeteredPartition* const* const found = by_event_name_.find(std::get<std::string_view>(event.fields[0].value));
   if (found == nullptr) return;
   MeteredPartition& partition = **found;
   RecordLedger& ledger = partition.ledger;
-  const NodeId broker = run_.servers[event.node].plan->id;
+  const NodeId broker = cluster_.servers[event.node].plan->id;
   const auto offset = [&] { return std::get<std::int64_t>(event.fields[1].value); };
   const std::int64_t lost_before = ledger.lost();
   switch (event.name) {
@@ -179,7 +183,7 @@ void ImpactMeter::elected(MeteredPartition& partition, NodeId leader, const runt
 bool ImpactMeter::journal_isr(const runtime::ProductEvent& event) {
   const auto found = by_directory_.find(event.text("partition").value_or(""));
   if (found == by_directory_.end()) return false;
-  const auto view = run_.view().partition(found->second->topic, found->second->index);
+  const auto view = cluster_.view().partition(found->second->topic, found->second->index);
   if (!view || view->leader_epoch.value() != event.number("epoch")) return false;
   if (event.number("in_sync").value_or(std::ssize(view->in_sync)) != std::ssize(view->in_sync)) return false;
   std::vector<std::int32_t> isr;
@@ -193,12 +197,13 @@ bool ImpactMeter::journal_isr(const runtime::ProductEvent& event) {
 }
 
 void ImpactMeter::sample(SeriesSet& series) {
-  const Instant now = run_.now();
-  if (run_.inspector == nullptr) poll_leaders();
+  const Instant now = cluster_.now();
+  if (cluster_.inspector == nullptr) poll_leaders();
   for (std::size_t at = 0; at < members_.size(); ++at) {
-    if (members_[at] != nullptr) members_[at]->paused = run_.target.state(run_.clients[at]->node) == ProcessState::paused;
+    if (members_[at] != nullptr)
+      members_[at]->paused = cluster_.target.state(cluster_.clients[at]->node) == ProcessState::paused;
   }
-  for (const auto& entries = run_.timeline.entries(); timeline_entries_ < entries.size(); ++timeline_entries_) {
+  for (const auto& entries = cluster_.timeline.entries(); timeline_entries_ < entries.size(); ++timeline_entries_) {
     if (entries[timeline_entries_].kind != EntryKind::event) disturbed_ = now;
   }
   if (now >= next_pruning_) prune_commit_times();
@@ -218,13 +223,13 @@ void ImpactMeter::sample(SeriesSet& series) {
 OperationMeter& ImpactMeter::operation(const WorkloadPlan& workload, Operation kind) {
   const std::pair key{workload.index, kind};
   if (const auto found = operations_.find(key); found != operations_.end()) return found->second;
-  const bool shares_name = std::ranges::count(run_.plan.workloads, workload.name, &WorkloadPlan::name) > 1;
+  const bool shares_name = std::ranges::count(cluster_.plan.workloads, workload.name, &WorkloadPlan::name) > 1;
   const std::string name = shares_name ? fmt::format("{} (workload {})", workload.name, workload.index + 1) : workload.name;
-  return operations_.try_emplace(key, name, kind, [&target = run_.target] { return target.now(); }).first->second;
+  return operations_.try_emplace(key, name, kind, [&target = cluster_.target] { return target.now(); }).first->second;
 }
 
 CommittedReads& ImpactMeter::committed_reads(const WorkloadPlan& workload) {
-  return committed_reads_.try_emplace(workload.index, operation(workload, Operation::committed_read), run_.checks.history())
+  return committed_reads_.try_emplace(workload.index, operation(workload, Operation::committed_read), model_.history)
       .first->second;
 }
 
@@ -243,10 +248,10 @@ ImpactMeter::Stream ImpactMeter::open_stream(PartitionId partition, ClientId cli
 void ImpactMeter::sent(const Stream& stream) {
   // Rounded send times form longer ranges.
   constexpr std::uint64_t exact_records = 1'000'000;
-  const Duration tolerance = std::chrono::microseconds{run_.checks.tally().records_sent < exact_records ? 0 : 50};
-  stream.sender->records.sent.push(run_.now(), tolerance);
-  stream.sender->outages.sent(run_.now());
-  if (on_write_) on_write_({WriteEvent::Kind::sent, stream.partition->name, run_.now() - run_.begun});
+  const Duration tolerance = std::chrono::microseconds{model_.tally.records_sent < exact_records ? 0 : 50};
+  stream.sender->records.sent.push(cluster_.now(), tolerance);
+  stream.sender->outages.sent(cluster_.now());
+  if (on_write_) on_write_({WriteEvent::Kind::sent, stream.partition->name, cluster_.now() - cluster_.begun});
 }
 
 void ImpactMeter::acknowledged(const Stream& stream, std::uint64_t sequence, std::int64_t bytes, const Acknowledgement& ack) {
@@ -254,9 +259,9 @@ void ImpactMeter::acknowledged(const Stream& stream, std::uint64_t sequence, std
   const auto index = static_cast<std::int64_t>(sequence);
   stream.partition->ledger.acknowledged(*stream.sender, index, ack);
   stream.partition->acked_end = ack.offset + 1;
-  if (run_.inspector == nullptr) commit_on_acknowledgement(stream, ack);
+  if (cluster_.inspector == nullptr) commit_on_acknowledgement(stream, ack);
   stream.sender->outages.acknowledged(ack.at, index + 1 < sent.size() ? sent.at(index + 1) : ack.at);
-  if (on_write_) on_write_({WriteEvent::Kind::acknowledged, stream.partition->name, ack.at - run_.begun, ack.broker});
+  if (on_write_) on_write_({WriteEvent::Kind::acknowledged, stream.partition->name, ack.at - cluster_.begun, ack.broker});
   const Duration latency = std::max(ack.at - sent.at(index), Duration{});
   produce_[std::to_underlying(stream.sender->acks)].add(latency);
   recent_latency_ = std::max(recent_latency_, latency);
@@ -268,8 +273,8 @@ void ImpactMeter::acknowledged(const Stream& stream, std::uint64_t sequence, std
 
 void ImpactMeter::failed(const Stream& stream) {
   ++failed_;
-  stream.sender->outages.failed(run_.now());
-  if (on_write_) on_write_({WriteEvent::Kind::failed, stream.partition->name, run_.now() - run_.begun});
+  stream.sender->outages.failed(cluster_.now());
+  if (on_write_) on_write_({WriteEvent::Kind::failed, stream.partition->name, cluster_.now() - cluster_.begun});
 }
 
 ConsumerMeter& ImpactMeter::consumer(const WorkloadPlan& workload) { return *by_workload_.at(workload.index); }
@@ -280,9 +285,9 @@ ConsumerMeter& ImpactMeter::add_consumer(const WorkloadPlan& workload) {
   const auto found = std::ranges::find_if(
       consumers_, [&](const ConsumerMeter& one) { return one.is_group() == is_group && one.name() == name; });
   constexpr std::int64_t week_minutes = 10'080;
-  const auto retention = parse_quantity(run_.plan.broker_value("offsets.retention.minutes").value_or(""), Unit::count);
+  const auto retention = parse_quantity(cluster_.plan.broker_value("offsets.retention.minutes").value_or(""), Unit::count);
   const std::chrono::minutes kept{std::min(retention.value_or(week_minutes), 1'000 * week_minutes)};
-  const ConsumerMeter::Settings settings{is_group, kept, run_.plan.scale};
+  const ConsumerMeter::Settings settings{is_group, kept, cluster_.plan.scale};
   if (found == consumers_.end()) return consumers_.emplace_back(name, settings);
   // Workloads without a name of their own share one, but read independently.
   return is_group ? *found : consumers_.emplace_back(fmt::format("{} (workload {})", name, workload.index + 1), settings);
@@ -292,7 +297,7 @@ std::int64_t ImpactMeter::read(ConsumerMeter* consumer, const client::TopicParti
                                std::span<const ObservedRecord> records) {
   MeteredPartition* const partition = find(id);
   if (partition == nullptr) return 0;
-  const Instant now = run_.now();
+  const Instant now = cluster_.now();
   std::int64_t of_workloads = 0;
   const auto [first_new, reading_since] =
       consumer == nullptr ? ConsumerMeter::Receipt{}
@@ -326,7 +331,7 @@ void ImpactMeter::fully_read(PartitionId id, std::int64_t log_start, std::int64_
   // Records above the high watermark cannot be read, but are not lost.
   if (partition == nullptr || end < partition->ledger.leader_log_end()) return;
   // A log that starts later than any deletion explains has lost its head.
-  partition->ledger.fully_read(std::min(log_start, partition->log_start), run_.now());
+  partition->ledger.fully_read(std::min(log_start, partition->log_start), cluster_.now());
   if (partition->ledger.lost() > 0) check_loss();
   if (partition->ledger.duplicated() > 0) check_duplicates(*partition);
 }
@@ -335,7 +340,7 @@ std::int64_t ImpactMeter::log_start(PartitionId id) const { return find(id) == n
 
 void ImpactMeter::error(std::string_view client, const client::Error& error) {
   // The first is the client's own shutdown, the second a normal step of joining a group.
-  if (error.failure == client::Failure::closed || error.code == protocol::ErrorCode::member_id_required || run_.stopping)
+  if (error.failure == client::Failure::closed || error.code == protocol::ErrorCode::member_id_required || cluster_.stopping)
     return;
   ++errors_[{client, kafka_error_name(error)}];
   ++recent_errors_;

@@ -12,6 +12,7 @@
 
 #include "base/name_map.h"
 #include "client/error.h"
+#include "harness/model/observations.h"
 #include "harness/verdict/check.h"
 #include "harness/verdict/impact/committed_reads.h"
 #include "harness/verdict/impact/consumer_meter.h"
@@ -22,8 +23,9 @@
 
 namespace squall::scenarios {
 
+struct Cluster;
+struct ClusterModel;
 struct PartitionView;
-struct RunContext;
 struct WorkloadPlan;
 
 class ImpactMeter {
@@ -34,7 +36,7 @@ class ImpactMeter {
     RecordLedger::Sender* sender = nullptr;
   };
 
-  explicit ImpactMeter(RunContext& run);
+  ImpactMeter(Cluster& cluster, ClusterModel& model, CheckList& checks);
 
   // ---- the runner ----
   void event(const runtime::ProductEvent& event);
@@ -46,7 +48,7 @@ class ImpactMeter {
   // Called about every 100 virtual milliseconds until the clients stop.
   void sample(SeriesSet& series);
   void producers_finished();
-  void transactions_judged();
+  void transactions_judged(TransactionCounts counts);
   // Whether every leader has committed its whole log.
   [[nodiscard]] bool all_committed() const;
   // Called once, at the end of the run.
@@ -58,14 +60,15 @@ class ImpactMeter {
   void add_outside_clients(std::function<void(Impact&)> add) { add_outside_clients_ = std::move(add); }
   // `finish` calls `measure` for the figures of the cluster.
   void measure_cluster_with(std::function<ClusterImpact()> measure) { measure_cluster_ = std::move(measure); }
+  // `finish` calls `add` first, for the figures and notes of a feature.
+  void on_finish(std::function<void(Impact&)> add) { on_finish_.push_back(std::move(add)); }
   void add_note(std::string note) { notes_.push_back(std::move(note)); }
   // Call before the heal, after which consumers no longer work or think.
   void note_backlogs();
-  void add_waiver(Waiver waiver) { waivers_.push_back(std::move(waiver)); }
   // The workloads have filled a disk of the node.
   void disk_filled(const std::string& node);
   // Fails the run for the bound `key`, a literal, unless it has failed for it already.
-  void breach(std::string_view key, std::string what);
+  void breach(std::string_view key, std::string what, const Subject& subject = {});
 
   // ---- other workloads; each creates its meter at the first call, and the reference stays valid ----
   [[nodiscard]] OperationMeter& operation(const WorkloadPlan& workload, Operation kind);
@@ -131,7 +134,9 @@ class ImpactMeter {
   void add_latencies(Impact& impact);
   void add_brokers(Impact& impact) const;
 
-  RunContext& run_;
+  Cluster& cluster_;
+  ClusterModel& model_;
+  CheckList& checks_;
   Journal journal_;
   std::function<void(Impact&)> add_outside_clients_;
   WriteObserver on_write_;  // may be empty
@@ -150,7 +155,7 @@ class ImpactMeter {
   std::function<ClusterImpact()> measure_cluster_;
   Instant disturbed_{};               // the last fault, phase, election or rebalance
   std::size_t timeline_entries_ = 0;  // at the last sample
-  std::vector<Waiver> waivers_;       // those that `waivers_of` cannot derive
+  std::vector<std::function<void(Impact&)>> on_finish_;
   std::vector<std::string> notes_;
   std::vector<FullDisk> full_disks_;
   Instant next_pruning_{};

@@ -5,7 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
+#include "harness/model/cluster_model.h"
 #include "harness/verdict/impact/meter.h"
 
 namespace squall::scenarios {
@@ -27,22 +28,23 @@ bool allows_unclean_election(const Plan& plan, std::string_view topic) {
 }  // namespace
 
 void ImpactMeter::poll_leaders() {
-  const Offset version = run_.view().metadata_end();
+  const Offset version = cluster_.view().metadata_end();
   if (std::exchange(polled_version_, version) == version && version != no_offset) return;
   for (const auto& [directory, partition] : by_directory_) {
-    if (const auto view = run_.view().partition(partition->topic, partition->index)) poll_leader(directory, *partition, *view);
+    if (const auto view = cluster_.view().partition(partition->topic, partition->index))
+      poll_leader(directory, *partition, *view);
   }
-  History& history = run_.checks.history();
+  History& history = model_.history;
   for (PartitionId id = 0; id < history.size(); ++id) {
     PartitionHistory& partition = history.partition(id);
-    const auto view = run_.view().partition(partition.topic(), partition.partition());
+    const auto view = cluster_.view().partition(partition.topic(), partition.partition());
     const std::int32_t epoch = view ? view->leader_epoch.value() : 0;
-    if (epoch > 0 && partition.superseded_at(epoch - 1) == end_of_time) partition.note_leader(run_.now(), epoch);
+    if (epoch > 0 && partition.superseded_at(epoch - 1) == end_of_time) partition.note_leader(cluster_.now(), epoch);
   }
 }
 
 void ImpactMeter::poll_leader(const std::string& directory, MeteredPartition& partition, const PartitionView& view) {
-  const Instant now = run_.now();
+  const Instant now = cluster_.now();
   const bool is_first = partition.leader_epoch < 0;
   const std::vector<std::int32_t> isr_before = std::exchange(partition.isr, sorted_isr(view));
   const NodeId leader_before = std::exchange(partition.polled_leader, view.leader);
@@ -52,11 +54,11 @@ void ImpactMeter::poll_leader(const std::string& directory, MeteredPartition& pa
   const auto record = [&](const char* kind, const std::string& text) {
     journal_.add(directory, {now, kind, leader, text});
     if (++polled_timeline_entries_ > Timeline::events_kept) return;
-    run_.timeline.add(now, EntryKind::event, fmt::format("{}: {}", partition.name, text), leader);
+    cluster_.timeline.add(now, EntryKind::event, fmt::format("{}: {}", partition.name, text), leader);
   };
   if (view.leader != leader_before && view.leader != no_node) {
     const bool unclean =
-        std::ranges::count(isr_before, view.leader.value()) == 0 && allows_unclean_election(run_.plan, partition.topic);
+        std::ranges::count(isr_before, view.leader.value()) == 0 && allows_unclean_election(cluster_.plan, partition.topic);
     partition.polled_elections.push_back(
         {.at = now, .leader = view.leader, .epoch = partition.leader_epoch, .unclean = unclean});
     record("election",
@@ -83,10 +85,10 @@ void ImpactMeter::commit_on_acknowledgement(const Stream& stream, const Acknowle
 }
 
 void ImpactMeter::saw_log_start(PartitionId id, std::int64_t offset) {
-  if (run_.inspector != nullptr) return;
-  PartitionHistory& history = run_.checks.history().partition(id);
+  if (cluster_.inspector != nullptr) return;
+  PartitionHistory& history = model_.history.partition(id);
   // Only a deletion that the scenario permits may explain anything.
-  if (!run_.plan.has_retention(history.topic())) offset = std::min(offset, history.deletable_below());
+  if (!cluster_.plan.has_retention(history.topic())) offset = std::min(offset, history.deletable_below());
   history.note_log_start(offset);
   if (MeteredPartition* const partition = find(id)) partition->log_start = std::max(partition->log_start, offset);
 }

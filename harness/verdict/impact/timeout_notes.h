@@ -1,7 +1,7 @@
 // Tells the reader when an outage depends on a client timeout that differs from the Java client's default.
 #pragma once
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/verdict/impact/impact.h"
 
 namespace squall::scenarios {

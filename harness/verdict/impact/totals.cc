@@ -1,17 +1,11 @@
 // Turns the accounts of an ImpactMeter into the Impact of the run.
 #include <fmt/format.h>
-#include <fmt/ranges.h>
-
-#include <set>
 
 #include "base/sort.h"
-#include "harness/engine/context.h"
-#include "harness/features/transactions/history/transaction_checks.h"
+#include "harness/engine/cluster.h"
 #include "harness/verdict/impact/loss_cause.h"
 #include "harness/verdict/impact/meter.h"
 #include "harness/verdict/impact/timeout_notes.h"
-#include "harness/verdict/impact/waivers.h"
-#include "runtime/events.h"
 
 namespace squall::scenarios {
 namespace {
@@ -53,62 +47,11 @@ void add_scenario_notes(const Plan& plan, std::vector<std::string>& notes) {
   }
 }
 
-// The settings that a short run needs before the cleaner works on the topic.
-std::string compaction_remedy(const Plan& plan, std::string_view topic, bool has_compact_policy) {
-  const auto number = [](const std::optional<std::string>& text, std::int64_t otherwise) {
-    return parse_quantity(text.value_or(""), Unit::count).value_or(otherwise);
-  };
-  std::vector<std::string_view> steps;
-  if (!has_compact_policy) steps.emplace_back(R"(set "cleanup.policy" = "compact" in its config)");
-  if (number(plan.topic_value(topic, "segment.bytes", "log.segment.bytes"), INT32_MAX) > 256 << 10) {
-    steps.emplace_back(R"(set a small "segment.bytes" in its config, such as 32768 (the active segment is never cleaned))");
-  }
-  if (plan.broker_value("log.cleaner.enable") == "false" || plan.broker_value("log.cleaner.threads") == "0") {
-    steps.emplace_back("enable the log cleaner");
-  }
-  if (!steps.empty()) return fmt::format("{}", fmt::join(steps, ", and "));
-  return "write more records, or lower segment.bytes, min.compaction.lag.ms or min.cleanable.dirty.ratio";
-}
-
-// Without compaction a table passes its checks, but tests nothing of the cleaner.
-void add_compaction_notes(const RunContext& run, std::vector<std::string>& notes) {
-  // Without server events a cleaning cannot be seen.
-  const bool has_cleaned = run.target.inspector() == nullptr || run.timeline.counts().contains(runtime::EventName::log_cleaned);
-  std::set<std::string_view> seen;
-  for (const WorkloadPlan& workload : run.plan.workloads) {
-    if (!workload.table || !seen.insert(workload.topic).second) continue;
-    const auto changes_policy = [&](const FaultSpec& fault) {
-      return fault.step.topic == workload.topic &&
-             std::ranges::any_of(fault.step.config, [](const auto& setting) { return setting.first == "cleanup.policy"; });
-    };
-    const bool has_compact_policy =
-        run.plan.topic_value(workload.topic, "cleanup.policy", "log.cleanup.policy").value_or("").contains("compact") ||
-        std::ranges::any_of(run.plan.faults, changes_policy);
-    if (has_cleaned && has_compact_policy) continue;
-    notes.push_back(fmt::format("topic \"{}\" was never compacted, so the compaction checks did not test it; {}",
-                                workload.topic, compaction_remedy(run.plan, workload.topic, has_compact_policy)));
-  }
-}
-
-std::optional<TableImpact> table_impact_of(RunContext& run) {
-  const TableChecks& tables = run.checks.tables();
-  std::optional<TableImpact> impact;
-  for (const PartitionId id : run.partitions) {
-    if (!tables.has_partition(id)) continue;
-    if (!impact) impact.emplace();
-    impact->keys += static_cast<std::int64_t>(tables.keys(id));
-    impact->keys_lost += tables.lost_keys(id).value_or(0);
-    impact->complete = impact->complete && tables.lost_keys(id).has_value();
-    if (tables.returned_keys().contains(id)) impact->keys_returned += std::ssize(tables.returned_keys().at(id));
-  }
-  return impact;
-}
-
 }  // namespace
 
 bool ImpactMeter::counts_for_run(Operation kind) const {
   if (kind != Operation::admin_change && kind != Operation::admin_query && kind != Operation::znode_request) return true;
-  return !run_.plan.outside_clients && std::ranges::all_of(run_.plan.workloads, [](const WorkloadPlan& one) {
+  return !cluster_.plan.outside_clients && std::ranges::all_of(cluster_.plan.workloads, [](const WorkloadPlan& one) {
     return one.kind == WorkloadKind::admin || one.kind == WorkloadKind::znodes;
   });
 }
@@ -156,7 +99,7 @@ void ImpactMeter::add_partition(MeteredPartition& partition, Impact& impact) {
   RecordLedger& ledger = partition.ledger;
   OutageLog writes;
   for (auto& [client, sender] : ledger.senders()) {
-    sender.outages.close(run_.now());
+    sender.outages.close(cluster_.now());
     const OutageLog& log = sender.outages.log();
     writes.longest = std::max(writes.longest, log.longest);
     writes.listed.insert(writes.listed.end(), log.listed.begin(), log.listed.end());
@@ -166,9 +109,9 @@ void ImpactMeter::add_partition(MeteredPartition& partition, Impact& impact) {
   for (const LostRange& range : ledger.lost_ranges()) {
     Loss& loss = impact.losses.emplace_back(range.loss);
     loss.partition = partition.name;
-    loss.cause = cause_of(range, run_.target.fault_statistics().entries());
-    if (run_.inspector == nullptr)
-      explain_by_polled_elections(range, partition.polled_elections, run_.target.fault_statistics().entries(), loss);
+    loss.cause = cause_of(range, cluster_.target.fault_statistics().entries());
+    if (cluster_.inspector == nullptr)
+      explain_by_polled_elections(range, partition.polled_elections, cluster_.target.fault_statistics().entries(), loss);
   }
   impact.complete &= ledger.is_fully_read();
   impact.records_acked += partition.load.records;
@@ -181,7 +124,7 @@ void ImpactMeter::add_partition(MeteredPartition& partition, Impact& impact) {
 }
 
 void ImpactMeter::add_brokers(Impact& impact) const {
-  for (const ServerPlan& server : run_.plan.servers) {
+  for (const ServerPlan& server : cluster_.plan.servers) {
     if (!server.is_broker) continue;
     BrokerImpact broker{server.id.value()};
     if (const auto load = broker_load_.find(server.id); load != broker_load_.end()) broker.load = load->second;
@@ -199,7 +142,7 @@ void ImpactMeter::note_backlogs() {
     add_note(
         fmt::format("\"{}\" was still {} records and {} behind at the heal, and then read without `work` or `think`; "
                     "raise run.duration to see whether it catches up",
-                    one.name(), one.lag().records * run_.plan.scale, show_long_time(one.lag().time)));
+                    one.name(), one.lag().records * cluster_.plan.scale, show_long_time(one.lag().time)));
   }
 }
 
@@ -212,7 +155,7 @@ Impact ImpactMeter::so_far() const {
     impact.records_duplicated += partition.ledger.duplicated();
     impact.read_outage = std::max(impact.read_outage, partition.read_outages.longest);
     for (const auto& [client, sender] : partition.ledger.senders()) {
-      impact.write_outage = std::max(impact.write_outage, sender.outages.longest(run_.now()));
+      impact.write_outage = std::max(impact.write_outage, sender.outages.longest(cluster_.now()));
     }
   }
   for (const auto& [key, count] : errors_) impact.errors.push_back({std::string{key.second}, std::string{key.first}, count});
@@ -226,17 +169,16 @@ Impact ImpactMeter::finish() {
   Impact impact;
   impact.complete = true;
   impact.records_preloaded = preloaded_;
-  if (unsent_) impact.records_unsent = *unsent_ * run_.plan.scale;
+  if (unsent_) impact.records_unsent = *unsent_ * cluster_.plan.scale;
   impact.records_failed = failed_;
-  if (run_.plan.has_transactions()) impact.transactions = run_.checks.transactions().counts();
-  impact.tables = table_impact_of(run_);
+  for (const auto& add : on_finish_) add(impact);
   for (ConsumerMeter& one : consumers_) one.finish(impact);
   std::int64_t undecided = 0;
   for (MeteredPartition& one : partitions_) {
     add_partition(one, impact);
     undecided += one.ledger.undecided();
   }
-  for (auto& [workload, reads] : committed_reads_) reads.close(run_.now());
+  for (auto& [workload, reads] : committed_reads_) reads.close(cluster_.now());
   add_operations(impact);
   if (measure_cluster_) impact.cluster = measure_cluster_();
   add_latencies(impact);
@@ -246,9 +188,6 @@ Impact ImpactMeter::finish() {
   stable_sort_by(impact.losses, &Loss::at);
   stable_sort_by(impact.outages, &Outage::begin);
   impact.rebalances = journal_.rebalances();
-  impact.waived = waivers_of(run_);
-  impact.waived.insert(impact.waived.end(), waivers_.begin(), waivers_.end());
-  if (impact.tables && impact.tables->complete && run_.inspector != nullptr) add_compaction_notes(run_, impact.notes);
   impact.notes.insert(impact.notes.end(), notes_.begin(), notes_.end());
   impact.full_disks = full_disks_;
   if (!full_disks_.empty()) {
@@ -256,8 +195,8 @@ Impact ImpactMeter::finish() {
         "the disk of {} was full at {}; the heal doubles all disks, so an outage that ends then would otherwise continue",
         full_disks_.front().node, show_long_time(full_disks_.front().at.time_since_epoch())));
   }
-  add_scenario_notes(run_.plan, impact.notes);
-  add_timeout_notes(run_.plan, impact);
+  add_scenario_notes(cluster_.plan, impact.notes);
+  add_timeout_notes(cluster_.plan, impact);
   if (undecided > 0) {
     impact.notes.push_back(
         fmt::format("{} records sent with acks=0 were never read, and were either lost or removed by "

@@ -28,12 +28,16 @@ class CompactedTopic : public testing::Test {
     ReadSession session;
     checks.read({.partition = id, .records = records, .session = &session, .begun = {}, .at = {}, .sweep = is_final});
     if (is_final) checks.finish({});
+    for (const Finding& found : std::span{list.findings()}.subspan(violations.size())) violations.push_back(found.what);
   }
 
   std::vector<std::string> violations;
-  HistoryChecks checks{AvailabilityBounds{}, [this](const Finding& found) { violations.push_back(found.what); }};
-  PartitionId id = checks.history().partition_id("users", 0);
-  PartitionHistory& history = checks.history().partition(id);
+  CheckList list;
+  History all;
+  Tally tally;
+  HistoryChecks checks{list, all, tally};
+  PartitionId id = all.partition_id("users", 0);
+  PartitionHistory& history = all.partition(id);
 };
 
 TEST_F(CompactedTopic, AReplacedRecordMayBeMissing) {

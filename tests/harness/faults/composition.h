@@ -9,20 +9,20 @@
 #include <functional>
 #include <string_view>
 
-#include "harness/runner/active_run.h"
+#include "harness/engine/cluster_run.h"
 #include "harness/runner/run_scenario.h"
 
 namespace squall::scenarios {
 
 struct SteppedRun {
-  ActiveRun& run;
+  ClusterRun& run;
   sim::Simulation& simulation;
   sim::Node& broker = *simulation.find_node("broker-1");
   sim::Node& client = *simulation.find_node("client-1");
   sim::Link& link = simulation.network().link(client, broker);
   sim::Disk& disk = *broker.disks().front();
 
-  void advance_to(Duration time) const { (void)run.context.target.run_until(run.context.begun + time, {}); }
+  void advance_to(Duration time) const { (void)run.cluster.target.run_until(run.cluster.begun + time, {}); }
   [[nodiscard]] static bool is_stopped(const sim::Node& node) {
     return node.state() != sim::NodeState::running || node.paused();
   }
@@ -30,7 +30,7 @@ struct SteppedRun {
   [[nodiscard]] std::int64_t on(sim::Node& node, const std::function<std::int64_t(runtime::World&)>& measure) const {
     const auto value = std::make_shared<std::int64_t>(-1);
     node.spawn("measure", [&node, value, measure] { *value = measure(node.world()); });
-    advance_to(simulation.now() - run.context.begun + std::chrono::milliseconds{500});
+    advance_to(simulation.now() - run.cluster.begun + std::chrono::milliseconds{500});
     return *value;
   }
 };
@@ -52,7 +52,7 @@ fault = [{}]
   RunOptions options;
   options.seed = seed;
   options.ready = [&](sim::Simulation& created) { simulation = &created; };
-  options.serve = [&](ActiveRun& run) {
+  options.serve = [&](ClusterRun& run, ImpactMeter&) {
     steps({.run = run, .simulation = *simulation});
     has_stepped = true;
   };

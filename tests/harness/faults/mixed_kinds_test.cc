@@ -83,7 +83,7 @@ TEST(MixedFaults, NoProcessStartsBetweenAdjacentDowntimes) {
     run.advance_to(5s);
     EXPECT_EQ(run.broker.incarnation(), 2U);
     EXPECT_EQ(run.simulation.ledger().effective(), 3U);
-    EXPECT_EQ(run.run.context.quiet.disturbed_until(), run.run.context.begun + 4s);
+    EXPECT_EQ(run.run.model.quiet.disturbed_until(), run.run.cluster.begun + 4s);
   };
   for (std::uint64_t seed = 1; seed <= 6; ++seed) run_in_steps("", faults, check, seed);
 }
@@ -94,7 +94,7 @@ TEST(MixedFaults, ACrashWithinADowntimeHasNoEffectButAWipeHas) {
       run.advance_to(3500ms);
       const bool wipes = kind == "wipe";
       EXPECT_EQ(run.disk.used_bytes() == 0, wipes);
-      EXPECT_EQ(run.run.context.atlas.wipes(run.run.context.servers.front().plan->id) > 0, wipes);
+      EXPECT_EQ(run.run.model.atlas.wipes(run.run.cluster.servers.front().plan->id) > 0, wipes);
       run.advance_to(5s);
       EXPECT_EQ(run.simulation.ledger().entries().at(1).effects > 0, wipes);
     });
@@ -106,7 +106,7 @@ TEST(MixedFaults, APowerCutPermitsLossAfterACrashButNotAfterAControlledShutdown)
     run_in_steps("", fault_between(kind, 2, 5) + fault_between("power_cut", 3, 4, ", kept=0, torn=0"),
                  [&](const SteppedRun& run) {
                    run.advance_to(4s);
-                   EXPECT_EQ(run.run.context.atlas.waived().empty(), kind == "restart") << kind;
+                   EXPECT_EQ(run.run.model.atlas.waived().empty(), kind == "restart") << kind;
                  });
   }
 }

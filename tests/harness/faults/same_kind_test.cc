@@ -85,7 +85,7 @@ PairCase delay_case(std::string kind, TimedFaultKind timed, const std::string& p
 std::int64_t request_outcome(Stepped run) {
   return run.on(run.client, [&](runtime::World& world) -> std::int64_t {
     const auto connection =
-        client::Connection::open(world, run.run.context.target.endpoint(run.broker.index(), ListenerKind::client), {}).value();
+        client::Connection::open(world, run.run.cluster.target.endpoint(run.broker.index(), ListenerKind::client), {}).value();
     const Instant sent = world.now();
     const auto response = connection->call(protocol::ListGroupsRequest{}, sent + 450ms);
     return response && response->error_code != 0 ? response->error_code : (world.now() - sent) / 100ms;
@@ -168,7 +168,7 @@ std::vector<PairCase> pair_cases() {
       {"store_slow", store_outcome, {"add='100ms'", "add='300ms'"}, {0, 1, 3, 4}, store},
       {"store_damage", object_damage, {"mode='missing'", "mode='corrupt'"}, {0, 1, 2, 2}, store, 1},
       {.kind = "expire_certificate",
-       .measure = [](Stepped run) { return run.run.context.servers.front().certificate_expires.has_value(); },
+       .measure = [](Stepped run) { return run.run.cluster.servers.front().certificate_expires.has_value(); },
        .settings = "security = { protocol = 'SSL' }",
        .lead_s = 1},
   };

@@ -25,8 +25,9 @@ using testing::StartsWith;
 
 class Audited : public testing::Test, public AuditHost {
  public:
-  void fail(CoordinatorCheck& check, std::string what) override {
-    violations.push_back(std::string{check.name()} + ": " + what);
+  [[nodiscard]] Subject subject(std::string_view group) const override { return {.group = group}; }
+  void fail(const Check& check, std::string_view, std::string_view, const std::string& what) override {
+    violations.push_back(std::string{check.info().name} + ": " + what);
   }
   void offset_expired(const std::string&, const CommitKey&) override { ++expired; }
   void group_deleted(const std::string&) override { ++deleted; }
@@ -141,7 +142,7 @@ class Audited : public testing::Test, public AuditHost {
     EXPECT_THAT(violations, Contains(AllOf(StartsWith(check), HasSubstr(text))));
   }
 
-  CheckList list{nullptr};
+  CheckList list;
   CoordinatorChecks checks{list};
   broker::GroupConfig config;
   broker::GroupConfig audit_config;

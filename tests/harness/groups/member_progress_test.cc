@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/engine/supervisor.h"
+#include "harness/engine/cluster_run.h"
 #include "harness/targets/sim/simulator_target.h"
 
 namespace squall::scenarios {
@@ -28,16 +28,16 @@ duration = "10s"
 class QuietGroup : public testing::Test {
  public:
   void SetUp() override {
-    target.attach({.scenario = scenario, .plan = run.plan, .processes = supervisor, .on_event = {}, .on_branch = {}});
+    run.attach();
     static_cast<void>(target.run_until(Instant{100s}, {}));
-    ASSERT_EQ(run.now(), Instant{100s});
-    run.clients.push_back(std::make_unique<ClientNode>());
-    run.clients.front()->name = "member";
+    ASSERT_EQ(run.cluster.now(), Instant{100s});
+    run.cluster.clients.push_back(std::make_unique<ClientNode>());
+    run.cluster.clients.front()->name = "member";
     Allowances allowances;
     allowances.has_room = true;
-    run.quiet.set_allowances(allowances);
-    run.quiet.sample(Instant{1s}, true, true);
-    ASSERT_TRUE(run.quiet.since().has_value());
+    run.model.quiet.set_allowances(allowances);
+    run.model.quiet.sample(Instant{1s}, true, true);
+    ASSERT_TRUE(run.model.quiet.since().has_value());
   }
 
   [[nodiscard]] std::string violation() const {
@@ -47,9 +47,9 @@ class QuietGroup : public testing::Test {
   Scenario scenario = parse_scenario(one_member, "x.toml", "x").value();
   RunOptions options;
   SimulatorTarget target{options};
-  RunContext run{target, scenario, 1, false};
-  Supervisor supervisor{run};
-  MemberProgress progress{run};
+  RunState state;
+  ClusterRun run{target, scenario, make_plan(scenario, 1), state};
+  MemberProgress progress{run.cluster, run.model.quiet, run.checks};
 };
 
 TEST_F(QuietGroup, AHealthyMemberMustNotTimeOut) {
@@ -59,14 +59,14 @@ TEST_F(QuietGroup, AHealthyMemberMustNotTimeOut) {
 
 TEST_F(QuietGroup, AMemberMayTimeOutAfterAFaultOrItsOwnMisbehaviour) {
   progress.member_timed_out("billing", "member", {.silence = 99s});
-  run.clients.front()->unsteady_until = Instant{56s};
+  run.cluster.clients.front()->unsteady_until = Instant{56s};
   progress.member_timed_out("billing", "member", {.silence = 45s});
   EXPECT_EQ(violation(), "");
 }
 
 TEST_F(QuietGroup, RebalancesMustEndUnlessTheyHaveANewCause) {
   for (int round = 2; round < 12; ++round) {
-    run.clients.front()->unsteady_until = Instant{round * 1s};
+    run.cluster.clients.front()->unsteady_until = Instant{round * 1s};
     for (int join = 0; join < 10; ++join) progress.membership_work("billing");
   }
   EXPECT_EQ(violation(), "");

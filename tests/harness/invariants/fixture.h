@@ -5,11 +5,11 @@
 #include <gtest/gtest.h>
 
 #include <string>
-#include <utility>
 #include <vector>
 
+#include "harness/model/invariant_scope.h"
 #include "harness/model/logs/log_shape.h"
-#include "harness/targets/sim/observers/invariant_checks.h"
+#include "harness/verdict/check.h"
 
 namespace squall::scenarios {
 
@@ -24,15 +24,26 @@ class InvariantTest : public testing::Test {
 
   // Expects exactly one violation since the last call, of `check` and with `text` in its message.
   void expect_violation(const std::string& check, const std::string& text) {
-    EXPECT_THAT(std::exchange(violations, {}),
+    EXPECT_THAT(take_violations(),
                 testing::ElementsAre(testing::AllOf(testing::StartsWith(check + ": "), testing::HasSubstr(text))));
   }
-  void expect_none() { EXPECT_THAT(std::exchange(violations, {}), testing::IsEmpty()); }
+  void expect_none() { EXPECT_THAT(take_violations(), testing::IsEmpty()); }
   void TearDown() override { expect_none(); }
 
-  std::vector<std::string> violations;
-  CheckList list{[this](const Finding& finding) { violations.push_back(std::string{finding.check} + ": " + finding.what); }};
-  InvariantChecks checks{list};
+  // Those since the last call, each as "check: message".
+  std::vector<std::string> take_violations() {
+    EXPECT_LT(checks.findings().size(), CheckList::findings_kept);
+    std::vector<std::string> violations;
+    for (; taken_ < checks.findings().size(); ++taken_)
+      violations.push_back(fmt::format("{}: {}", checks.findings()[taken_].check, checks.findings()[taken_].what));
+    return violations;
+  }
+
+  Instant check_time{};
+  CheckList checks{[this] { return check_time; }};
+
+ private:
+  std::size_t taken_ = 0;
 };
 
 }  // namespace squall::scenarios

@@ -3,6 +3,7 @@
 #include "harness/features/storage/nodes/retention_rules.h"
 #include "harness/features/storage/nodes/storage_claims.h"
 #include "harness/features/zookeeper/nodes/zab_observer.h"
+#include "harness/targets/sim/observers/cluster_state.h"
 #include "protocol/record_batch.h"
 #include "sim/simulation.h"
 #include "tests/harness/invariants/fixture.h"
@@ -193,7 +194,8 @@ TEST_F(StorageInvariants, RetentionDeletesOnlyCommittedRecordsBeyondALimit) {
     squall::log::LogConfig config;
     config.retention_ms = retention_ms;
     config.retention_bytes = retention_bytes;
-    check_expiry(*checks.isr, log, config, {"node-1", Offset{0}, Offset{1}, Offset{high_watermark}, 1'000});
+    check_expiry({checks, isr_has_committed_check}, log, config,
+                 {"node-1", Offset{0}, Offset{1}, Offset{high_watermark}, 1'000});
   };
   expire(999, -1, 1);
   expire(-1, 100, 1);
@@ -250,13 +252,13 @@ TEST_F(StorageInvariants, ProducerStateIsThatOfTheLastBatch) {
     state.update(log::ProducerBatch{ProducerId{7}, ProducerEpoch{0}, sequence, sequence, Offset{sequence}, Offset{sequence}},
                  0);
   };
-  check_producer_state(*checks.producer_state, stored, state);
+  check_producer_state({checks, producer_state_matches_log_check}, stored, state);
   expect_violation("producer_state_matches_log", "no state for that producer");
   append_sequence(0);
-  check_producer_state(*checks.producer_state, stored, state);
+  check_producer_state({checks, producer_state_matches_log_check}, stored, state);
   expect_none();
   append_sequence(1);
-  check_producer_state(*checks.producer_state, stored, state);
+  check_producer_state({checks, producer_state_matches_log_check}, stored, state);
   expect_violation("producer_state_matches_log", "that is not its last batch");
 }
 
@@ -282,8 +284,8 @@ class ZabInvariants : public StorageInvariants {
   sim::Node& other_machine = simulation.add_node({.name = "node-2"});
   ClusterState cluster{checks, {}};
   EnsembleState ensemble;
-  ZabObserver server{cluster, ensemble, machine};
-  ZabObserver other{cluster, ensemble, other_machine};
+  ZabObserver server{cluster, cluster.znodes, ensemble, machine};
+  ZabObserver other{cluster, cluster.znodes, ensemble, other_machine};
 };
 
 TEST_F(ZabInvariants, AcknowledgementNeedsADurableLog) {

@@ -114,7 +114,11 @@ class TierInvariants : public InvariantTest {
   sim::Node& machine = simulation.add_node({.name = "broker-1"});
   sim::ObjectStore& store = simulation.add_object_store({});
   ClusterState cluster{checks, without_delete_requests()};
-  TierMonitor tiers{cluster, store, [this](const auto& visit) { visit(replica()); }};
+  TierMonitor tiers{checks,
+                    {cluster.scope, cluster.metadata, [] { return true; }, std::bind_front(&ClusterState::find, &cluster),
+                     std::bind_front(&ClusterState::monitor, &cluster)},
+                    store,
+                    [this](const auto& visit) { visit(replica()); }};
   StoredLog files{machine.disk(), "/orders-0"};
   log::LogConfig config;
   broker::RemotePartitionId id{topic, 0, "orders"};

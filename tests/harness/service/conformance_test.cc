@@ -6,11 +6,10 @@
 #include <string>
 
 #include "harness/engine/client_versions.h"
-#include "harness/engine/phases.h"
 #include "harness/features/api/conformance/api_client.h"
 #include "harness/runner/run_scenario.h"
-#include "harness/targets/sim/simulator_target.h"
 #include "protocol/messages/metadata.h"
+#include "tests/harness/service/loaded_run.h"
 
 namespace squall::scenarios {
 namespace {
@@ -70,22 +69,18 @@ TEST(Conformance, EnsemblePasses) {
   EXPECT_GT(check->compared, 500U);
 }
 
-struct ApiClientTest : testing::Test {
-  ApiClientTest() {
-    EXPECT_TRUE(set_up(run).has_value());
-    run_under_faults(run);
-    run.driver.run_until("test", context.now() + std::chrono::seconds{1}, nullptr);
-  }
+struct ApiClientTest : testing::Test, LoadedRun {
+  ApiClientTest() : LoadedRun{conformance_scenario("brokers = 3\ncontrollers = 1", "[run]\nduration = '2s'\n")} {}
 
   // Runs `body` in a round that has sent one request, and returns the number of violations so far.
   std::uint64_t violations_after(const std::function<void(conformance::ApiClient&)>& body) {
     run.driver.run_control_task("test", std::chrono::seconds{5}, [this, body](runtime::World& world, Instant) {
-      conformance::ApiClient api{context, *context.clients.front(), world};
+      conformance::ApiClient api{cluster, model, run.checks, *cluster.clients.front(), world};
       ASSERT_TRUE(api.connect_to_any());
       ASSERT_TRUE(api.call(protocol::MetadataRequest{}, api.version<protocol::MetadataRequest>()).has_value());
       body(api);
     });
-    return context.checks.named("api_conforms").violations();
+    return counts("api_conforms").violations;
   }
   std::uint64_t violations_after_code(protocol::ErrorCode code, protocol::ErrorCode expected) {
     return violations_after([=](conformance::ApiClient& api) {
@@ -93,28 +88,22 @@ struct ApiClientTest : testing::Test {
       EXPECT_FALSE(api.is_active());
     });
   }
-
-  Scenario scenario = conformance_scenario("brokers = 3\ncontrollers = 1", "[run]\nduration = '1s'\n");
-  RunOptions options;
-  SimulatorTarget target{options};
-  ActiveRun run{scenario, target, options};
-  RunContext& context = run.context;
 };
 
 TEST_F(ApiClientTest, RetriableErrorIsAViolationInAQuietPeriod) {
-  ASSERT_TRUE(context.quiet.since());
+  ASSERT_TRUE(model.quiet.since());
   EXPECT_EQ(violations_after_code(protocol::ErrorCode::not_leader_or_follower, protocol::ErrorCode::none), 1U);
 }
 
 TEST_F(ApiClientTest, FaultExplainsARetriableErrorButNotAWrongSuccess) {
-  context.quiet.fault(FaultKind::partition, context.now(), std::chrono::seconds{10});
+  model.quiet.fault(FaultKind::partition, cluster.now(), std::chrono::seconds{10});
   EXPECT_EQ(violations_after_code(protocol::ErrorCode::not_leader_or_follower, protocol::ErrorCode::none), 0U);
   EXPECT_EQ(violations_after_code(protocol::ErrorCode::none, protocol::ErrorCode::invalid_record), 1U);
 }
 
 TEST_F(ApiClientTest, DamageWaivesOnlyRoundsThatUseTheLog) {
   const auto damage = [this](const std::string& log) {
-    context.atlas.damaged_at(NodeId{1}, {.log = log, .kind = StoredDamage::Kind::removed}, Offset{0}, context.now());
+    model.atlas.damaged_at(NodeId{1}, {.log = log, .kind = StoredDamage::Kind::removed}, Offset{0}, cluster.now());
   };
   const auto violations_with = [&](const std::function<std::string(conformance::ApiClient&)>& log) {
     return violations_after([&](conformance::ApiClient& api) {
@@ -130,7 +119,7 @@ TEST_F(ApiClientTest, DamageWaivesOnlyRoundsThatUseTheLog) {
             0U);
   // The first round's topic does not exist, and this round uses no group.
   EXPECT_EQ(violations_with([](auto&) { return "orders-0"; }), 1U);
-  context.atlas.damaged(NodeId{2});
+  model.atlas.damaged(NodeId{2});
   EXPECT_EQ(violations_with([](auto&) { return "orders-1"; }), 1U) << "the place of that corruption is unknown";
 }
 
@@ -146,7 +135,7 @@ TEST_F(ApiClientTest, HeldViolationCountsOnlyIfConfirmed) {
 }
 
 TEST_F(ApiClientTest, ConnectionKeepsToTheVersionLimitsOfItsWorkload) {
-  const client::ClusterOptions limited = client_options(context, *context.clients.front());
+  const client::ClusterOptions limited = client_options(cluster, *cluster.clients.front());
   const auto& limits = limited.connection.version_limits;
   const auto limit = std::ranges::find(limits, protocol::MetadataRequest::api_key, &client::VersionLimit::api_key);
   ASSERT_NE(limit, limits.end());

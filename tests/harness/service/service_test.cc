@@ -8,12 +8,13 @@
 
 #include "broker/config/config.h"
 #include "harness/engine/faults/power_cut_survey.h"
-#include "harness/engine/phases.h"
+#include "harness/features/api/service/exchange_watch.h"
 #include "harness/features/api/service/reported_damage.h"
+#include "harness/features/api/service/stability_watch.h"
+#include "harness/features/replication/cluster_watch.h"
 #include "harness/features/zookeeper/znode_reporter.h"
 #include "harness/scenario/plan/server_config.h"
 #include "harness/targets/node_inspector.h"
-#include "harness/targets/sim/simulator_target.h"
 #include "protocol/api.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/fetch.h"
@@ -24,6 +25,7 @@
 #include "raft/metadata/metadata_image.h"
 #include "runtime/events.h"
 #include "runtime/metrics.h"
+#include "tests/harness/service/loaded_run.h"
 
 namespace squall::scenarios {
 namespace {
@@ -51,33 +53,18 @@ Scenario service_scenario(const Setting& setting) {
   return scenario.value_or(Scenario{});
 }
 
-struct CalmRun {
-  explicit CalmRun(const Setting& setting = {}) : scenario{service_scenario(setting)} {
-    EXPECT_TRUE(set_up(run).has_value());
-    run_under_faults(run);
-  }
-  void pass(Duration time) { run.driver.run_until("test", context.now() + time, nullptr); }
-  [[nodiscard]] std::string findings() const {
-    std::string text;
-    for (const Finding& finding : context.checks.findings()) text += std::string{finding.check} + ": " + finding.what + "\n";
-    return text;
-  }
+struct CalmRun : LoadedRun {
+  explicit CalmRun(const Setting& setting = {}) : LoadedRun{service_scenario(setting)} {}
   // The checks see these settings, while the running servers keep theirs.
   void pretend(const Setting& setting) {
     const Scenario other = service_scenario(setting);
     const auto configs = configure_servers(other, make_plan(other, 1));
-    for (ServerNode& server : context.servers)
+    for (ServerNode& server : cluster.servers)
       server.config = std::make_shared<const broker::BrokerConfig>((*configs)[server.node]);
   }
   [[nodiscard]] runtime::ProductEvent event(runtime::EventName name, std::span<const runtime::EventField> fields = {}) const {
-    return {.at = context.now(), .node = 0, .node_name = "broker-1", .name = name, .fields = fields};
+    return {.at = cluster.now(), .node = 0, .node_name = "broker-1", .name = name, .fields = fields};
   }
-
-  Scenario scenario;
-  RunOptions options;
-  SimulatorTarget target{options};
-  ActiveRun run{scenario, target, options};
-  RunContext& context = run.context;
 };
 
 struct ServiceTest : testing::Test, CalmRun {
@@ -92,12 +79,12 @@ struct ServiceTest : testing::Test, CalmRun {
       writer.unsigned_varint(0);
       EXPECT_TRUE(encode(writer, Response::version_max, response).has_value());
     }
-    watch.answered({.client = context.clients.front()->node,
+    watch.answered({.client = cluster.clients.front()->node,
                     .server = 0,
                     .api = api,
                     .version = Response::version_max,
-                    .sent = context.now() - waited,
-                    .first_in_line = context.now() - waited,
+                    .sent = cluster.now() - waited,
+                    .first_in_line = cluster.now() - waited,
                     .request = request,
                     .response = bytes});
   }
@@ -107,20 +94,22 @@ struct ServiceTest : testing::Test, CalmRun {
     respond(response, waited);
   }
 
-  ExchangeWatch watch{context};
+  ExchangeWatch watch{cluster, model, run.checks};
+  StabilityWatch stability{cluster, model, run.checks};
+  ClusterWatch replicas{cluster, model, run.checks};
 };
 
 TEST_F(ServiceTest, CorrectClusterIsQuietAndPasses) {
   pass(std::chrono::seconds{1});
-  EXPECT_TRUE(context.quiet.since());
+  EXPECT_TRUE(model.quiet.since());
   EXPECT_EQ(findings(), "");
   for (const std::string_view name : {"responses_valid", "timely_when_quiet", "stable_when_quiet", "work_bounded"}) {
-    EXPECT_GT(context.checks.named(name).compared(), 0U) << name;
+    EXPECT_GT(counts(name).compared, 0U) << name;
   }
 }
 
 TEST_F(ServiceTest, UnknownServerErrorIsAViolationEvenDuringAFault) {
-  context.quiet.fault(FaultKind::partition, context.now(), std::chrono::seconds{1});
+  model.quiet.fault(FaultKind::partition, cluster.now(), std::chrono::seconds{1});
   fail_produce(protocol::ErrorCode::not_leader_or_follower);
   EXPECT_EQ(findings(), "");
   fail_produce(protocol::ErrorCode::unknown_server_error);
@@ -136,20 +125,20 @@ TEST_F(ServiceTest, LeaderHintNeedsItsEpoch) {
 
 TEST_F(ServiceTest, StorageErrorNeedsADiskFault) {
   fail_produce(protocol::ErrorCode::kafka_storage_error);
-  run.service->event(event(runtime::EventName::log_dir_failed));
-  EXPECT_EQ(context.checks.named("responses_valid").violations(), 2U);
-  context.quiet.fault(FaultKind::disk_full, context.now(), std::chrono::seconds{1});
-  context.quiet.fault_target(FaultKind::disk_full, 1);
+  stability.event(event(runtime::EventName::log_dir_failed));
+  EXPECT_EQ(counts("responses_valid").violations, 2U);
+  model.quiet.fault(FaultKind::disk_full, cluster.now(), std::chrono::seconds{1});
+  model.quiet.fault_target(FaultKind::disk_full, 1);
   fail_produce(protocol::ErrorCode::kafka_storage_error);
-  EXPECT_EQ(context.checks.named("responses_valid").violations(), 3U) << "the fault is on another server";
-  context.quiet.fault_target(FaultKind::disk_full, 0);
+  EXPECT_EQ(counts("responses_valid").violations, 3U) << "the fault is on another server";
+  model.quiet.fault_target(FaultKind::disk_full, 0);
   fail_produce(protocol::ErrorCode::kafka_storage_error);
-  run.service->event(event(runtime::EventName::log_dir_failed));
-  EXPECT_EQ(context.checks.named("responses_valid").violations(), 3U);
+  stability.event(event(runtime::EventName::log_dir_failed));
+  EXPECT_EQ(counts("responses_valid").violations, 3U);
 }
 
 TEST_F(ServiceTest, StoreTimeoutOrDeletedObjectExplainsOnlyReadsOfItsPartitionDuringAFault) {
-  context.checks.on_first_finding(nullptr);
+  run.checks.on_first_finding(nullptr);
   const Uuid topic{5, 5};
   const std::string object = "c/topic=t/" + topic.to_string() + "-0/x";
   const auto fail_read = [&](NodeIndex server, std::string_view reason, std::string_view detail = {}) {
@@ -159,7 +148,7 @@ TEST_F(ServiceTest, StoreTimeoutOrDeletedObjectExplainsOnlyReadsOfItsPartitionDu
     failure.node = server;
     watch.event(failure);
   };
-  const auto violations = [&] { return context.checks.named("responses_valid").violations(); };
+  const auto violations = [&] { return counts("responses_valid").violations; };
   const auto accepts = [&](Uuid id, std::int32_t index = 0) {
     protocol::FetchResponse response;
     response.responses.emplace_back().topic_id = id;
@@ -172,7 +161,7 @@ TEST_F(ServiceTest, StoreTimeoutOrDeletedObjectExplainsOnlyReadsOfItsPartitionDu
   };
   fail_read(0, "not_found");
   EXPECT_FALSE(accepts(topic)) << "no fault is active";
-  context.quiet.fault(FaultKind::partition, context.now(), std::chrono::minutes{1});
+  model.quiet.fault(FaultKind::partition, cluster.now(), std::chrono::minutes{1});
   EXPECT_TRUE(accepts(topic));
   EXPECT_FALSE(accepts(topic, 1));
   EXPECT_FALSE(accepts(Uuid{6, 6}));
@@ -182,11 +171,11 @@ TEST_F(ServiceTest, StoreTimeoutOrDeletedObjectExplainsOnlyReadsOfItsPartitionDu
 
   pass(std::chrono::seconds{31});
   fail_read(1, "not_found");
-  (void)target.fault_statistics().inject("pause", "broker-2", context.now());
-  (void)target.fault_statistics().inject("partition", "broker-1", context.now());
+  (void)target.fault_statistics().inject("pause", "broker-2", cluster.now());
+  (void)target.fault_statistics().inject("partition", "broker-1", cluster.now());
   fail_read(0, "unavailable", "the request timed out");
   EXPECT_FALSE(accepts(topic)) << "no fault has delayed broker-1";
-  (void)target.fault_statistics().inject("pause", "broker-1", context.now());
+  (void)target.fault_statistics().inject("pause", "broker-1", cluster.now());
   fail_read(0, "unavailable", "connection refused");
   EXPECT_FALSE(accepts(topic));
   fail_read(0, "unavailable", "the request timed out");
@@ -195,11 +184,11 @@ TEST_F(ServiceTest, StoreTimeoutOrDeletedObjectExplainsOnlyReadsOfItsPartitionDu
 
 TEST_F(ServiceTest, DamageExplainsOnlyErrorsOfItsServer) {
   const auto damage = [this](NodeId server) {
-    context.quiet.fault(FaultKind::lose_file, context.now(), {});
-    context.atlas.damaged_at(server, {.log = "orders-0", .kind = StoredDamage::Kind::removed}, Offset{0}, context.now());
+    model.quiet.fault(FaultKind::lose_file, cluster.now(), {});
+    model.atlas.damaged_at(server, {.log = "orders-0", .kind = StoredDamage::Kind::removed}, Offset{0}, cluster.now());
     fail_produce(protocol::ErrorCode::kafka_storage_error);
     fail_produce(protocol::ErrorCode::unknown_server_error);
-    return context.checks.named("responses_valid").violations();
+    return counts("responses_valid").violations;
   };
   EXPECT_EQ(damage(NodeId{2}), 2U);
   EXPECT_EQ(damage(NodeId{1}), 2U);
@@ -224,8 +213,8 @@ TEST_F(ServiceTest, SlowResponseNeedsAFault) {
 
 TEST_F(ServiceTest, OnlyASequenceErrorMayWaitForTheMetadataLog) {
   pass(std::chrono::seconds{4});
-  const Duration usual = context.quiet.allowances().response + context.quiet.allowances().replication;
-  const auto violations = [&] { return context.checks.named("timely_when_quiet").violations(); };
+  const Duration usual = model.quiet.allowances().response + model.quiet.allowances().replication;
+  const auto violations = [&] { return counts("timely_when_quiet").violations; };
   fail_produce(protocol::ErrorCode::out_of_order_sequence_number, usual + milliseconds{1'000});
   EXPECT_EQ(violations(), 0U);
   fail_produce(protocol::ErrorCode::out_of_order_sequence_number, usual + milliseconds{1'001});
@@ -237,14 +226,14 @@ TEST_F(ServiceTest, OnlyASequenceErrorMayWaitForTheMetadataLog) {
 
 TEST_F(ServiceTest, ApiTestClientGetsNoExtraTimeForAnAcceptedProduce) {
   pass(std::chrono::seconds{4});
-  context.plan.workloads.front().operations = {AdminOperation::test_records};
-  const Duration late = context.quiet.allowances().response + context.quiet.allowances().replication + milliseconds{1};
-  const auto violations = [&] { return context.checks.named("timely_when_quiet").violations(); };
+  cluster.plan.workloads.front().operations = {AdminOperation::test_records};
+  const Duration late = model.quiet.allowances().response + model.quiet.allowances().replication + milliseconds{1};
+  const auto violations = [&] { return counts("timely_when_quiet").violations; };
   fail_produce(protocol::ErrorCode::not_leader_or_follower, late);
-  watch.abandoned({.client = context.clients.front()->node,
+  watch.abandoned({.client = cluster.clients.front()->node,
                    .api = ApiKey::produce,
-                   .sent = context.now() - late,
-                   .first_in_line = context.now() - late});
+                   .sent = cluster.now() - late,
+                   .first_in_line = cluster.now() - late});
   EXPECT_EQ(violations(), 0U) << "both may have had a sequence gap";
   fail_produce(protocol::ErrorCode::none, late);
   EXPECT_EQ(violations(), 1U);
@@ -256,7 +245,7 @@ TEST_F(ServiceTest, FetchMustNotWaitWhileRecordsAreAvailable) {
   builder.append(0, std::nullopt, std::nullopt);
   const ByteView batch = builder.finish();
   protocol::FetchResponse response;
-  response.responses.emplace_back().topic_id = context.newest_image()->find("orders")->id;
+  response.responses.emplace_back().topic_id = cluster.newest_image()->find("orders")->id;
   response.responses.front().partitions.emplace_back().records = protocol::Records::of(batch);
   const std::array<runtime::EventField, 2> fields{{{"partition", std::string_view{"orders-0"}}, {"offset", std::int64_t{1}}}};
   pass(milliseconds{500});
@@ -269,12 +258,12 @@ TEST_F(ServiceTest, FetchMustNotWaitWhileRecordsAreAvailable) {
 }
 
 TEST_F(ServiceTest, RemoteFetchMayWaitOnlyForTheCacheOfItsOwnServer) {
-  context.checks.on_first_finding(nullptr);
+  run.checks.on_first_finding(nullptr);
   protocol::RecordBatchBuilder builder;
   builder.start({});
   builder.append(0, std::nullopt, std::nullopt);
   protocol::FetchResponse response;
-  response.responses.emplace_back().topic_id = context.newest_image()->find("orders")->id;
+  response.responses.emplace_back().topic_id = cluster.newest_image()->find("orders")->id;
   response.responses.front().partitions.emplace_back().records = protocol::Records::of(builder.finish());
   const std::array<runtime::EventField, 2> fields{{{"partition", std::string_view{"orders-0"}}, {"offset", std::int64_t{1}}}};
   pass(milliseconds{500});
@@ -283,11 +272,11 @@ TEST_F(ServiceTest, RemoteFetchMayWaitOnlyForTheCacheOfItsOwnServer) {
     pass(std::chrono::seconds{3});
     if (full_cache_on) target.world(*full_cache_on).metrics().counter("squall_broker_remote_cache_waits_total").add();
     if (is_remote) watch.event(event(runtime::EventName::remote_read, fields));
-    const auto before = context.checks.named("timely_when_quiet").violations();
-    context.plan.store.emplace();
+    const auto before = counts("timely_when_quiet").violations;
+    cluster.plan.store.emplace();
     respond(response, std::chrono::seconds{2});
-    context.plan.store.reset();
-    return context.checks.named("timely_when_quiet").violations() > before;
+    cluster.plan.store.reset();
+    return counts("timely_when_quiet").violations > before;
   };
   EXPECT_FALSE(is_violation(0, true));
   EXPECT_TRUE(is_violation(std::nullopt, true)) << "the wait for room ended before this Fetch";
@@ -296,7 +285,7 @@ TEST_F(ServiceTest, RemoteFetchMayWaitOnlyForTheCacheOfItsOwnServer) {
 }
 
 TEST_F(ServiceTest, RetryWithoutBackoffIsAViolationEvenDuringAFault) {
-  context.quiet.fault(FaultKind::partition, context.now(), std::chrono::seconds{1});
+  model.quiet.fault(FaultKind::partition, cluster.now(), std::chrono::seconds{1});
   for (std::int64_t sent = 1; sent < ExchangeWatch::repeats_max; ++sent) fail_produce(protocol::ErrorCode::fenced_leader_epoch);
   EXPECT_EQ(findings(), "");
   fail_produce(protocol::ErrorCode::fenced_leader_epoch);
@@ -332,11 +321,11 @@ TEST_F(ServiceTest, MetadataMayKeepReportingOnlyATopicThatDoesNotExist) {
 
 TEST_F(ServiceTest, FailoversNeedAFault) {
   using enum runtime::EventName;
-  for (const auto name : {isr_shrunk, quorum_role_changed, zab_role_changed, log_truncated}) run.service->event(event(name));
-  EXPECT_EQ(context.checks.named("stable_when_quiet").violations(), 4U);
-  context.quiet.fault(FaultKind::reset, context.now(), Duration{});
-  run.service->event(event(isr_shrunk));
-  EXPECT_EQ(context.checks.named("stable_when_quiet").violations(), 4U);
+  for (const auto name : {isr_shrunk, quorum_role_changed, zab_role_changed, log_truncated}) stability.event(event(name));
+  EXPECT_EQ(counts("stable_when_quiet").violations, 4U);
+  model.quiet.fault(FaultKind::reset, cluster.now(), Duration{});
+  stability.event(event(isr_shrunk));
+  EXPECT_EQ(counts("stable_when_quiet").violations, 4U);
 }
 
 TEST_F(ServiceTest, TruncationBelowTheHighWatermarkIsAViolationOnlyOnADeclaredTopic) {
@@ -345,7 +334,7 @@ TEST_F(ServiceTest, TruncationBelowTheHighWatermarkIsAViolationOnlyOnADeclaredTo
                                                      {"offset", std::int64_t{1}},
                                                      {"high_watermark", std::int64_t{5}},
                                                      {"log_start", std::int64_t{0}}}};
-    run.cluster->event(event(runtime::EventName::log_truncated, fields));
+    replicas.event(event(runtime::EventName::log_truncated, fields));
   };
   truncate("undeclared-0");
   EXPECT_EQ(findings(), "");
@@ -356,7 +345,7 @@ TEST_F(ServiceTest, TruncationBelowTheHighWatermarkIsAViolationOnlyOnADeclaredTo
 TEST_F(ServiceTest, HighWatermarkOfAnUndeclaredTopicMustNotDecreaseWithoutATruncation) {
   const auto move_to = [&](std::int64_t offset) {
     const std::array<runtime::EventField, 2> fields{{{"partition", std::string_view{"undeclared-0"}}, {"offset", offset}}};
-    run.cluster->event(event(runtime::EventName::high_watermark_moved, fields));
+    replicas.event(event(runtime::EventName::high_watermark_moved, fields));
   };
   move_to(5);
   EXPECT_EQ(findings(), "");
@@ -379,9 +368,9 @@ TEST(ServiceRun, IdleClusterMustNotKeepWritingMetadata) {
 }
 
 TEST(ServiceRun, HeavyLoadOrTightTimeoutsLeaveNoQuietPeriod) {
-  EXPECT_FALSE(CalmRun{{.config = "broker.session.timeout.ms = 1000, controller.quorum.request.timeout.ms = 100"}}
-                   .context.quiet.since());
-  EXPECT_FALSE(CalmRun{{.rate = "'100000/s'\nrecords = 10"}}.context.quiet.since());
+  EXPECT_FALSE(
+      CalmRun{{.config = "broker.session.timeout.ms = 1000, controller.quorum.request.timeout.ms = 100"}}.model.quiet.since());
+  EXPECT_FALSE(CalmRun{{.rate = "'100000/s'\nrecords = 10"}}.model.quiet.since());
 }
 
 TEST(ServiceRun, DeadBrokerMustBeFenced) {
@@ -389,7 +378,7 @@ TEST(ServiceRun, DeadBrokerMustBeFenced) {
   CalmRun correct{{.faults = crash}};
   correct.pass(std::chrono::seconds{4});
   EXPECT_EQ(correct.findings(), "");
-  EXPECT_GT(correct.context.checks.named("leaders_handed_over").compared(), 0U);
+  EXPECT_GT(correct.counts("leaders_handed_over").compared, 0U);
   CalmRun late{{.config = "broker.session.timeout.ms = 60000", .faults = crash}};
   late.pretend({});
   late.pass(std::chrono::seconds{4});
@@ -416,7 +405,7 @@ TEST(ServiceRun, ControlledShutdownMustMoveThePartitions) {
   CalmRun correct{{.faults = restart}};
   correct.pass(std::chrono::seconds{2});
   EXPECT_EQ(correct.findings(), "");
-  EXPECT_GT(correct.context.checks.named("leaders_handed_over").compared(), 0U);
+  EXPECT_GT(correct.counts("leaders_handed_over").compared, 0U);
   CalmRun abrupt{{.config = "controlled.shutdown.enable = false", .faults = restart}};
   abrupt.pretend({});
   abrupt.pass(std::chrono::seconds{2});
@@ -424,17 +413,17 @@ TEST(ServiceRun, ControlledShutdownMustMoveThePartitions) {
 }
 
 TEST_F(ServiceTest, ZooKeeperSessionMustNotExpireBeforeItsTimeout) {
-  context.control_world().spawn("test", [this] {
-    ZnodeReporter reporter{context};
-    const zookeeper::Session session{context.control_world(), {.servers = {{"nowhere", 2181}}}};
+  cluster.control_world().spawn("test", [this] {
+    ZnodeReporter reporter{features.zookeeper.clients()};
+    const zookeeper::Session session{cluster.control_world(), {.servers = {{"nowhere", 2181}}}};
     reporter.follow(session);
     reporter.failed({.code = zookeeper::ErrorCode::no_node});
     reporter.failed({.code = zookeeper::ErrorCode::runtime_inconsistency});
-    context.session_expiries[session.id().value()] = {.at = context.now(), .leader_since = {}};
+    features.zookeeper.checks().session_expiries[session.id().value()] = {.at = cluster.now(), .leader_since = {}};
     reporter.on_state(zookeeper::SessionState::expired);
   });
   pass(milliseconds{100});
-  EXPECT_EQ(context.checks.named("responses_valid").violations(), 2U);
+  EXPECT_EQ(counts("responses_valid").violations, 2U);
   EXPECT_THAT(findings(), HasSubstr("failed with RuntimeInconsistency"));
   EXPECT_THAT(findings(), HasSubstr("but its timeout is 18s"));
   EXPECT_THAT(findings(), HasSubstr("stable_when_quiet: ZooKeeper session"));
@@ -447,7 +436,7 @@ TEST(ServiceRun, LostProducerSequenceIsAViolation) {
   CalmRun flushed{
       {.config = "log.flush.interval.messages = 15, broker.session.timeout.ms = 1000", .rate = "'20/s'\nin_flight = 1"}};
   Random random = flushed.target.fork_random("test");
-  flushed.context.checks.on_first_finding(nullptr);
+  flushed.run.checks.on_first_finding(nullptr);
   for (NodeIndex broker = 0; broker < 3; ++broker) (void)flushed.target.fault_injector()->kill(cut, broker, random);
   for (NodeIndex broker = 0; broker < 3; ++broker) flushed.target.restart(broker);
   flushed.pass(std::chrono::seconds{8});
@@ -461,7 +450,7 @@ TEST(ServiceRun, ProducerWithoutAcksFollowsAMovedLeader) {
                    .faults = "[[fault]]\nat = '100ms'\nreassign = { partition = 'orders/0', to = [" +
                              std::to_string(target + 1) + "] }"}};
     moved.pass(std::chrono::seconds{2});
-    EXPECT_GT(moved.context.inspector->server(target)->replicas().at(0).log_end.value(), 30);
+    EXPECT_GT(moved.cluster.inspector->server(target)->replicas().at(0).log_end.value(), 30);
   }
 }
 

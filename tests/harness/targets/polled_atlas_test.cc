@@ -40,10 +40,11 @@ struct PolledAtlasTest : testing::Test {
   [[nodiscard]] bool is_waived(int second) const { return history.excused(Instant{std::chrono::seconds{second}}, 0); }
 
   Plan plan = three_replica_plan();
-  CheckSet checks{AvailabilityBounds{}};
-  PartitionHistory& history = checks.history().partition(checks.history().partition_id("orders", 0));
+  CheckList checks;
+  History histories;
+  PartitionHistory& history = histories.partition(histories.partition_id("orders", 0));
   OnePartitionView view;
-  Atlas atlas{plan, checks};
+  Atlas atlas{plan, histories, checks};
   std::set<std::int32_t> unhealthy;
 };
 

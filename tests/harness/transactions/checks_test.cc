@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "harness/features/transactions/history/transaction_checks.h"
-#include "harness/runner/check_set.h"
 
 namespace squall::scenarios {
 namespace {
@@ -35,7 +34,7 @@ class TransactionHistory : public testing::Test {
   }
   TransactionId begin(InstanceId id, bool version_2 = true) { return checks.begin(id, version_2, tick()); }
   Written write(TransactionId transaction, PartitionId partition, std::int64_t offset, std::optional<std::int64_t> input = {}) {
-    const RecordTag tag{.partition = partition, .sequence = set.history().partition(partition).next_sequence(0)};
+    const RecordTag tag{.partition = partition, .sequence = history.partition(partition).next_sequence(0)};
     std::optional<PipelineOffset> from;
     if (input) from = input_at(*input);
     checks.acknowledged(checks.sent(transaction, tag, from), offset, tick());
@@ -63,7 +62,7 @@ class TransactionHistory : public testing::Test {
   }
   [[nodiscard]] std::vector<std::string_view> violated() const {
     std::vector<std::string_view> names;
-    for (const Finding& finding : set.findings()) {
+    for (const Finding& finding : list.findings()) {
       if (names.empty() || names.back() != finding.check) names.push_back(finding.check);
     }
     return names;
@@ -82,12 +81,13 @@ class TransactionHistory : public testing::Test {
     final_read({visible});
   }
 
-  CheckSet set{AvailabilityBounds{}};
-  TransactionChecks& checks = set.transactions();
-  PartitionId left = set.history().partition_id("out", 0);
-  PartitionId right = set.history().partition_id("out", 1);
-  PartitionId source = set.history().partition_id("in", 0);
-  PartitionId state = set.history().partition_id("__transaction_state", 0);
+  CheckList list{[this] { return now; }};
+  History history;
+  TransactionChecks checks{list, history};
+  PartitionId left = history.partition_id("out", 0);
+  PartitionId right = history.partition_id("out", 1);
+  PartitionId source = history.partition_id("in", 0);
+  PartitionId state = history.partition_id("__transaction_state", 0);
   Instant now{};
 };
 
@@ -214,9 +214,9 @@ TEST_F(TransactionHistory, ALateMarkerIsAViolationUnderVersion2) {
 
 TEST_F(TransactionHistory, OnlyALossInAPartitionThatTransactionsUseWaivesTheChecks) {
   const TransactionId transaction = begin(init());
-  set.history().partition(source).excuse(0, tick());
+  history.partition(source).excuse(0, tick());
   EXPECT_FALSE(checks.may_hang());
-  set.history().partition(state).excuse(0, tick());
+  history.partition(state).excuse(0, tick());
   EXPECT_TRUE(checks.may_hang());
   read(left, {write(transaction, left, 0)});
   EXPECT_THAT(violated(), IsEmpty());

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "harness/engine/cluster_run.h"
 #include "harness/engine/phases.h"
 #include "harness/serve/application/traffic_monitor.h"
 #include "harness/targets/node_inspector.h"
@@ -18,7 +19,7 @@ struct LeaderReplica {
   bool is_replicated = false;
 };
 
-std::optional<LeaderReplica> find_leader_replica(const RunContext& context, const NamedPartition& name) {
+std::optional<LeaderReplica> find_leader_replica(const Cluster& context, const NamedPartition& name) {
   const auto view = context.view().partition(name.topic, name.index);
   if (!view) return std::nullopt;
   for (const ServerNode& server : context.servers) {
@@ -34,8 +35,8 @@ std::optional<LeaderReplica> find_leader_replica(const RunContext& context, cons
 }
 
 // The recovery phase waits only for the scenario's own topics, so the leader of another one may still be missing.
-std::optional<FinalLog> read_final_log(ActiveRun& run, const NamedPartition& name, Instant deadline) {
-  RunContext& context = run.context;
+std::optional<FinalLog> read_final_log(ClusterRun& run, const Journal& journal, const NamedPartition& name, Instant deadline) {
+  Cluster& context = run.cluster;
   if (!context.view().partition(name.topic, name.index)) return std::nullopt;
   std::optional<LeaderReplica> leader = find_leader_replica(context, name);
   while (!leader && !run.stopped() && context.now() < deadline) {
@@ -49,7 +50,7 @@ std::optional<FinalLog> read_final_log(ActiveRun& run, const NamedPartition& nam
                .is_replicated = leader->is_replicated,
                .storage_fault = latest_storage_harm(context.target.fault_statistics().entries())};
   const std::string subject = fmt::format("{}-{}", name.topic, name.index);
-  for (const Journal::Entry& entry : context.impact->journal().entries()) {
+  for (const Journal::Entry& entry : journal.entries()) {
     if (entry.step.kind != "election" || entry.subject != subject) continue;
     log.elections.push_back({entry.step.at, entry.step.text.contains(Journal::unclean_election_text)});
   }
@@ -58,10 +59,11 @@ std::optional<FinalLog> read_final_log(ActiveRun& run, const NamedPartition& nam
 
 class ApplicationExtension final : public ServeExtension {
  public:
-  void start(ActiveRun& run) override {
-    bounds_ = run.context.scenario.expect.impact;
-    run.context.impact->add_outside_clients([this, &run](Impact& total) {
-      const Instant now = ended_at_.value_or(run.context.now());
+  void start(ClusterRun& run, ImpactMeter& impact) override {
+    journal_ = &impact.journal();
+    bounds_ = run.cluster.scenario.expect.impact;
+    impact.add_outside_clients([this, &run](Impact& total) {
+      const Instant now = ended_at_.value_or(run.cluster.now());
       if (!read_logs_) report_ = monitor_.report(nullptr, now);
       merge_impact(report_.impact, total);
       failures_ = application_failures(report_, total, bounds_, now);
@@ -80,12 +82,12 @@ class ApplicationExtension final : public ServeExtension {
     monitor_.closed(connection.id, close.at);
   }
 
-  void serving_ended(ActiveRun& run) override { ended_at_ = run.context.now(); }
+  void serving_ended(ClusterRun& run) override { ended_at_ = run.cluster.now(); }
 
-  void finish(ActiveRun& run) override {
-    const Instant deadline = run.context.now() + settle_limit;
-    report_ = monitor_.report([&](const NamedPartition& name) { return read_final_log(run, name, deadline); },
-                              ended_at_.value_or(run.context.now()));
+  void finish(ClusterRun& run) override {
+    const Instant deadline = run.cluster.now() + settle_limit;
+    report_ = monitor_.report([&](const NamedPartition& name) { return read_final_log(run, *journal_, name, deadline); },
+                              ended_at_.value_or(run.cluster.now()));
     read_logs_ = true;
   }
 
@@ -95,6 +97,7 @@ class ApplicationExtension final : public ServeExtension {
 
  private:
   TrafficMonitor monitor_;
+  const Journal* journal_ = nullptr;
   ImpactBounds bounds_;
   std::optional<Instant> ended_at_;
   bool read_logs_ = false;

@@ -1,9 +1,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <array>
 
-#include "harness/runner/check_set.h"
+#include "harness/runner/check_results.h"
 #include "harness/scenario/language/key_reference.h"
 #include "harness/scenario/language/value.h"
 #include "reports/commands/listing.h"
@@ -44,9 +45,19 @@ std::vector<Line> list_faults() {
 
 std::vector<Line> list_checks() {
   std::vector<Line> lines;
-  for (const scenarios::CheckInfo& check : scenarios::all_checks()) {
-    lines.push_back({std::string{check.name}, std::string{check.property}, {}});
+  for (const scenarios::CheckInfo* check : scenarios::checks_in_report_order()) {
+    lines.push_back({std::string{check->name}, std::string{check->property}, {}});
   }
+  return lines;
+}
+
+std::vector<Line> list_waivers() {
+  std::vector<Line> lines;
+  for (const scenarios::WaiverRule* rule : scenarios::all_waiver_rules()) {
+    const std::string_view basis = rule->basis == scenarios::WaiverBasis::fault ? "fault" : "workload";
+    lines.push_back({std::string{rule->id}, std::string{rule->reason}, {fmt::format("{}: {}", basis, rule->checks)}});
+  }
+  std::ranges::sort(lines, {}, &Line::name);
   return lines;
 }
 
@@ -113,9 +124,10 @@ struct Kind {
   std::string_view name;
   std::vector<Line> (*list)();
 };
-constexpr std::array<Kind, 8> kinds{{{"scenarios", list_scenarios},
+constexpr std::array<Kind, 9> kinds{{{"scenarios", list_scenarios},
                                      {"faults", list_faults},
                                      {"checks", list_checks},
+                                     {"waivers", list_waivers},
                                      {"profiles", list_profiles},
                                      {"costs", list_costs},
                                      {"events", list_events},

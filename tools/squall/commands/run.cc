@@ -184,7 +184,7 @@ class Session {
       }
     }
     if (arguments_.on_end) arguments_.on_end(first->result.events);
-    impact_.add(seed, first->result.impact);
+    impact_.add(seed, first->result);
     return report(*first, many);
   }
 

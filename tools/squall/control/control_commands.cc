@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "broker/config/config.h"
-#include "harness/runner/active_run.h"
+#include "harness/engine/cluster_run.h"
 #include "harness/scenario/language/added_fault.h"
 #include "harness/scenario/plan/feasibility.h"
 #include "raft/metadata/metadata_image.h"
@@ -17,7 +17,7 @@ namespace squall::scenarios {
 namespace {
 
 // Why the brokers' settings rule out an operator step.
-std::optional<LanguageError> find_step_obstacle(const RunContext& run, const FaultSpec& step) {
+std::optional<LanguageError> find_step_obstacle(const Cluster& run, const FaultSpec& step) {
   if (!is_operator_step(step.kind) || run.servers.empty()) return std::nullopt;
   return find_impossible_step(run.scenario, run.plan, step, *run.servers.front().config);
 }
@@ -31,7 +31,7 @@ std::string selectors_text(const FaultSpec& fault) {
 }
 
 // Why a fault has selected no node, and what to do.
-std::string no_target_advice(const RunContext& run, const FaultSpec& fault) {
+std::string no_target_advice(const Cluster& run, const FaultSpec& fault) {
   const auto image = run.newest_image([&](const ServerNode& server) { return run.target.has_process(server.node); });
   for (const auto* const selector : {&fault.node, &fault.from, &fault.to}) {
     if (image == nullptr || !selector->has_value() || !(*selector)->is_replica()) continue;
@@ -80,8 +80,8 @@ std::string schedule_text(const FaultSpec& fault) {
 
 }  // namespace
 
-HttpReply inject_on_request(ActiveRun& run, JsonView fault) {
-  RunContext& context = run.context;
+HttpReply inject_on_request(ClusterRun& run, JsonView fault) {
+  Cluster& context = run.cluster;
   const auto spec = parse_added_fault(fault, context.scenario, context.plan.faults, context.now() - context.begun);
   if (!spec) return http_error(400, spec.error());
   if (const auto obstacle = find_step_obstacle(context, *spec)) return http_error(400, added_fault_error(*obstacle, *spec));
@@ -109,7 +109,7 @@ HttpReply inject_on_request(ActiveRun& run, JsonView fault) {
   return {.body = reply.dump()};
 }
 
-HttpReply heal_on_request(ActiveRun& run, JsonView request) {
+HttpReply heal_on_request(ClusterRun& run, JsonView request) {
   constexpr std::string_view forms = R"(send {"name": "crash#1"} to heal one fault, or {} to heal all)";
   const auto name = request["name"].string();
   if (!request.is_object() || request.members().size() != (name ? 1U : 0U)) {
@@ -123,7 +123,7 @@ HttpReply heal_on_request(ActiveRun& run, JsonView request) {
   } else {
     healed = run.faults.heal_all();
   }
-  return {.body = Json::object({{"healed", Json::array(healed)}, {"at_s", seconds_json(run.context.now())}}).dump()};
+  return {.body = Json::object({{"healed", Json::array(healed)}, {"at_s", seconds_json(run.cluster.now())}}).dump()};
 }
 
 }  // namespace squall::scenarios

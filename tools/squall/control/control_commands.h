@@ -6,15 +6,16 @@
 
 namespace squall::scenarios {
 
-class ActiveRun;
+class ClusterRun;
+class ImpactMeter;
 class ServeExtension;
 
 // ---- control_commands.cc: these change the run ----
-[[nodiscard]] HttpReply inject_on_request(ActiveRun& run, JsonView fault);
-[[nodiscard]] HttpReply heal_on_request(ActiveRun& run, JsonView request);
+[[nodiscard]] HttpReply inject_on_request(ClusterRun& run, JsonView fault);
+[[nodiscard]] HttpReply heal_on_request(ClusterRun& run, JsonView request);
 
 // ---- control_queries.cc: these change nothing ----
-[[nodiscard]] Json cluster_state_json(ActiveRun& run);
-[[nodiscard]] Json impact_so_far_json(ActiveRun& run, ServeExtension& application);
+[[nodiscard]] Json cluster_state_json(ClusterRun& run);
+[[nodiscard]] Json impact_so_far_json(ClusterRun& run, const ImpactMeter& meter, ServeExtension& application);
 
 }  // namespace squall::scenarios

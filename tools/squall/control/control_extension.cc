@@ -29,7 +29,7 @@ HttpReply invalid_json_reply(const JsonError& error) {
 }
 
 // A bundle stores each command as its path, a space and its body. A reply crosses the channel as its status, then its body.
-HttpReply route_control_call(ControlChannel& channel, ServeExtension& application, const HttpCall& call) {
+HttpReply route_control_call(ControlChannel& channel, const std::function<Json(ClusterRun&)>& impact, const HttpCall& call) {
   const auto* const route = std::ranges::find(control_routes, call.path, &ControlRoute::path);
   if (route == control_routes.end()) {
     return http_error(404, "no such path; use POST /inject, /heal or /stop, or GET /state or /impact");
@@ -37,9 +37,8 @@ HttpReply route_control_call(ControlChannel& channel, ServeExtension& applicatio
   if (route->method != call.method) return http_error(405, fmt::format("{} needs the method {}", route->path, route->method));
   const auto ended = [] { return http_error(503, "the cluster is no longer served"); };
   if (call.method == "GET") {
-    const auto reply = channel.query([&](ActiveRun& run) {
-      return (call.path == "/state" ? cluster_state_json(run) : impact_so_far_json(run, application)).dump();
-    });
+    const auto reply =
+        channel.query([&](ClusterRun& run) { return (call.path == "/state" ? cluster_state_json(run) : impact(run)).dump(); });
     return reply ? HttpReply{.body = *reply} : ended();
   }
   const auto body = Json::parse(call.body.empty() ? "{}" : call.body, control_json_limits);
@@ -58,14 +57,16 @@ class ControlExtension final : public ServeExtension {
 
   std::expected<std::vector<ServeVariable>, std::string> open(ControlChannel& channel) override {
     server_ = std::make_unique<LoopbackHttpServer>();
+    const auto impact = [this](ClusterRun& run) { return impact_so_far_json(run, *impact_, application_); };
     const auto url =
-        server_->start([this, &channel](const HttpCall& call) { return route_control_call(channel, application_, call); });
+        server_->start([impact, &channel](const HttpCall& call) { return route_control_call(channel, impact, call); });
     if (!url) return std::unexpected(url.error());
     return std::vector<ServeVariable>{{control_url_variable, *url}};
   }
+  void start(ClusterRun& /*run*/, ImpactMeter& impact) override { impact_ = &impact; }
   void close() override { server_.reset(); }
 
-  std::optional<std::string> command(ActiveRun& run, std::string_view text) override {
+  std::optional<std::string> command(ClusterRun& run, std::string_view text) override {
     const std::string_view path = text.substr(0, text.find(' '));
     if (path != "/inject" && path != "/heal") return std::nullopt;
     const auto body = Json::parse(text.substr(path.size()), control_json_limits);
@@ -76,6 +77,7 @@ class ControlExtension final : public ServeExtension {
 
  private:
   ServeExtension& application_;
+  const ImpactMeter* impact_ = nullptr;
   std::unique_ptr<LoopbackHttpServer> server_;
 };
 

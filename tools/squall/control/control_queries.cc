@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "harness/runner/active_run.h"
+#include "harness/engine/cluster_run.h"
 #include "harness/serve/extension.h"
 #include "harness/verdict/impact/meter.h"
 #include "raft/metadata/metadata_image.h"
@@ -27,7 +27,7 @@ std::string_view process_state_word(ProcessState state) {
 
 Json node_id_or_null(NodeId id) { return id == no_node ? Json{} : Json{id}; }
 
-Json state_nodes_json(const RunContext& run, const raft::MetadataImage* image) {
+Json state_nodes_json(const Cluster& run, const raft::MetadataImage* image) {
   Json nodes = Json::array();
   for (const ServerNode& server : run.servers) {
     if (server.absent) continue;
@@ -52,7 +52,7 @@ Json state_nodes_json(const RunContext& run, const raft::MetadataImage* image) {
   return nodes;
 }
 
-Json state_partitions_json(const RunContext& run, const raft::MetadataImage* image) {
+Json state_partitions_json(const Cluster& run, const raft::MetadataImage* image) {
   Json partitions = Json::array();
   if (image == nullptr) return partitions;
   for (const auto& [name, topic] : image->topics) {
@@ -83,7 +83,7 @@ Json fault_status_json(const FaultStatus& status) {
   return json;
 }
 
-Json state_clients_json(const RunContext& run) {
+Json state_clients_json(const Cluster& run) {
   Json clients = Json::array();
   constexpr std::string_view prefix = "client(";
   for (const auto& client : run.outside_clients) {
@@ -97,8 +97,8 @@ Json state_clients_json(const RunContext& run) {
 
 }  // namespace
 
-Json cluster_state_json(ActiveRun& run) {
-  const RunContext& context = run.context;
+Json cluster_state_json(ClusterRun& run) {
+  const Cluster& context = run.cluster;
   const auto image = context.newest_image([&](const ServerNode& server) { return context.target.has_process(server.node); });
   return Json::object({{"at_s", seconds_json(context.now())},
                        {"controller", context.has_active_controller() ? Json{context.view().active_controller()} : Json{}},
@@ -108,9 +108,9 @@ Json cluster_state_json(ActiveRun& run) {
                        {"clients", state_clients_json(context)}});
 }
 
-Json impact_so_far_json(ActiveRun& run, ServeExtension& application) {
-  const RunContext& context = run.context;
-  const Json impact = impact_json(context.impact->so_far());
+Json impact_so_far_json(ClusterRun& run, const ImpactMeter& meter, ServeExtension& application) {
+  const Cluster& context = run.cluster;
+  const Json impact = impact_json(meter.so_far());
   Json reply = Json::object({{"at_s", seconds_json(context.now())}});
   // The other figures of a report are known only at the end of the run.
   for (const std::string_view key :

@@ -8,18 +8,21 @@
 
 namespace squall::scenarios::conformance {
 
-ApiClient::ApiClient(RunContext& its_run, const ClientNode& node, runtime::World& its_world)
-    : run{its_run},
+ApiClient::ApiClient(Cluster& its_cluster, ClusterModel& its_model, CheckList& checks, const ClientNode& node,
+                     runtime::World& its_world)
+    : cluster{its_cluster},
+      model{its_model},
       world{its_world},
-      plan{its_run.plan.workloads[node.workload]},
+      plan{its_cluster.plan.workloads[node.workload]},
       random{its_world.fork_random("conformance")},
+      check_{checks, api_conforms_check},
       node_{node},
       name_{node.name},
       prefix_{fmt::format("api-{}-{}-{}", node.workload + 1, node.number + 1, node.incarnations)} {}
 
 std::vector<std::int32_t> ApiClient::broker_ids() {
   std::vector<std::int32_t> ids;
-  for (const ServerNode& server : run.servers) {
+  for (const ServerNode& server : cluster.servers) {
     if (server.is_current_broker() && !server.leaving) ids.push_back(server.plan->id.value());
   }
   for (std::size_t left = ids.size(); left > 1; --left) std::swap(ids[left - 1], ids[random.below(left)]);
@@ -33,14 +36,14 @@ bool ApiClient::connect_to_any() {
 
 bool ApiClient::connect_to(NodeId broker) {
   disconnect();
-  const auto server = std::ranges::find(run.servers, broker, [](const ServerNode& one) { return one.plan->id; });
-  if (server == run.servers.end() || !server->plan->is_broker) return false;
+  const auto server = std::ranges::find(cluster.servers, broker, [](const ServerNode& one) { return one.plan->id; });
+  if (server == cluster.servers.end() || !server->plan->is_broker) return false;
   broker_ = &*server;
-  round_start_ = run.now();
+  round_start_ = cluster.now();
   damage_at_start_ = count_damage();
   began_with_damage_ = has_damaged_log();
-  auto opened = client::Connection::open(world, run.target.endpoint(server->node, ListenerKind::client),
-                                         run.cluster_options(name_, plan.request_timeout, &node_).connection);
+  auto opened = client::Connection::open(world, cluster.target.endpoint(server->node, ListenerKind::client),
+                                         cluster.cluster_options(name_, plan.request_timeout, &node_).connection);
   if (!opened) return false;
   connection_ = std::move(*opened);
   ended_ = false;
@@ -51,13 +54,13 @@ void ApiClient::disconnect() { connection_.reset(); }
 
 // A round can take minutes if each write waits for a follower's long poll, but a workload must exit when the run ends.
 bool ApiClient::is_out_of_time() {
-  if (run.sending) return false;
-  if (!stop_by_) stop_by_ = run.now() + std::chrono::seconds{10};
-  return run.now() > *stop_by_;
+  if (cluster.sending) return false;
+  if (!stop_by_) stop_by_ = cluster.now() + std::chrono::seconds{10};
+  return cluster.now() > *stop_by_;
 }
 
 void ApiClient::await_metadata() {
-  if (is_active() && is_quiet()) world.sleep_until(world.now() + run.quiet.allowances().response);
+  if (is_active() && is_quiet()) world.sleep_until(world.now() + model.quiet.allowances().response);
 }
 
 void ApiClient::note_failure(const client::Error& error) {
@@ -77,7 +80,7 @@ bool ApiClient::may_be_transient(Code code) const {
     case Code::coordinator_not_available:
     case Code::not_coordinator: return true;
     case Code::kafka_storage_error:
-      return run.quiet.had_disk_errors() || run.quiet.had_data_destroyed() || run.plan.disk_size.has_value();
+      return model.quiet.had_disk_errors() || model.quiet.had_data_destroyed() || cluster.plan.disk_size.has_value();
     case Code::not_controller:
     case Code::not_leader_or_follower:
     case Code::leader_not_available:
@@ -98,7 +101,7 @@ bool ApiClient::expect_code(std::int16_t code, Code expected, std::string_view s
   const bool is_unconfirmed = got == Code::not_leader_or_follower &&
                               (expected == Code::out_of_order_sequence_number || expected == Code::offset_out_of_range) &&
                               broker_->config->milliseconds("controller.quorum.request.timeout.ms") <
-                                  std::chrono::seconds{1} + run.quiet.allowances().response;
+                                  std::chrono::seconds{1} + model.quiet.allowances().response;
   const bool is_explained = is_unconfirmed || may_be_transient(got) || (std::ranges::count(if_stale, got) > 0 && !is_quiet());
   expect(is_explained, "for {} returned {} instead of {}", subject, protocol::to_string(got), protocol::to_string(expected));
   return false;
@@ -110,41 +113,40 @@ bool ApiClient::may_use_log(std::string_view log) const {
 
 // The atlas does not follow the repair of this client's topics, so their damage lasts until they are deleted.
 bool ApiClient::has_damaged_log() const {
-  return std::ranges::any_of(run.atlas.damaged_replicas(), [this](const auto& replica) {
+  return std::ranges::any_of(model.atlas.damaged_replicas(), [this](const auto& replica) {
     const auto& [log, server] = replica;
-    if (!may_use_log(log) || !run.atlas.is_unrepaired(server, log)) return false;
-    const auto image = run.newest_image();
+    if (!may_use_log(log) || !model.atlas.is_unrepaired(server, log)) return false;
+    const auto image = cluster.newest_image();
     return image == nullptr || image->find(std::string_view{log}.substr(0, log.rfind('-'))) != nullptr;
   });
 }
 
 std::size_t ApiClient::count_damage() const {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(run.atlas.damaged_replicas(), [this](const auto& replica) { return may_use_log(replica.first); }));
+  return static_cast<std::size_t>(std::ranges::count_if(model.atlas.damaged_replicas(),
+                                                        [this](const auto& replica) { return may_use_log(replica.first); }));
 }
 
 // Without its metadata, or with a corrupt log that the round uses, a broker may respond with anything.
 bool ApiClient::is_waived() const {
-  return run.checks.metadata().destroyed() || !run.atlas.unlocated_damage().empty() || began_with_damage_ ||
+  return model.atlas.metadata_destroyed() || !model.atlas.unlocated_damage().empty() || began_with_damage_ ||
          count_damage() != damage_at_start_;
 }
 
 bool ApiClient::passed() {
-  run.checks.service().conforms->expect(true, run.now(), [] { return std::string{}; });
+  check_.pass({}, round_subject());
   return true;
 }
 
 void ApiClient::violated(std::string_view problem) {
   ended_ = true;
-  if (!held_) {
-    held_ = fmt::format("{} v{} from {} to {} {}", protocol::to_string(static_cast<protocol::ApiKey>(api_)), version_, name_,
-                        broker_->name, problem);
-  }
+  const std::string_view api = protocol::to_string(static_cast<protocol::ApiKey>(api_));
+  if (!held_)
+    held_ = {api_finding_code(api), fmt::format("{} v{} from {} to {} {}", api, version_, name_, broker_->name, problem)};
   if (!holding_) release_violations(true);
 }
 
 void ApiClient::release_violations(bool confirmed) {
-  if (held_ && confirmed && !is_waived()) run.checks.service().conforms->expect(false, run.now(), [&] { return *held_; });
+  if (held_ && confirmed && !is_waived()) check_.fail(held_->first, round_subject(), held_->second);
   held_.reset();
   holding_ = false;
 }

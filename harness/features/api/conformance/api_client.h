@@ -18,7 +18,9 @@
 
 #include "base/random.h"
 #include "client/connection.h"
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
+#include "harness/features/api/history/service_checks.h"
+#include "harness/model/cluster_model.h"
 #include "protocol/error_code.h"
 
 namespace squall::scenarios::conformance {
@@ -27,9 +29,11 @@ using Code = protocol::ErrorCode;
 
 class ApiClient {
  public:
-  ApiClient(RunContext& its_run, const ClientNode& node, runtime::World& its_world);
+  ApiClient(Cluster& its_cluster, ClusterModel& its_model, CheckList& checks, const ClientNode& node,
+            runtime::World& its_world);
 
-  RunContext& run;
+  Cluster& cluster;
+  ClusterModel& model;
   runtime::World& world;
   const WorkloadPlan& plan;
   Random random;
@@ -47,7 +51,7 @@ class ApiClient {
   void resume_round() { ended_ = false; }
   [[nodiscard]] const ServerNode& broker() const { return *broker_; }
   // Whether the whole round so far lies in a quiet period. Only then are stale metadata and retriable errors violations.
-  [[nodiscard]] bool is_quiet() const { return run.quiet.covers(round_start_); }
+  [[nodiscard]] bool is_quiet() const { return model.quiet.covers(round_start_); }
   // In a quiet period, waits until every broker knows of all acknowledged metadata changes.
   void await_metadata();
 
@@ -114,6 +118,7 @@ class ApiClient {
 
  private:
   [[nodiscard]] bool is_out_of_time();
+  [[nodiscard]] Subject round_subject() const { return {.server = broker_->plan->id, .node = name_}; }
   bool passed();
   void violated(std::string_view problem);
   void note_failure(const client::Error& error);
@@ -123,6 +128,7 @@ class ApiClient {
   [[nodiscard]] std::size_t count_damage() const;
   [[nodiscard]] bool is_waived() const;
 
+  Check check_;
   const ClientNode& node_;
   std::string name_;
   std::string prefix_;
@@ -139,7 +145,7 @@ class ApiClient {
   bool uses_groups_ = false;
   bool ended_ = false;
   bool holding_ = false;
-  std::optional<std::string> held_;
+  std::optional<std::pair<std::string_view, std::string>> held_;  // a code and a message
 };
 
 }  // namespace squall::scenarios::conformance

@@ -178,7 +178,7 @@ bool owns_throttles(const Plan& plan) {
 
 // A broker's own value wins over the cluster default. The rates are far too high to throttle anything.
 void test_dynamic_config(ApiClient& api, const std::string& self) {
-  if (!api.is_quiet() || !owns_throttles(api.run.plan)) return;
+  if (!api.is_quiet() || !owns_throttles(api.cluster.plan)) return;
   const std::string key = api.one_of({"leader.replication.throttled.rate", "follower.replication.throttled.rate"});
   const auto set_or_delete = [&](const std::string& name) {
     ConfigEdit edit{key, delete_operation, std::nullopt};

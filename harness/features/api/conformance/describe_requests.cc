@@ -41,7 +41,7 @@ template <class Partition>
 void check_new_partition(ApiClient& api, const AdminTopic& topic, const Partition& partition) {
   const std::int32_t index = partition.partition_index;
   if (!api.expect(index >= 0 && index < topic.partitions(), "returned partition {} of {}", index, topic.partitions())) return;
-  if (!api.is_quiet() || api.run.quiet.had_disk_errors() || api.run.plan.disk_size) return;
+  if (!api.is_quiet() || api.model.quiet.had_disk_errors() || api.cluster.plan.disk_size) return;
   const std::vector<std::int32_t>& wanted = topic.replicas[static_cast<std::size_t>(index)];
   const std::vector<std::int32_t>& replicas = partition.replica_nodes;
   api.expect(replicas.size() == topic.replication && (wanted.empty() || replicas == wanted) &&
@@ -54,7 +54,7 @@ void check_new_partition(ApiClient& api, const AdminTopic& topic, const Partitio
 void check_rack_spread(ApiClient& api, const std::vector<std::int32_t>& replicas) {
   std::set<std::int64_t> all;
   std::set<std::int64_t> used;
-  for (const ServerNode& server : api.run.servers) {
+  for (const ServerNode& server : api.cluster.servers) {
     if (server.is_current_broker()) all.insert(server.plan->rack);
     if (std::ranges::count(replicas, server.plan->id.value()) > 0) used.insert(server.plan->rack);
   }
@@ -68,10 +68,10 @@ void check_broker_list(ApiClient& api, const std::vector<Broker>& brokers, std::
   IdSet listed;
   for (const Broker& broker : brokers) {
     const auto server =
-        std::ranges::find(api.run.servers, NodeId{broker.*id}, [](const ServerNode& one) { return one.plan->id; });
-    if (!api.expect(server != api.run.servers.end() && listed.insert(broker.*id).second, "listed broker {}", broker.*id))
+        std::ranges::find(api.cluster.servers, NodeId{broker.*id}, [](const ServerNode& one) { return one.plan->id; });
+    if (!api.expect(server != api.cluster.servers.end() && listed.insert(broker.*id).second, "listed broker {}", broker.*id))
       return;
-    const runtime::Endpoint endpoint = api.run.target.endpoint(server->node, ListenerKind::client);
+    const runtime::Endpoint endpoint = api.cluster.target.endpoint(server->node, ListenerKind::client);
     api.expect(broker.host == endpoint.host && broker.port == endpoint.port &&
                    (!has_racks || broker.rack.has_value() == (server->plan->rack > 0)),
                "returned a wrong address or rack for broker {}", broker.*id);
@@ -117,7 +117,7 @@ void test_all_metadata(ApiClient& api) {
   const auto response = send_metadata(api, request, version);
   if (!response) return;
   if (version > 0 && request.topics) return static_cast<void>(api.expect(response->topics.empty(), "returned unwanted topics"));
-  for (const TopicPlan& declared : api.run.plan.topics) {
+  for (const TopicPlan& declared : api.cluster.plan.topics) {
     const auto copies = std::ranges::count(response->topics, declared.name, &TopicMetadata::name);
     api.expect(copies == 1 || !api.is_quiet(), "returned {} {} times", declared.name, copies);
   }
@@ -166,7 +166,7 @@ void test_describe_cluster(ApiClient& api) {
 void test_update_features(ApiClient& api, const protocol::ApiVersionsResponse& versions) {
   const auto finalized =
       std::ranges::find(versions.finalized_features, "metadata.version", [](const auto& one) { return one.name; });
-  if (api.run.plan.ensemble > 0 || finalized == versions.finalized_features.end()) return;
+  if (api.cluster.plan.ensemble > 0 || finalized == versions.finalized_features.end()) return;
   constexpr std::int8_t upgrade = 1;
   constexpr std::int8_t safe_downgrade = 2;
   protocol::UpdateFeaturesRequest request;
@@ -222,7 +222,7 @@ void test_api_versions(ApiClient& api) {
   const std::string subject = fmt::format("\"{}\" \"{}\"", request.client_software_name, request.client_software_version);
   if (!response || !api.expect_code(response->error_code, error, subject) || error != Code::none) return;
   api.expect(!response->api_keys.empty(), "returned no API");
-  api.expect(response->finalized_features.empty() || response->finalized_features_epoch >= 0 || api.run.plan.ensemble > 0,
+  api.expect(response->finalized_features.empty() || response->finalized_features_epoch >= 0 || api.cluster.plan.ensemble > 0,
              "returned finalized features without an epoch");
   constexpr std::int16_t first_with_level_0 = 4;  // KAFKA-17011
   for (const auto& feature : response->supported_features) {
@@ -232,7 +232,7 @@ void test_api_versions(ApiClient& api) {
 }
 
 void test_describe_quorum(ApiClient& api) {
-  if (api.run.plan.ensemble > 0) return;
+  if (api.cluster.plan.ensemble > 0) return;
   protocol::DescribeQuorumRequest request;
   request.topics.push_back({"__cluster_metadata", {{0}}});
   const std::int16_t version = api.version<protocol::DescribeQuorumRequest>();

@@ -133,7 +133,7 @@ void test_fetch_position(RecordRound& round, const PartitionLog& log) {
   request.max_wait_ms = static_cast<std::int32_t>(to_ms(wait));
   constexpr std::int16_t first_with_epochs = 9;
   const std::int16_t version = fetch_version(round, stated.epoch < 0 ? 0 : first_with_epochs);
-  const Instant sent = api.run.now();
+  const Instant sent = api.cluster.now();
   const auto response = api.call(request, version);
   const FetchedData* const data = only_partition(api, response);
   if (data == nullptr) return;
@@ -151,8 +151,8 @@ void test_fetch_position(RecordRound& round, const PartitionLog& log) {
   }
   // An offset beyond the end waits until the controller has confirmed the leader.
   if (!api.is_quiet() || offset > log.end) return;
-  const Duration took = api.run.now() - sent;
-  api.expect(must_wait ? took >= wait / 2 : took < std::max(wait, api.run.quiet.allowances().response),
+  const Duration took = api.cluster.now() - sent;
+  api.expect(must_wait ? took >= wait / 2 : took < std::max(wait, api.model.quiet.allowances().response),
              "for {} took {} ms with min_bytes {} and max_wait_ms {}", subject, to_ms(took), request.min_bytes, to_ms(wait));
 }
 
@@ -317,7 +317,7 @@ void test_stale_follower(RecordRound& round, const PartitionLog& log) {
   const auto unregisters = [](const FaultSpec& one) {
     return one.kind == FaultKind::unregister_broker || one.kind == FaultKind::remove_broker;
   };
-  if (api.run.plan.ensemble > 0 || std::ranges::any_of(api.run.plan.faults, unregisters)) return;
+  if (api.cluster.plan.ensemble > 0 || std::ranges::any_of(api.cluster.plan.faults, unregisters)) return;
   std::vector<std::int32_t> senders = log.replicas;
   std::ranges::replace(senders, api.broker().plan->id.value(), unknown_broker_id);
   FetchRequest request = new_fetch(round.topic);

@@ -28,7 +28,7 @@ std::int32_t setting_ms(const ApiClient& api, std::string_view key) {
 }
 
 void limit_to_session(GroupRound& round, std::int32_t session_ms) {
-  round.exact_until = std::min(round.exact_until, round.api.run.now() + std::chrono::milliseconds{session_ms} / 2);
+  round.exact_until = std::min(round.exact_until, round.api.cluster.now() + std::chrono::milliseconds{session_ms} / 2);
 }
 
 JoinGroupRequest new_join(GroupRound& round) {
@@ -264,7 +264,7 @@ void test_invalid_join(GroupRound& round) {
 
 void test_invalid_heartbeat(GroupRound& round) {
   ApiClient& api = round.api;
-  if (api.run.plan.ensemble > 0) return;
+  if (api.cluster.plan.ensemble > 0) return;
   ConsumerGroupHeartbeatRequest request = new_first_heartbeat(round);
   Code error = Code::invalid_request;
   const std::uint64_t choice = api.random.below(11);

@@ -264,17 +264,17 @@ void test_list_groups(GroupRound& round, std::string_view state, std::string_vie
 }
 
 void run_group_round(ApiClient& api) {
-  const auto topic = std::ranges::find(api.run.plan.topics, api.plan.topic, &TopicPlan::name);
-  if (topic == api.run.plan.topics.end()) return;
+  const auto topic = std::ranges::find(api.cluster.plan.topics, api.plan.topic, &TopicPlan::name);
+  if (topic == api.cluster.plan.topics.end()) return;
   GroupRound round{api, api.new_name(), *topic};
   if (!connect_to_coordinator(round) || !find_topic_id(round)) return;
   round.retention_ms = api.one_of({-1, 3'600'000});
-  round.exact_until = api.run.now() + std::chrono::seconds{30};  // half of the shortest offset retention
+  round.exact_until = api.cluster.now() + std::chrono::seconds{30};  // half of the shortest offset retention
   for (std::int32_t left = api.between(0, 4); left > 0; --left) test_missing_group(round);
   switch (api.random.below(3)) {
     case 0: test_offsets_without_members(round); break;
     case 1: test_classic_member(round); break;
-    default: api.run.plan.ensemble == 0 ? test_consumer_member(round) : test_classic_member(round); break;
+    default: api.cluster.plan.ensemble == 0 ? test_consumer_member(round) : test_classic_member(round); break;
   }
   // An empty group without offsets may be deleted at any time.
   if (round.commits.empty()) return;

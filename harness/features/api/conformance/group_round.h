@@ -39,7 +39,7 @@ struct GroupRound {
   std::int64_t retention_ms = -1;            // for OffsetCommit up to version 4
   std::map<std::int32_t, Commit> commits{};  // acknowledged, by partition
 
-  [[nodiscard]] bool is_exact() const { return api.is_quiet() && api.run.now() < exact_until; }
+  [[nodiscard]] bool is_exact() const { return api.is_quiet() && api.cluster.now() < exact_until; }
   // Like ApiClient::expect_code, for a code that depends on the group's state.
   bool expect_code(std::int16_t code, Code expected, std::string_view subject);
 };

@@ -104,7 +104,7 @@ Outcome spoil(ApiClient& api, NewTopic& topic) {
     topic.num_partitions = api.one_of({0, -2});
     return {fmt::format("{} partitions", topic.num_partitions), Code::invalid_partitions};
   }
-  const auto brokers = std::ranges::count_if(api.run.servers, [](const ServerNode& one) { return one.plan->is_broker; });
+  const auto brokers = std::ranges::count_if(api.cluster.servers, [](const ServerNode& one) { return one.plan->is_broker; });
   topic.replication_factor = api.one_of<std::int16_t>({0, -2, static_cast<std::int16_t>(brokers + 1)});
   return {fmt::format("replication factor {}", topic.replication_factor), Code::invalid_replication_factor};
 }
@@ -270,7 +270,8 @@ std::optional<std::int16_t> send_deletion(ApiClient& api, const std::string& nam
 }
 
 bool may_delete_topics(const ApiClient& api) {
-  return std::ranges::all_of(api.run.servers, [](const ServerNode& one) { return one.config->boolean("delete.topic.enable"); });
+  return std::ranges::all_of(api.cluster.servers,
+                             [](const ServerNode& one) { return one.config->boolean("delete.topic.enable"); });
 }
 
 void test_deletion(ApiClient& api, const AdminTopic& topic, UnusedTopics& unused) {

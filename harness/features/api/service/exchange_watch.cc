@@ -9,7 +9,6 @@
 
 #include "base/crc32c.h"
 #include "harness/engine/allowances.h"
-#include "harness/features/zookeeper/history/znode_checks.h"
 #include "harness/targets/node_inspector.h"
 #include "harness/verdict/impact/impact.h"
 #include "protocol/api.h"
@@ -36,8 +35,8 @@ bool settings_mention(const Plan& plan, std::string_view word) {
 }
 
 // The quiet periods and allowances are those of the source cluster, without a WAN.
-bool involves_destination(const RunContext& run, const Exchange& exchange) {
-  return run.destination.has_node(exchange.client) || run.destination.has_node(exchange.server);
+bool involves_destination(const Cluster& cluster, const Exchange& exchange) {
+  return cluster.destination.has_node(exchange.client) || cluster.destination.has_node(exchange.server);
 }
 
 bool is_group_api(ApiKey api) {
@@ -61,42 +60,42 @@ bool is_transaction_outcome(ApiKey api, KafkaError code) {
   return (api == ApiKey::produce || api == ApiKey::init_producer_id) && std::ranges::count(codes, code) > 0;
 }
 
-bool is_from_transactional_client(RunContext& run, const Exchange& exchange) {
-  const ClientNode* const client = run.client_at(exchange.client);
-  return client != nullptr && run.plan.workloads[client->workload].is_transactional();
+bool is_from_transactional_client(Cluster& cluster, const Exchange& exchange) {
+  const ClientNode* const client = cluster.client_at(exchange.client);
+  return client != nullptr && cluster.plan.workloads[client->workload].is_transactional();
 }
 
 // A client may keep asking for a topic that an admin client has deleted, or has failed to create.
-bool reports_only_absent_topics(const RunContext& run, const ResponseSummary& summary) {
-  const auto is_absent = [&run](const std::string& topic) {
-    if (std::ranges::count(run.plan.topics, topic, &TopicPlan::name) > 0) return false;
-    return !run.plan.is_cluster() || !run.view().partition(topic, 0);  // a single node's view has every topic
+bool reports_only_absent_topics(const Cluster& cluster, const ResponseSummary& summary) {
+  const auto is_absent = [&cluster](const std::string& topic) {
+    if (std::ranges::count(cluster.plan.topics, topic, &TopicPlan::name) > 0) return false;
+    return !cluster.plan.is_cluster() || !cluster.view().partition(topic, 0);  // a single node's view has every topic
   };
   return summary.unknown_topics.size() == summary.errors.size() && std::ranges::all_of(summary.unknown_topics, is_absent);
 }
 
-bool may_have_lost_metadata(RunContext& run) {
-  return run.quiet.had_data_destroyed() &&
-         (run.atlas.may_lose_metadata() || run.checks.metadata().destroyed() || run.checks.znodes().survive->destroyed());
+bool may_have_lost_metadata(const ClusterModel& model) {
+  return model.quiet.had_data_destroyed() &&
+         (model.atlas.may_lose_metadata() || model.atlas.metadata_destroyed() || model.atlas.are_znodes_lost());
 }
 
 // A throttled connection is not read, so its requests wait without a fault.
-bool may_be_over_quota(RunContext& run, const Exchange& exchange) {
-  const ClientNode* client = run.plan.security ? run.client_at(exchange.client) : nullptr;
+bool may_be_over_quota(Cluster& cluster, const Exchange& exchange) {
+  const ClientNode* client = cluster.plan.security ? cluster.client_at(exchange.client) : nullptr;
   if (client == nullptr) return false;
-  const WorkloadPlan& workload = run.plan.workloads[client->workload];
+  const WorkloadPlan& workload = cluster.plan.workloads[client->workload];
   const auto limits_it = [&](const WorkloadPlan& one) { return one.user == workload.user && !one.quota.empty(); };
   return std::ranges::count(workload.operations, AdminOperation::test_access) > 0 ||
-         std::ranges::any_of(run.plan.workloads, limits_it);
+         std::ranges::any_of(cluster.plan.workloads, limits_it);
 }
 
 // Reads from the object store fail while a fault affects it, and in its aftermath.
-bool is_store_failure(RunContext& run, const Exchange& exchange, KafkaError code) {
+bool is_store_failure(Cluster& cluster, const ClusterModel& model, const Exchange& exchange, KafkaError code) {
   const bool reads = exchange.api == ApiKey::fetch || exchange.api == ApiKey::list_offsets;
-  if (!run.plan.store || !reads || run.quiet.covers(exchange.sent)) return false;
+  if (!cluster.plan.store || !reads || model.quiet.covers(exchange.sent)) return false;
   // A lookup also times out while __remote_log_metadata is unavailable.
   if (code == KafkaError::request_timed_out) return exchange.api == ApiKey::list_offsets;
-  return std::ranges::any_of(run.target.fault_statistics().entries(), [code](const FaultEntry& fault) {
+  return std::ranges::any_of(cluster.target.fault_statistics().entries(), [code](const FaultEntry& fault) {
     if (fault.effects == 0 || !fault.kind.starts_with("store_")) return false;
     return code == KafkaError::kafka_storage_error || (code == KafkaError::corrupt_message && fault.kind == "store_damage");
   });
@@ -113,29 +112,37 @@ Duration store_read_time(const Plan& plan) {
 
 }  // namespace
 
-ExchangeWatch::ExchangeWatch(RunContext& run)
-    : run_{run},
-      checks_{run.checks.service()},
-      committed_(run.servers.size()),
-      appended_(run.servers.size()),
-      remote_read_at_(run.servers.size()),
-      cache_waits_(run.servers.size()),
-      may_compact_{settings_mention(run.plan, "compact")},
-      may_throttle_{settings_mention(run.plan, "throttled")} {}
+ExchangeWatch::ExchangeWatch(Cluster& cluster, ClusterModel& model, CheckList& checks)
+    : cluster_{cluster},
+      model_{model},
+      responses_{checks, responses_valid_check},
+      timely_{checks, timely_when_quiet_check},
+      bounded_{checks, work_bounded_check},
+      committed_(cluster.servers.size()),
+      appended_(cluster.servers.size()),
+      remote_read_at_(cluster.servers.size()),
+      cache_waits_(cluster.servers.size()),
+      may_compact_{settings_mention(cluster.plan, "compact")},
+      may_throttle_{settings_mention(cluster.plan, "throttled")} {}
 
 SenderKind ExchangeWatch::sender_of(const Exchange& exchange) const {
-  if (exchange.client < run_.servers.size()) return SenderKind::server;
-  return exchange.client == run_.control ? SenderKind::harness : SenderKind::workload;
+  if (exchange.client < cluster_.servers.size()) return SenderKind::server;
+  return exchange.client == cluster_.control ? SenderKind::harness : SenderKind::workload;
 }
 
-std::string ExchangeWatch::subject(const Exchange& exchange) const {
-  return fmt::format("{} from {} to {}", protocol::to_string(exchange.api), run_.node_names[exchange.client],
-                     run_.node_names[exchange.server]);
+std::string ExchangeWatch::text_of(const Exchange& exchange) const {
+  return fmt::format("{} from {} to {}", protocol::to_string(exchange.api), cluster_.node_names[exchange.client],
+                     cluster_.node_names[exchange.server]);
+}
+
+Subject ExchangeWatch::subject_of(const Exchange& exchange) const {
+  const ServerNode* const server = cluster_.server_at(exchange.server);
+  return {.server = server == nullptr ? no_node : server->plan->id, .node = cluster_.node_names[exchange.client]};
 }
 
 void ExchangeWatch::event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
-  if (event.node >= run_.servers.size()) return;
+  if (event.node >= cluster_.servers.size()) return;
   switch (event.name) {
     case high_watermark_moved: return note_progress(committed_, event, 0);
     case records_appended: return note_progress(appended_, event, 1);
@@ -144,7 +151,7 @@ void ExchangeWatch::event(const runtime::ProductEvent& event) {
     case log_repaired:
     case log_refilled:
     case records_lost: return reported_damage_.note(event);
-    case remote_read_failed: return remote_read_failures_.note(run_, event);
+    case remote_read_failed: return remote_read_failures_.note(cluster_, event);
     case log_truncated:
     case log_recovered:
     case log_removed:
@@ -163,12 +170,12 @@ void ExchangeWatch::event(const runtime::ProductEvent& event) {
 // Both events name the partition first and an offset last. `past` is added to that offset.
 void ExchangeWatch::note_progress(std::vector<ProgressByPartition>& servers, const runtime::ProductEvent& event,
                                   std::int64_t past) {
-  if (run_.quiet.disturbed_until() >= event.at || !run_.quiet.allowances().has_room) return;
+  if (model_.quiet.disturbed_until() >= event.at || !model_.quiet.allowances().has_room) return;
   const auto* partition = std::get_if<std::string_view>(&event.fields.front().value);
   const auto* offset = std::get_if<std::int64_t>(&event.fields.back().value);
   if (partition == nullptr || offset == nullptr) return;
   Progress& progress = servers[event.node][*partition];
-  if (progress.newer.at != end_of_time && event.at < progress.newer.at + run_.quiet.allowances().response) return;
+  if (progress.newer.at != end_of_time && event.at < progress.newer.at + model_.quiet.allowances().response) return;
   progress.older = std::exchange(progress.newer, {.at = event.at, .end = *offset + past});
 }
 
@@ -179,14 +186,14 @@ void ExchangeWatch::note_remote_read(const runtime::ProductEvent& event) {
 
 // Only the simulator provides a store, and it has a `World` for each running server too.
 void ExchangeWatch::note_cache_waits() {
-  if (!run_.plan.store) return;
-  for (const ServerNode& server : run_.servers) {
-    if (run_.inspector->server(server.node) == nullptr) continue;
-    const auto& counters = run_.target.world(server.node).metrics().counters();
+  if (!cluster_.plan.store) return;
+  for (const ServerNode& server : cluster_.servers) {
+    if (cluster_.inspector->server(server.node) == nullptr) continue;
+    const auto& counters = cluster_.target.world(server.node).metrics().counters();
     const auto found = counters.find("squall_broker_remote_cache_waits_total");
     const std::uint64_t count = found == counters.end() ? 0 : found->second.value;
     CacheWaits& waits = cache_waits_[server.node];
-    if (count > std::exchange(waits.count, count)) waits.rose_at = run_.now();
+    if (count > std::exchange(waits.count, count)) waits.rose_at = cluster_.now();
   }
 }
 
@@ -199,16 +206,16 @@ bool ExchangeWatch::may_have_queued_for_cache(const Exchange& exchange, const st
 
 void ExchangeWatch::answered(const Exchange& exchange) {
   note_cache_waits();
-  if (involves_destination(run_, exchange)) return;
+  if (involves_destination(cluster_, exchange)) return;
   if (is_group_api(exchange.api) || !exchange.awaited || exchange.injected) return;
   const auto api = static_cast<std::uint16_t>(exchange.api);
   Route& route = routes_[std::uint64_t{exchange.client} << 40U | std::uint64_t{exchange.server} << 16U | api];
   const ResponseSummary* summary = reader_.read(exchange);
   if (summary != nullptr) {
-    checks_.responses->expect(summary->defect.empty() || run_.quiet.had_data_destroyed(), run_.now(),
-                              [&] { return fmt::format("{} got a response with {}", subject(exchange), summary->defect); });
+    responses_.expect(summary->defect.empty() || model_.quiet.had_data_destroyed(), "malformed_response", subject_of(exchange),
+                      [&] { return fmt::format("{} got a response with {}", text_of(exchange), summary->defect); });
     if (!summary->errors.empty() && !may_be_invalid(exchange)) judge_errors(exchange, *summary, route);
-    if (summary->producer_ids > 0 && !is_from_transactional_client(run_, exchange)) judge_producer_ids(exchange, *summary);
+    if (summary->producer_ids > 0 && !is_from_transactional_client(cluster_, exchange)) judge_producer_ids(exchange, *summary);
     if (!summary->records.empty()) judge_fetch_wait(exchange, *summary);
   }
   judge_duration(exchange, summary);
@@ -217,76 +224,79 @@ void ExchangeWatch::answered(const Exchange& exchange) {
 
 // In ZooKeeper mode, a broker forwards elections and reassignments as its own requests.
 bool ExchangeWatch::may_be_invalid(const Exchange& exchange) const {
-  if (const ClientNode* client = run_.client_at(exchange.client)) return run_.plan.workloads[client->workload].tests_api();
+  if (const ClientNode* client = cluster_.client_at(exchange.client))
+    return cluster_.plan.workloads[client->workload].tests_api();
   return sender_of(exchange) == SenderKind::server &&
          (exchange.api == ApiKey::elect_leaders || exchange.api == ApiKey::alter_partition_reassignments) &&
-         std::ranges::any_of(run_.plan.workloads, &WorkloadPlan::tests_api);
+         std::ranges::any_of(cluster_.plan.workloads, &WorkloadPlan::tests_api);
 }
 
 void ExchangeWatch::abandoned(const Exchange& exchange) {
-  if (!is_group_api(exchange.api) && !involves_destination(run_, exchange)) judge_duration(exchange, nullptr);
+  if (!is_group_api(exchange.api) && !involves_destination(cluster_, exchange)) judge_duration(exchange, nullptr);
 }
 
 bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {
-  return exchange.api == ApiKey::fetch && run_.now() - exchange.first_in_line > run_.quiet.allowances().response &&
-         run_.quiet.covers(exchange.sent);
+  return exchange.api == ApiKey::fetch && cluster_.now() - exchange.first_in_line > model_.quiet.allowances().response &&
+         model_.quiet.covers(exchange.sent);
 }
 
 bool ExchangeWatch::is_explained(const Exchange& exchange, ErrorCause cause, KafkaError code) const {
   if (cause == ErrorCause::request || cause == ErrorCause::change) return true;
-  if (is_store_failure(run_, exchange, code)) return true;
-  if (code == KafkaError::kafka_storage_error && remote_read_failures_.explain(run_, exchange)) return true;
+  if (is_store_failure(cluster_, model_, exchange, code)) return true;
+  if (code == KafkaError::kafka_storage_error && !model_.quiet.covers(exchange.sent) &&
+      remote_read_failures_.explain(cluster_, exchange))
+    return true;
   if (code == KafkaError::kafka_storage_error && reported_damage_.explains(exchange.server, exchange.sent)) return true;
-  if (is_transaction_outcome(exchange.api, code) && is_from_transactional_client(run_, exchange)) return true;
+  if (is_transaction_outcome(exchange.api, code) && is_from_transactional_client(cluster_, exchange)) return true;
   if (code == KafkaError::invalid_record && may_compact_) return true;  // a compacted topic rejects records without a key
   // Other requests may be forwarded, and fail on the controller's disk.
   const bool is_local =
       exchange.api == ApiKey::produce || exchange.api == ApiKey::fetch || exchange.api == ApiKey::list_offsets;
-  const ServerNode* const server = is_local ? run_.server_at(exchange.server) : nullptr;
-  if (run_.atlas.may_serve_damage(server == nullptr ? no_node : server->plan->id, exchange.sent)) return true;
-  if (cause == ErrorCause::server_defect) return run_.checks.metadata().destroyed();
-  if (may_have_lost_metadata(run_)) return true;
-  const bool disk_failed = is_local ? run_.quiet.had_disk_errors(exchange.server) : run_.quiet.had_disk_errors();
-  return cause == ErrorCause::disk && (disk_failed || run_.plan.disk_size.has_value());
+  const ServerNode* const server = is_local ? cluster_.server_at(exchange.server) : nullptr;
+  if (model_.atlas.may_serve_damage(server == nullptr ? no_node : server->plan->id, exchange.sent)) return true;
+  if (cause == ErrorCause::server_defect) return model_.atlas.metadata_destroyed();
+  if (may_have_lost_metadata(model_)) return true;
+  const bool disk_failed = is_local ? model_.quiet.had_disk_errors(exchange.server) : model_.quiet.had_disk_errors();
+  return cause == ErrorCause::disk && (disk_failed || cluster_.plan.disk_size.has_value());
 }
 
 void ExchangeWatch::judge_errors(const Exchange& exchange, const ResponseSummary& summary, Route& route) {
-  const Instant now = run_.now();
+  const Instant now = cluster_.now();
   std::optional<KafkaError> stale;
   for (const KafkaError code : summary.errors) {
     const ErrorCause cause = cause_of(exchange.api, code, sender_of(exchange));
     if (cause == ErrorCause::change) stale = code;
-    checks_.responses->expect(is_explained(exchange, cause, code), now, [&] {
-      return fmt::format("{} failed with {}, {}", subject(exchange), protocol::to_string(code),
+    responses_.expect(is_explained(exchange, cause, code), "unexpected_error", subject_of(exchange), [&] {
+      return fmt::format("{} failed with {}, {}", text_of(exchange), protocol::to_string(code),
                          cause == ErrorCause::disk        ? "but no fault has made that disk fail"
                          : cause == ErrorCause::lost_data ? "but no fault has destroyed stored data"
                                                           : "which this request must never get");
     });
   }
-  const Instant stable_from = metadata_changed_ + run_.quiet.allowances().replication;
-  if (!stale || now < stable_from || !run_.quiet.covers(exchange.sent)) return;
-  if (reports_only_absent_topics(run_, summary)) return;
-  if (route.stale_since < stable_from || !run_.quiet.covers(route.stale_since)) {
+  const Instant stable_from = metadata_changed_ + model_.quiet.allowances().replication;
+  if (!stale || now < stable_from || !model_.quiet.covers(exchange.sent)) return;
+  if (reports_only_absent_topics(cluster_, summary)) return;
+  if (route.stale_since < stable_from || !model_.quiet.covers(route.stale_since)) {
     route.stale_errors = 0;
     route.stale_since = now;
   }
   // A client may have many requests in flight when it first learns that its metadata is stale.
-  const bool persists = ++route.stale_errors > stale_errors_max && now > route.stale_since + run_.quiet.allowances().response;
-  checks_.bounded->expect(!persists, now, [&] {
-    return fmt::format("{} has failed {} times in {}, last with {}, with no fault and no metadata change", subject(exchange),
+  const bool persists = ++route.stale_errors > stale_errors_max && now > route.stale_since + model_.quiet.allowances().response;
+  bounded_.expect(!persists, "persistent_error", subject_of(exchange), [&] {
+    return fmt::format("{} has failed {} times in {}, last with {}, with no fault and no metadata change", text_of(exchange),
                        route.stale_errors, show_rounded(now - route.stale_since), protocol::to_string(*stale));
   });
 }
 
 void ExchangeWatch::judge_producer_ids(const Exchange& exchange, const ResponseSummary& summary) {
-  if (may_have_lost_metadata(run_)) return;
+  if (may_have_lost_metadata(model_)) return;
   auto& given = exchange.api == ApiKey::init_producer_id ? producer_ids_ : producer_id_blocks_;
   const std::int64_t first = summary.first_producer_id;
   const std::int64_t end = first + summary.producer_ids;
   const auto after = given.lower_bound(end);
   const bool is_new = after == given.begin() || std::prev(after)->second <= first;
-  checks_.responses->expect(is_new, run_.now(), [&] {
-    return fmt::format("{} got producer id {}, which was given out before", subject(exchange),
+  responses_.expect(is_new, "producer_id_reused", subject_of(exchange), [&] {
+    return fmt::format("{} got producer id {}, which was given out before", text_of(exchange),
                        std::max(first, std::prev(after)->first));
   });
   given.emplace(first, end);
@@ -301,48 +311,48 @@ Duration ExchangeWatch::confirmation_wait(const Exchange& exchange, const Respon
   const bool may_hide_gap = (summary == nullptr || has(KafkaError::not_leader_or_follower)) && may_be_invalid(exchange);
   if (!has(KafkaError::out_of_order_sequence_number) && !may_hide_gap) return {};
   // Without a quorum, the leader reads the partition's znode, which needs no long poll.
-  if (std::ranges::none_of(run_.servers, [](const ServerNode& one) { return one.plan->is_controller; })) return {};
+  if (std::ranges::none_of(cluster_.servers, [](const ServerNode& one) { return one.plan->is_controller; })) return {};
   const Duration long_poll =
-      std::min(raft::QuorumConfig{}.fetch_wait_max, longest_setting(run_, "controller.quorum.fetch.timeout.ms") / 4);
-  return std::min(2 * long_poll, longest_setting(run_, "controller.quorum.request.timeout.ms"));
+      std::min(raft::QuorumConfig{}.fetch_wait_max, longest_setting(cluster_, "controller.quorum.fetch.timeout.ms") / 4);
+  return std::min(2 * long_poll, longest_setting(cluster_, "controller.quorum.request.timeout.ms"));
 }
 
 // A Fetch may wait for as long as its sender wants. The wait of a forwarded request is judged on its way to the broker.
 void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSummary* summary) {
-  if (exchange.api == ApiKey::fetch || !run_.quiet.covers(exchange.sent) || may_be_over_quota(run_, exchange)) return;
-  const Allowances& allowances = run_.quiet.allowances();
+  if (exchange.api == ApiKey::fetch || !model_.quiet.covers(exchange.sent) || may_be_over_quota(cluster_, exchange)) return;
+  const Allowances& allowances = model_.quiet.allowances();
   const bool needs_followers = exchange.api == ApiKey::produce || exchange.api == ApiKey::delete_records;
   // Other requests may wait for a long poll of the metadata log.
   Duration wait = needs_followers ? allowances.replication : std::chrono::seconds{1};
   if (waits_for_offsets_topic(exchange.api)) wait = std::max(wait, allowances.replication);
-  if (exchange.api == ApiKey::list_offsets) wait += store_read_time(run_.plan);
+  if (exchange.api == ApiKey::list_offsets) wait += store_read_time(cluster_.plan);
   // It may wait for the previous transaction's markers and its last state record, and then for its own writes.
   const bool is_transactional_write = (exchange.api == ApiKey::produce || exchange.api == ApiKey::init_producer_id) &&
-                                      is_from_transactional_client(run_, exchange);
+                                      is_from_transactional_client(cluster_, exchange);
   if (is_transactional_write || is_transaction_api(exchange.api)) wait = std::chrono::seconds{1} + 4 * allowances.replication;
   const Duration limit = allowances.response + wait + confirmation_wait(exchange, summary);
-  const Duration waited = run_.now() - exchange.first_in_line;
-  checks_.timely->expect(waited <= limit, run_.now(), [&] {
+  const Duration waited = cluster_.now() - exchange.first_in_line;
+  timely_.expect(waited <= limit, "slow_response", subject_of(exchange), [&] {
     return fmt::format("{} had no response for {} with no fault active; this run's settings and hardware explain at most {}",
-                       subject(exchange), show_rounded(waited), show_rounded(limit));
+                       text_of(exchange), show_rounded(waited), show_rounded(limit));
   });
 }
 
 void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSummary& summary) {
   // Brokers also read __remote_log_metadata as consumers. The request starts with the client id.
   const bool from_follower = sender_of(exchange) == SenderKind::server &&
-                             !(run_.plan.store && as_text(exchange.request).contains("remote-metadata-consumer"));
+                             !(cluster_.plan.store && as_text(exchange.request).contains("remote-metadata-consumer"));
   if (!wants_large_response(exchange) || (from_follower && may_throttle_) || fetch_min_bytes(exchange).value_or(2) > 1) return;
   // A read_committed Fetch waits for the last stable offset.
-  if (is_from_transactional_client(run_, exchange) || may_be_over_quota(run_, exchange)) return;
-  const ServerInspector* server = run_.inspector->server(exchange.server);
+  if (is_from_transactional_client(cluster_, exchange) || may_be_over_quota(cluster_, exchange)) return;
+  const ServerInspector* server = cluster_.inspector->server(exchange.server);
   const auto image = server == nullptr ? nullptr : server->image();
   if (image == nullptr) return;
   const ProgressByPartition& partitions = (from_follower ? appended_ : committed_)[exchange.server];
-  const Instant now = run_.now();
-  const Duration allowed =
-      run_.quiet.allowances().response + (sender_of(exchange) == SenderKind::server ? Duration{} : store_read_time(run_.plan));
-  if (run_.plan.store && now - exchange.first_in_line <= allowed) return;
+  const Instant now = cluster_.now();
+  const Duration allowed = model_.quiet.allowances().response +
+                           (sender_of(exchange) == SenderKind::server ? Duration{} : store_read_time(cluster_.plan));
+  if (cluster_.plan.store && now - exchange.first_in_line <= allowed) return;
   for (const FetchedRecords& records : summary.records) {
     const auto topic = image->find(records.topic);
     if (topic == nullptr) continue;
@@ -351,8 +361,8 @@ void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSum
     if (found == nullptr || may_have_queued_for_cache(exchange, partition)) continue;
     for (const Mark& mark : {found->older, found->newer}) {
       const bool was_late = mark.end > records.last_offset && mark.at < now - allowed;
-      checks_.timely->expect(!was_late, now, [&] {
-        return fmt::format("{} waited for {} although offset {} of {}/{} was available", subject(exchange),
+      timely_.expect(!was_late, "fetch_waited", subject_of(exchange), [&] {
+        return fmt::format("{} waited for {} although offset {} of {}/{} was available", text_of(exchange),
                            show_rounded(now - std::max(mark.at, exchange.first_in_line)), records.last_offset, topic->name,
                            records.partition);
       });
@@ -368,11 +378,11 @@ Duration ExchangeWatch::least_period(const Exchange& exchange) const {
     for (const std::string_view key :
          {"controller.quorum.retry.backoff.ms", "replica.fetch.backoff.ms", "replica.fetch.wait.max.ms",
           "broker.heartbeat.interval.ms", "controlled.shutdown.retry.backoff.ms"}) {
-      period = std::min(period, shortest_setting(run_, key));
+      period = std::min(period, shortest_setting(cluster_, key));
     }
-    period = std::min(period, shortest_setting(run_, "controller.quorum.fetch.timeout.ms") / 4);
-  } else if (const ClientNode* client = run_.client_at(exchange.client)) {
-    const WorkloadPlan& workload = run_.plan.workloads[client->workload];
+    period = std::min(period, shortest_setting(cluster_, "controller.quorum.fetch.timeout.ms") / 4);
+  } else if (const ClientNode* client = cluster_.client_at(exchange.client)) {
+    const WorkloadPlan& workload = cluster_.plan.workloads[client->workload];
     if (workload.kind == WorkloadKind::consume)
       period = std::min(period, Duration{std::chrono::milliseconds{to_ms(workload.max_wait)}});
     if (workload.kind == WorkloadKind::admin) period = std::min(period, Duration{workload.interval_ns} / 2);
@@ -385,7 +395,7 @@ void ExchangeWatch::judge_repetition(const Exchange& exchange, const ResponseSum
   bool fruitless = !exchange.response.empty() && exchange.api != ApiKey::envelope;
   // Under the old protocol, the markers and verifications of consecutive transactions are equal.
   if (is_transaction_api(exchange.api)) {
-    fruitless = fruitless && std::ranges::none_of(run_.plan.workloads, [&](const WorkloadPlan& one) {
+    fruitless = fruitless && std::ranges::none_of(cluster_.plan.workloads, [&](const WorkloadPlan& one) {
                   return one.is_transactional() &&
                          (one.transactions.is_pipeline() || Duration{one.interval_ns} < 4 * least_period(exchange));
                 });
@@ -401,14 +411,14 @@ void ExchangeWatch::judge_repetition(const Exchange& exchange, const ResponseSum
   // The session epoch makes each Fetch request differ.
   const std::uint32_t digest = crc32c(exchange.response, exchange.api == ApiKey::fetch ? 0 : crc32c(exchange.request));
   if (std::exchange(route.digest, digest) != digest) route.repeats = 0;
-  const Instant now = run_.now();
+  const Instant now = cluster_.now();
   if (route.repeats++ == 0) route.repeating_since = now;
   if (route.repeats < repeats_max) return;
   route.repeats = 0;
   const Duration took = now - route.repeating_since;
-  checks_.bounded->expect(took >= repeats_max * least_period(exchange), now, [&] {
+  bounded_.expect(took >= repeats_max * least_period(exchange), "no_backoff", subject_of(exchange), [&] {
     const bool failed = summary != nullptr && !summary->errors.empty();
-    return fmt::format("{} got the same response {} times within {}{}", subject(exchange), repeats_max, show_rounded(took),
+    return fmt::format("{} got the same response {} times within {}{}", text_of(exchange), repeats_max, show_rounded(took),
                        failed ? fmt::format(": {}", protocol::to_string(summary->errors.front())) : "");
   });
 }

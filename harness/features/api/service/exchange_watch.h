@@ -8,11 +8,13 @@
 #include <vector>
 
 #include "base/name_map.h"
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
+#include "harness/features/api/history/service_checks.h"
 #include "harness/features/api/service/error_rules.h"
 #include "harness/features/api/service/remote_read_failures.h"
 #include "harness/features/api/service/reported_damage.h"
 #include "harness/features/api/service/response_reader.h"
+#include "harness/model/cluster_model.h"
 
 namespace squall::scenarios {
 
@@ -24,7 +26,7 @@ class ExchangeWatch final : public ExchangeListener {
   static constexpr std::int64_t stale_errors_max = 12;
 
   // The servers are configured. Needs an inspector.
-  explicit ExchangeWatch(RunContext& run);
+  ExchangeWatch(Cluster& cluster, ClusterModel& model, CheckList& checks);
 
   void event(const runtime::ProductEvent& event);
   void answered(const Exchange& exchange) override;
@@ -60,7 +62,8 @@ class ExchangeWatch final : public ExchangeListener {
   // Whether a client may have sent the request to test the API. `api_conforms` then validates the response.
   [[nodiscard]] bool may_be_invalid(const Exchange& exchange) const;
   [[nodiscard]] SenderKind sender_of(const Exchange& exchange) const;
-  [[nodiscard]] std::string subject(const Exchange& exchange) const;
+  [[nodiscard]] std::string text_of(const Exchange& exchange) const;
+  [[nodiscard]] Subject subject_of(const Exchange& exchange) const;
   [[nodiscard]] bool is_explained(const Exchange& exchange, ErrorCause cause, protocol::ErrorCode code) const;
   void judge_errors(const Exchange& exchange, const ResponseSummary& summary, Route& route);
   void judge_producer_ids(const Exchange& exchange, const ResponseSummary& summary);
@@ -76,8 +79,11 @@ class ExchangeWatch final : public ExchangeListener {
   [[nodiscard]] Duration least_period(const Exchange& exchange) const;
   void note_progress(std::vector<ProgressByPartition>& servers, const runtime::ProductEvent& event, std::int64_t past);
 
-  RunContext& run_;
-  const ServiceChecks& checks_;
+  Cluster& cluster_;
+  ClusterModel& model_;
+  Check responses_;
+  Check timely_;
+  Check bounded_;
   ResponseReader reader_;
   std::map<std::uint64_t, Route> routes_;
   std::map<std::int64_t, std::int64_t> producer_ids_;  // from the first id to one past the last

@@ -16,37 +16,38 @@ namespace squall::scenarios {
 void HandoverWatch::event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
   if (event.name == controller_elected || event.name == zab_role_changed) control_changed_ = event.at;
-  if (event.name == quorum_role_changed && event.node < run_.servers.size() && run_.servers[event.node].plan->is_controller) {
+  if (event.name == quorum_role_changed && event.node < cluster_.servers.size() &&
+      cluster_.servers[event.node].plan->is_controller) {
     control_changed_ = event.at;
   }
   if (event.node < alive_at_.size()) alive_at_[event.node] = event.at;
 }
 
 void HandoverWatch::judge_dead_brokers() {
-  const Instant now = run_.now();
-  const Allowances& allowances = run_.quiet.allowances();
-  const auto is_up = [this](const EnsembleNode& server) { return run_.is_up(server); };
+  const Instant now = cluster_.now();
+  const Allowances& allowances = quiet_.allowances();
+  const auto is_up = [this](const EnsembleNode& server) { return cluster_.is_up(server); };
   bool any_dead = false;
-  for (const ServerNode& server : run_.servers) {
-    if (run_.target.has_process(server.node) || !server.is_current_broker()) alive_at_[server.node] = now;
+  for (const ServerNode& server : cluster_.servers) {
+    if (cluster_.target.has_process(server.node) || !server.is_current_broker()) alive_at_[server.node] = now;
     any_dead = any_dead || alive_at_[server.node] != now;
   }
-  if (!any_dead || run_.quiet.delayed_until() >= now) return;
-  if (!run_.has_active_controller() || !run_.controllers_suffice() || !std::ranges::all_of(run_.ensemble, is_up)) {
+  if (!any_dead || quiet_.delayed_until() >= now) return;
+  if (!cluster_.has_active_controller() || !cluster_.controllers_suffice() || !std::ranges::all_of(cluster_.ensemble, is_up)) {
     control_changed_ = now;
   }
-  const Instant undisturbed = std::max(control_changed_, run_.quiet.undelayed_from());
-  const EnsembleTimers ensemble = ensemble_timers(run_);
-  const Duration session = run_.znodes_decide ? ensemble.session_longest + 2 * ensemble.tick
-                                              : longest_setting(run_, "broker.session.timeout.ms") * 9 / 8;
+  const Instant undisturbed = std::max(control_changed_, quiet_.undelayed_from());
+  const EnsembleTimers ensemble = ensemble_timers(cluster_);
+  const Duration session = cluster_.znodes_decide ? ensemble.session_longest + 2 * ensemble.tick
+                                                  : longest_setting(cluster_, "broker.session.timeout.ms") * 9 / 8;
   // The new image may have to wait for a long poll of the metadata log.
   const Duration limit = session + 2 * allowances.response + std::chrono::milliseconds{500};
-  const auto image = run_.newest_image();
-  for (const ServerNode& server : run_.servers) {
+  const auto image = cluster_.newest_image();
+  for (const ServerNode& server : cluster_.servers) {
     const Duration dead_for = now - std::max(alive_at_[server.node], undisturbed);
     if (image == nullptr || dead_for <= limit) continue;
     const raft::BrokerImage* broker = image->brokers.get(server.plan->id);
-    check_.expect(broker == nullptr || broker->fenced, now, [&] {
+    check_.expect(broker == nullptr || broker->fenced, "not_fenced", {.server = server.plan->id}, [&] {
       return fmt::format("{} has had no process for {} under the same active controller, but is not fenced", server.name,
                          show_rounded(dead_for));
     });
@@ -54,12 +55,12 @@ void HandoverWatch::judge_dead_brokers() {
 }
 
 void HandoverWatch::find_shutdown() {
-  const std::vector<FaultEntry>& faults = run_.target.fault_statistics().entries();
+  const std::vector<FaultEntry>& faults = cluster_.target.fault_statistics().entries();
   if (std::exchange(faults_seen_, faults.size()) + 1 != faults.size()) return;
   const FaultEntry& fault = faults.back();
-  if (fault.kind != fault_info(FaultKind::restart).name || run_.quiet.interrupted_at() != fault.injected_at) return;
-  const auto server = std::ranges::find(run_.servers, fault.target, &ServerNode::name);
-  if (server == run_.servers.end()) return;
+  if (fault.kind != fault_info(FaultKind::restart).name || quiet_.interrupted_at() != fault.injected_at) return;
+  const auto server = std::ranges::find(cluster_.servers, fault.target, &ServerNode::name);
+  if (server == cluster_.servers.end()) return;
   shutdown_ = {.server = &*server,
                .faults = faults.size(),
                .incarnation = incarnations_[server->node],
@@ -68,37 +69,40 @@ void HandoverWatch::find_shutdown() {
 }
 
 void HandoverWatch::judge_partitions_left(const ServerNode& server) {
-  const auto image = run_.newest_image();
+  const auto image = cluster_.newest_image();
   if (image == nullptr) return;
   for (const auto& [name, topic] : image->topics) {
     for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
       const raft::PartitionImage& partition = topic->partitions[index];
       const auto isr = partition.in_sync_replicas.ids();
       const bool handed_over = isr.size() < 2 || std::ranges::find(isr, server.plan->id.value()) == isr.end();
-      check_.expect(handed_over, run_.now(), [&, topic_name = topic->name] {
-        return fmt::format("{} has finished its controlled shutdown with no other fault active, but is still {} of {}/{}",
-                           server.name, partition.leader == server.plan->id ? "the leader" : "in the ISR", topic_name, index);
-      });
+      check_.expect(handed_over, "not_moved",
+                    {.topic = topic->name, .partition = static_cast<std::int32_t>(index), .server = server.plan->id},
+                    [&, topic_name = topic->name] {
+                      return fmt::format(
+                          "{} has finished its controlled shutdown with no other fault active, but is still {} of {}/{}",
+                          server.name, partition.leader == server.plan->id ? "the leader" : "in the ISR", topic_name, index);
+                    });
       if (!handed_over) return;
     }
   }
 }
 
 bool HandoverWatch::judge_shutdown(Shutdown& shutdown) {
-  const Instant now = run_.now();
+  const Instant now = cluster_.now();
   const ServerNode& server = *shutdown.server;
-  const Allowances& allowances = run_.quiet.allowances();
+  const Allowances& allowances = quiet_.allowances();
   const bool alone =
-      run_.target.fault_statistics().injected() == shutdown.faults && run_.quiet.delayed_until() < shutdown.requested;
+      cluster_.target.fault_statistics().injected() == shutdown.faults && quiet_.delayed_until() < shutdown.requested;
   // The controller waits until a heartbeat of each broker confirms the new leaders.
   const Duration needed =
-      3 * allowances.response + longest_setting(run_, "broker.heartbeat.interval.ms") + std::chrono::seconds{1};
+      3 * allowances.response + longest_setting(cluster_, "broker.heartbeat.interval.ms") + std::chrono::seconds{1};
   const Duration grace = server.config->milliseconds("squall.shutdown.grace.ms");
-  if (!alone || grace <= needed || run_.target.incarnation(server.node) != shutdown.incarnation) return true;
-  if (run_.target.has_process(server.node)) {
+  if (!alone || grace <= needed || cluster_.target.incarnation(server.node) != shutdown.incarnation) return true;
+  if (cluster_.target.has_process(server.node)) {
     // A sample may come up to 100 ms late, so a stop that ends at its timeout is caught before that.
     const bool in_time = now < shutdown.requested + std::max(needed, grace - std::chrono::milliseconds{200});
-    check_.expect(in_time, now, [&] {
+    check_.expect(in_time, "slow_shutdown", {.server = server.plan->id}, [&] {
       return fmt::format("{} is still stopping after {} with no other fault active; squall.shutdown.grace.ms is {}",
                          server.name, show_rounded(now - shutdown.requested), to_ms(grace));
     });
@@ -107,19 +111,19 @@ bool HandoverWatch::judge_shutdown(Shutdown& shutdown) {
   if (!shutdown.stopped) shutdown.stopped = now;
   if (now < *shutdown.stopped + allowances.response) return false;
   // Topics that an admin workload creates or moves meanwhile may list the broker.
-  const bool has_admin = std::ranges::count(run_.plan.workloads, WorkloadKind::admin, &WorkloadPlan::kind) > 0;
+  const bool has_admin = std::ranges::count(cluster_.plan.workloads, WorkloadKind::admin, &WorkloadPlan::kind) > 0;
   if (server.plan->is_broker && server.config->boolean("controlled.shutdown.enable") && !has_admin &&
-      run_.has_active_controller()) {
+      cluster_.has_active_controller()) {
     judge_partitions_left(server);
   }
   return true;
 }
 
 void HandoverWatch::sample() {
-  if (!run_.plan.is_cluster() || !run_.quiet.allowances().has_room || run_.quiet.had_data_destroyed()) return;
-  if (!run_.plan.migration) judge_dead_brokers();
+  if (!cluster_.plan.is_cluster() || !quiet_.allowances().has_room || quiet_.had_data_destroyed()) return;
+  if (!cluster_.plan.migration) judge_dead_brokers();
   find_shutdown();
-  for (const ServerNode& server : run_.servers) incarnations_[server.node] = run_.target.incarnation(server.node);
+  for (const ServerNode& server : cluster_.servers) incarnations_[server.node] = cluster_.target.incarnation(server.node);
   if (shutdown_ && judge_shutdown(*shutdown_)) shutdown_.reset();
 }
 

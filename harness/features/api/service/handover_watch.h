@@ -5,18 +5,21 @@
 #include <optional>
 #include <vector>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
+#include "harness/features/api/history/service_checks.h"
+#include "harness/model/quiet_periods.h"
 
 namespace squall::scenarios {
 
 class HandoverWatch {
  public:
   // The servers are configured. Needs an inspector.
-  explicit HandoverWatch(RunContext& run)
-      : run_{run},
-        check_{*run.checks.service().handed_over},
-        alive_at_(run.servers.size(), run.now()),
-        incarnations_(run.servers.size()) {}
+  HandoverWatch(Cluster& cluster, const QuietPeriods& quiet, CheckList& checks)
+      : cluster_{cluster},
+        quiet_{quiet},
+        check_{checks, leaders_handed_over_check},
+        alive_at_(cluster.servers.size(), cluster.now()),
+        incarnations_(cluster.servers.size()) {}
 
   void event(const runtime::ProductEvent& event);
   // About every 100 ms.
@@ -38,8 +41,9 @@ class HandoverWatch {
   [[nodiscard]] bool judge_shutdown(Shutdown& shutdown);
   void judge_partitions_left(const ServerNode& server);
 
-  RunContext& run_;
-  ServiceCheck& check_;
+  Cluster& cluster_;
+  const QuietPeriods& quiet_;
+  Check check_;
   std::vector<Instant> alive_at_;            // by server: when it last had a process
   std::vector<std::uint32_t> incarnations_;  // by server, at the last sample: a restart can complete before the next one
   Instant control_changed_{};                // a new controller or ZooKeeper leader starts all sessions again

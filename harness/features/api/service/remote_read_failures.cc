@@ -51,8 +51,8 @@ std::vector<UnreadPartition> unread_partitions(const Exchange& exchange) {
   return unread;
 }
 
-bool is_tiered_partition(RunContext& run, const UnreadPartition& partition) {
-  const auto image = run.newest_image();
+bool is_tiered_partition(Cluster& cluster, const UnreadPartition& partition) {
+  const auto image = cluster.newest_image();
   if (image == nullptr) return false;
   const auto topic = partition.topic.empty() ? image->find(partition.topic_id) : image->find(partition.topic);
   if (topic == nullptr) return false;
@@ -62,10 +62,10 @@ bool is_tiered_partition(RunContext& run, const UnreadPartition& partition) {
 }
 
 // The store is outside the simulated network, so only faults on the process itself can make a request time out.
-bool had_process_delay(RunContext& run, NodeIndex node) {
+bool had_process_delay(Cluster& cluster, NodeIndex node) {
   constexpr std::array kinds{FaultKind::pause, FaultKind::slow_cpu, FaultKind::fiber_delay, FaultKind::clock_drift};
-  return std::ranges::any_of(run.target.fault_statistics().entries(), [&](const FaultEntry& fault) {
-    return fault.target == run.node_names[node] &&
+  return std::ranges::any_of(cluster.target.fault_statistics().entries(), [&](const FaultEntry& fault) {
+    return fault.target == cluster.node_names[node] &&
            std::ranges::any_of(kinds, [&](FaultKind kind) { return fault_info(kind).name == fault.kind; });
   });
 }
@@ -73,20 +73,21 @@ bool had_process_delay(RunContext& run, NodeIndex node) {
 }  // namespace
 
 // An isolated broker misses the deletion of a segment. tiered_deletes_safe fails on a missing object with no recorded deletion.
-void RemoteReadFailures::note(RunContext& run, const runtime::ProductEvent& event) {
+void RemoteReadFailures::note(Cluster& cluster, const runtime::ProductEvent& event) {
   const bool timed_out = event.text("detail").value_or("").contains("the request timed out");
   std::deque<Failure>& failures = failures_[event.node];
   // The response to an earlier request may still be in flight.
   while (!failures.empty() && failures.front().at + 2 * read_failure_period < event.at) failures.pop_front();
-  failures.push_back({.at = event.at,
-                      .partition = std::string{event.text("partition").value_or("")},
-                      .object = std::string{event.text("object").value_or("")},
-                      .is_excused = event.text("reason") == "not_found" || (timed_out && had_process_delay(run, event.node))});
+  failures.push_back(
+      {.at = event.at,
+       .partition = std::string{event.text("partition").value_or("")},
+       .object = std::string{event.text("object").value_or("")},
+       .is_excused = event.text("reason") == "not_found" || (timed_out && had_process_delay(cluster, event.node))});
 }
 
-bool RemoteReadFailures::explain(RunContext& run, const Exchange& exchange) const {
+bool RemoteReadFailures::explain(Cluster& cluster, const Exchange& exchange) const {
   const auto found = failures_.find(exchange.server);
-  if (found == failures_.end() || run.quiet.covers(exchange.sent)) return false;
+  if (found == failures_.end()) return false;
   const auto is_recent = [&](const Failure& failure) { return exchange.sent <= failure.at + read_failure_period; };
   const bool omits_events = std::ranges::count_if(found->second, is_recent) >= read_failures_per_period;
   const auto is_explained = [&](const UnreadPartition& partition) {
@@ -97,7 +98,7 @@ bool RemoteReadFailures::explain(RunContext& run, const Exchange& exchange) cons
       const bool is_same = partition.topic.empty()
                                ? failure.partition.ends_with(suffix) && failure.object.contains(partition.topic_id.to_string())
                                : failure.partition == partition.topic + suffix;
-      return is_same || (omits_events && is_tiered_partition(run, partition));
+      return is_same || (omits_events && is_tiered_partition(cluster, partition));
     });
   };
   const std::vector<UnreadPartition> unread = unread_partitions(exchange);

@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
 #include "harness/targets/exchange.h"
 
 namespace squall::scenarios {
@@ -14,9 +14,9 @@ namespace squall::scenarios {
 class RemoteReadFailures {
  public:
   // `event` is a server's remote-read-failed.
-  void note(RunContext& run, const runtime::ProductEvent& event);
+  void note(Cluster& cluster, const runtime::ProductEvent& event);
   // Whether every KAFKA_STORAGE_ERROR in the response is explained.
-  [[nodiscard]] bool explain(RunContext& run, const Exchange& exchange) const;
+  [[nodiscard]] bool explain(Cluster& cluster, const Exchange& exchange) const;
 
  private:
   struct Failure {

@@ -3,10 +3,11 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 
-#include "harness/engine/context.h"
+#include "harness/engine/cluster.h"
+#include "harness/features/api/history/service_checks.h"
+#include "harness/model/cluster_model.h"
 
 namespace squall::scenarios {
 
@@ -16,7 +17,7 @@ class StabilityWatch {
   static constexpr std::int64_t idle_writes_max = 100;
 
   // The servers are configured. Needs an inspector.
-  explicit StabilityWatch(RunContext& run);
+  StabilityWatch(Cluster& cluster, ClusterModel& model, CheckList& checks);
 
   void event(const runtime::ProductEvent& event);
   // About every 100 ms.
@@ -28,7 +29,8 @@ class StabilityWatch {
     std::int64_t position = 0;
   };
 
-  void forbid_when_quiet(const runtime::ProductEvent& event);
+  [[nodiscard]] Subject subject_of(const runtime::ProductEvent& event) const;
+  void forbid_when_quiet(const runtime::ProductEvent& event, std::string_view code);
   void forbid_without_disk_fault(const runtime::ProductEvent& event);
   [[nodiscard]] bool elected_preferred_replica(const runtime::ProductEvent& event) const;
   [[nodiscard]] bool may_be_stale_produce(const runtime::ProductEvent& event);
@@ -36,13 +38,15 @@ class StabilityWatch {
   void judge_servers();
   void judge_idle_writes();
 
-  RunContext& run_;
-  const ServiceChecks& checks_;
+  Cluster& cluster_;
+  ClusterModel& model_;
+  Check responses_;
+  Check stable_;
+  Check bounded_;
   Instant moves_until_{};   // an admin workload may move replicas or leaders until then
   Instant writes_until_{};  // a workload may write metadata or znodes until then
   Instant leader_changed_{};
-  std::int64_t stale_produces_ = 0;             // since then
-  std::map<NodeIndex, Instant> leading_since_;  // of ZooKeeper leaders
+  std::int64_t stale_produces_ = 0;  // since then
   std::optional<IdleStart> idle_;
 };
 

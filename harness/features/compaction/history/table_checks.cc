@@ -8,19 +8,6 @@
 
 namespace squall::scenarios {
 
-TableChecks::TableChecks(CheckList& list, const History& history)
-    : history_{history},
-      intact_{list.add<ServiceCheck>("table_records_intact",
-                                     "Each record of a compacted topic is read unchanged, in order, and at its one offset.")},
-      latest_{list.add<ServiceCheck>("table_latest_survives", "A restored table has the latest value of every key.")},
-      deleted_{list.add<ServiceCheck>("table_deletes_kept", "A deleted key does not return to a restored table.")},
-      aborted_{
-          list.add<ServiceCheck>("table_aborts_hidden", "A restored table has no write of an aborted or open transaction.")},
-      lag_{list.add<ServiceCheck>("table_lag_respected", "A restore reads every record younger than min.compaction.lag.ms.")},
-      progress_{list.add<ServiceCheck>("compaction_progresses",
-                                       "After the heal, every replica of a table drops its superseded and aborted records, and "
-                                       "its expired tombstones and markers.")} {}
-
 WriteId TableChecks::add(TableWrite write) {
   Partition& partition = partitions_.at(write.partition);
   if (!partition.first_write) partition.first_write = write.sent;
@@ -56,19 +43,24 @@ bool TableChecks::check_record(const TableRestore& restore, const RestoredRecord
   const bool is_intact = write != nullptr && record.is_intact && write->partition == restore.partition &&
                          write->key == record.key && write->is_delete == record.is_tombstone &&
                          (!rules.keeps_create_time || write->timestamp_ms == record.timestamp_ms);
-  intact_->expect(is_intact, restore.at, [&] { return subject() + " is not a record that a client wrote"; });
+  intact_.at(restore.at).expect(is_intact, "changed", subject_of(restore, record.offset), [&] {
+    return subject() + " is not a record that a client wrote";
+  });
   if (!is_intact) return false;
   // Retention takes a producer's state with its records, so a retry may be appended again.
   const bool may_move = write->offset < 0 || may_be_lost(*write) || rules.has_retention ||
                         history_.partition(restore.partition).excused(write->sent, record.offset);
-  intact_->expect(may_move || write->offset == record.offset, restore.at,
-                  [&] { return fmt::format("{} is a copy of {}", subject(), show(*write)); });
+  intact_.at(restore.at).expect(may_move || write->offset == record.offset, "copied", subject_of(restore, record.offset), [&] {
+    return fmt::format("{} is a copy of {}", subject(), show(*write));
+  });
   if (!are_transactions_reliable(restore.partition)) return true;
   const bool is_open = write->outcome == TableWrite::Outcome::open;
-  aborted_->expect(!is_open && write->outcome != TableWrite::Outcome::aborted, restore.at, [&] {
-    return fmt::format("a read_committed restore returned {}, which {}", subject(),
-                       is_open ? "is not committed yet" : "was aborted or rejected");
-  });
+  aborted_.at(restore.at)
+      .expect(!is_open && write->outcome != TableWrite::Outcome::aborted, "uncommitted_read",
+              subject_of(restore, record.offset), [&] {
+                return fmt::format("a read_committed restore returned {}, which {}", subject(),
+                                   is_open ? "is not committed yet" : "was aborted or rejected");
+              });
   return true;
 }
 
@@ -89,7 +81,7 @@ bool TableChecks::is_lost(const TableRestore& restore, const Key& key, const Res
 void TableChecks::check_lag(const TableRestore& restore, const TableWrite& write) {
   if (restore.at - write.sent >= partitions_.at(restore.partition).rules.min_lag || write.offset < restore.start) return;
   const bool is_read = std::ranges::binary_search(restore.records, write.offset, {}, &RestoredRecord::offset);
-  lag_->expect(is_read, restore.at, [&] {
+  lag_.at(restore.at).expect(is_read, "young_record_missing", subject_of(restore, write.offset), [&] {
     return fmt::format("a restore missed {}, which was written {} ms ago", show(write), to_ms(restore.at - write.sent));
   });
 }
@@ -119,7 +111,7 @@ void TableChecks::check_key(const TableRestore& restore, Key& key, const Restore
   const bool is_current = found != nullptr && found->offset >= latest->offset;
   if (!is_current && std::ranges::any_of(key.writes, hides_latest)) return;
   if (latest->is_delete) return check_deleted_key(restore, key, *latest, is_current ? nullptr : found);
-  latest_->expect(is_current, restore.at, [&] {
+  latest_.at(restore.at).expect(is_current, "latest_missing", subject_of(restore, latest->offset), [&] {
     return fmt::format("a restore of offsets {} to {} lacks {}; {}", restore.start, restore.end, show(*latest),
                        found == nullptr ? "the key is missing" : fmt::format("it ends with offset {}", found->offset));
   });
@@ -141,7 +133,7 @@ void TableChecks::check_deleted_key(const TableRestore& restore, Key& key, const
     if (!key.suspect || key.suspect->first != found->write) key.suspect = {found->write, restore.at};
     if (restore.begun <= key.suspect->second) return;
   }
-  deleted_->expect(!returns, restore.at, [&] {
+  deleted_.at(restore.at).expect(!returns, "key_returned", subject_of(restore, tombstone.offset), [&] {
     return fmt::format("a restore returned the value at offset {}, but not {}", found->offset, show(tombstone));
   });
 }
@@ -159,14 +151,16 @@ void TableChecks::restored(const TableRestore& restore) {
   if (history_.partition(restore.partition).excused(restore.begun, INT64_MAX - 1)) return;
   const PartitionHistory& history = history_.partition(restore.partition);
   if (history.preload().batches > 0 && !restore.is_final) {
-    latest_->expect(
-        restore.preloaded_end >= std::min({history.preload().end(), history.excused_from(), restore.end}), restore.at, [&] {
-          return fmt::format("a restore of {} lacks the preloaded record at offset {}", history.name(), restore.preloaded_end);
-        });
+    latest_.at(restore.at)
+        .expect(restore.preloaded_end >= std::min({history.preload().end(), history.excused_from(), restore.end}),
+                "preload_missing", subject_of(restore, restore.preloaded_end), [&] {
+                  return fmt::format("a restore of {} lacks the preloaded record at offset {}", history.name(),
+                                     restore.preloaded_end);
+                });
   }
   std::int64_t next = restore.start;
   for (const RestoredRecord& record : restore.records) {
-    intact_->expect(record.offset >= next, restore.at, [&] {
+    intact_.at(restore.at).expect(record.offset >= next, "out_of_order", subject_of(restore, record.offset), [&] {
       return fmt::format("a restore of {} read offset {} after offset {}", history_.partition(restore.partition).name(),
                          record.offset, next - 1);
     });

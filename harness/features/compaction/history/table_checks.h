@@ -9,9 +9,26 @@
 #include <string>
 #include <vector>
 
-#include "harness/features/api/history/service_checks.h"
+#include "harness/model/history.h"
+#include "harness/verdict/check.h"
 
 namespace squall::scenarios {
+
+inline const CheckInfo table_records_intact_check{
+    "table_records_intact", CheckKind::safety, Listed::always,
+    "Each record of a compacted topic is read unchanged, in order, and at its one offset."};
+inline const CheckInfo table_latest_survives_check{"table_latest_survives", CheckKind::safety, Listed::always,
+                                                   "A restored table has the latest value of every key."};
+inline const CheckInfo table_deletes_kept_check{"table_deletes_kept", CheckKind::safety, Listed::always,
+                                                "A deleted key does not return to a restored table."};
+inline const CheckInfo table_aborts_hidden_check{"table_aborts_hidden", CheckKind::safety, Listed::always,
+                                                 "A restored table has no write of an aborted or open transaction."};
+inline const CheckInfo table_lag_respected_check{"table_lag_respected", CheckKind::safety, Listed::always,
+                                                 "A restore reads every record younger than min.compaction.lag.ms."};
+inline const CheckInfo compaction_progresses_check{
+    "compaction_progresses", CheckKind::liveness, Listed::always,
+    "After the heal, every replica of a table drops its superseded and aborted records, and "
+    "its expired tombstones and markers."};
 
 using WriteId = std::uint64_t;  // its index in the history
 
@@ -66,7 +83,7 @@ struct TableRestore {
 class TableChecks {
  public:
   // `history` says which losses the faults permit. It outlives this object.
-  TableChecks(CheckList& list, const History& history);
+  TableChecks(CheckList& list, const History& history) : history_{history}, list_{list} {}
 
   void add_partition(PartitionId id, const TableRules& rules) { partitions_[id].rules = rules; }
   [[nodiscard]] bool has_partition(PartitionId id) const { return partitions_.contains(id); }
@@ -89,7 +106,7 @@ class TableChecks {
   // The keys whose last acknowledged write the final restore has not found, whether or not that is permitted.
   // Empty until there was a final restore.
   [[nodiscard]] std::optional<std::int64_t> lost_keys(PartitionId id) const { return partitions_.at(id).lost_keys; }
-  [[nodiscard]] ServiceCheck& progress() const { return *progress_; }
+  [[nodiscard]] const Check& progress() const { return progress_; }
 
  private:
   struct Key {
@@ -107,6 +124,9 @@ class TableChecks {
 
   [[nodiscard]] bool may_be_lost(const TableWrite& write) const;
   [[nodiscard]] std::string show(const TableWrite& write) const;
+  [[nodiscard]] Subject subject_of(const TableRestore& restore, std::int64_t offset) const {
+    return history_.partition(restore.partition).subject({offset, offset + 1});
+  }
   // False after a violation.
   bool check_record(const TableRestore& restore, const RestoredRecord& record);
   [[nodiscard]] bool is_lost(const TableRestore& restore, const Key& key, const RestoredRecord* found) const;
@@ -115,12 +135,13 @@ class TableChecks {
   void check_deleted_key(const TableRestore& restore, Key& key, const TableWrite& tombstone, const RestoredRecord* found);
 
   const History& history_;
-  ServiceCheck* intact_;
-  ServiceCheck* latest_;
-  ServiceCheck* deleted_;
-  ServiceCheck* aborted_;
-  ServiceCheck* lag_;
-  ServiceCheck* progress_;
+  CheckList& list_;
+  Check intact_{list_, table_records_intact_check};
+  Check latest_{list_, table_latest_survives_check};
+  Check deleted_{list_, table_deletes_kept_check};
+  Check aborted_{list_, table_aborts_hidden_check};
+  Check lag_{list_, table_lag_respected_check};
+  Check progress_{list_, compaction_progresses_check};
   std::vector<TableWrite> writes_;
   std::map<PartitionId, Partition> partitions_;
   std::map<PartitionId, std::set<std::string>> returned_keys_;

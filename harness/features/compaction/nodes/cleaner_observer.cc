@@ -43,7 +43,8 @@ void CleanerObserver::compare(const CleanedLog& log, const std::vector<LoggedBat
   Removals& removals = removals_[path];
   if (removals.directory != log.directory) removals = {.directory = log.directory};
   const std::optional<std::string> violation = find_invalid_cleaning(log.before, after, log.limits, removals.batches);
-  check_.require(!violation, "{} of {} on {} {}", actor, path, node_, violation.value_or(""));
+  check_.expect(!violation, "invalid_swap", log_subject(std::string_view{path}.substr(path.rfind('/') + 1)),
+                "{} of {} on {} {}", actor, path, node_, violation.value_or(""));
   for (const LoggedBatch& batch : log.before) {
     if (batch.producer == no_producer || batch.end > log.limits.log_end) continue;
     const LoggedBatch* const kept = find_logged_batch(after, batch.base);

@@ -9,16 +9,20 @@
 #include <vector>
 
 #include "harness/features/compaction/nodes/compaction_rules.h"
-#include "harness/targets/sim/observers/invariant_checks.h"
+#include "harness/verdict/check.h"
 #include "sim/disk.h"
 
 namespace squall::scenarios {
+
+inline const CheckInfo compaction_valid_check{
+    "compaction_valid", CheckKind::safety, Listed::with_inspector,
+    "The log cleaner changes no record, and removes only what the rules of compaction allow."};
 
 // `path` is always the directory of a log.
 class CleanerObserver {
  public:
   // `node` outlives this object.
-  CleanerObserver(const InvariantChecks& checks, std::string_view node) : check_{*checks.compaction}, node_{node} {}
+  CleanerObserver(CheckList& checks, std::string_view node) : check_{checks, compaction_valid_check}, node_{node} {}
 
   // A `.cleaned` segment is about to become a `.swap` segment, which recovery would complete.
   // The active segment's base offset is taken from the files.
@@ -58,7 +62,7 @@ class CleanerObserver {
   static std::vector<LoggedBatch> read(sim::Disk& disk, const std::string& path, CleanedLog& log, std::string_view swap);
   void compare(const CleanedLog& log, const std::vector<LoggedBatch>& after, const std::string& path, std::string_view actor);
 
-  Invariant& check_;
+  Check check_;
   std::string_view node_;
   std::map<std::string, CleanedLog> logs_;
   std::map<std::string, Removals> removals_;  // kept across restarts

@@ -48,10 +48,11 @@ void CommitsKept::done(const History& history, const GroupCommit& commit) {
       return one.is_ordered && one.sent >= intact_since && one.generation > commit.generation && one.done < found->sent;
     });
     if (newer != writes.end() && found->is_ordered) {
-      violated(commit.at, fmt::format("a member of generation {} of group \"{}\" commits offset {} for {}, where generation {} "
-                                      "had committed before",
-                                      commit.generation, commit.group, commit.offset,
-                                      history.partition(commit.partition).name(), newer->generation));
+      at(commit.at).fail("old_generation", {.group = commit.group},
+                         fmt::format("a member of generation {} of group \"{}\" commits offset {} for {}, where generation {} "
+                                     "had committed before",
+                                     commit.generation, commit.group, commit.offset, history.partition(commit.partition).name(),
+                                     newer->generation));
     }
   }
   // No read that is still under way was asked for before that.
@@ -77,12 +78,12 @@ void CommitsKept::position_reset(PartitionId partition, std::int64_t offset) {
 void CommitsKept::found(const History& history, const CommitFound& found) {
   const Instant intact_since = history.group_intact_since(found.group);
   if (std::min(found.joined, found.asked) < intact_since) return;
-  count();
   const PartitionHistory& partition = history.partition(found.partition);
   if (found.offset > std::max(partition.end(), highest_reset_[found.partition]) && partition.excused_from() == INT64_MAX) {
-    violated(found.at,
-             fmt::format("group \"{}\" resumes at offset {} of {}, which is beyond every offset that a client has seen",
-                         found.group, found.offset, partition.name()));
+    return at(found.at).fail(
+        "beyond_log", {.group = found.group},
+        fmt::format("group \"{}\" resumes at offset {} of {}, which is beyond every offset that a client has seen", found.group,
+                    found.offset, partition.name()));
   }
   const Register& writes = groups_[std::string{found.group}][found.partition];
   const Instant over = overwritten_until(writes, found.generation, found.asked, intact_since);
@@ -93,7 +94,7 @@ void CommitsKept::found(const History& history, const CommitFound& found) {
       latest = std::max(latest, one.generation);
   }
   // After a permitted loss any earlier commit may be the current one, until a new commit replaces it.
-  if (latest < 0 && intact_since != Instant{}) return;
+  if (latest < 0 && intact_since != Instant{}) return pass("commit_lost", {.group = found.group});
   const auto expiry = expired_.find({std::string{found.group}, found.partition});
   const bool none_done = latest < 0 || (expiry != expired_.end() && expiry->second >= over);
   const auto may_stand = [&](const Write& one) {
@@ -102,11 +103,12 @@ void CommitsKept::found(const History& history, const CommitFound& found) {
   if (found.offset < 0
           ? none_done
           : std::ranges::any_of(writes, [&](const Write& one) { return one.offset == found.offset && may_stand(one); })) {
-    return;
+    return pass("commit_lost", {.group = found.group});
   }
   const auto last = std::ranges::find_if(writes.rbegin(), writes.rend(), may_stand);
-  violated(found.at, fmt::format("group \"{}\" finds offset {} committed for {}, but had committed {}", found.group,
-                                 found.offset, partition.name(), last == writes.rend() ? -1 : last->offset));
+  at(found.at).fail("commit_lost", {.group = found.group},
+                    fmt::format("group \"{}\" finds offset {} committed for {}, but had committed {}", found.group,
+                                found.offset, partition.name(), last == writes.rend() ? -1 : last->offset));
 }
 
 }  // namespace squall::scenarios

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "harness/model/history.h"
 #include "harness/verdict/check.h"
 
 namespace squall::scenarios {
@@ -34,13 +35,15 @@ struct CommitFound {
   Instant joined{};  // when the member last asked to join as a new one
 };
 
+inline const CheckInfo commits_kept_check{
+    "commits_kept", CheckKind::safety, Listed::always,
+    "A committed offset never moves backwards unless a member commits it, and never exceeds the offsets that clients "
+    "have seen. "
+    "An old generation cannot commit after a newer one."};
+
 class CommitsKept final : public Check {
  public:
-  CommitsKept()
-      : Check("commits_kept",
-              "A committed offset never moves backwards unless a member commits it, and never exceeds the offsets that clients "
-              "have seen. "
-              "An old generation cannot commit after a newer one.") {}
+  explicit CommitsKept(CheckList& checks) : Check{checks, commits_kept_check} {}
 
   // It leaves. If nothing more is told of it, it may be done at any time from now on: who sent it may be gone.
   void sent(const GroupCommit& commit);

@@ -46,7 +46,6 @@ void DeliveredAtLeastOnce::processed(std::string_view group, PartitionId partiti
 
 std::optional<std::string> DeliveredAtLeastOnce::missing(const PartitionHistory& partition, const Progress& seen,
                                                          std::int64_t end, Instant at) {
-  count();
   end = std::min(end, partition.end());
   for (std::int64_t offset = std::max(seen.frontier, partition.deletable_below()); offset < end; ++offset) {
     // A loss that reuses offsets leaves no gap: a member skips only offsets that the group has processed before.
@@ -63,15 +62,19 @@ std::optional<std::string> DeliveredAtLeastOnce::missing(const PartitionHistory&
 void DeliveredAtLeastOnce::committed(const History& history, std::string_view group, PartitionId partition, std::int64_t offset,
                                      Instant at) {
   if (const auto record = missing(history.partition(partition), progress(group, partition), offset, at)) {
-    violated(at, fmt::format("group \"{}\" commits offset {}, but has not processed {}", group, offset, *record));
+    return during(at, at).fail("commit_skips_record", {.group = group},
+                               fmt::format("group \"{}\" commits offset {}, but has not processed {}", group, offset, *record));
   }
+  pass({}, {.group = group});
 }
 
 void DeliveredAtLeastOnce::ended(const History& history, std::string_view group, PartitionId partition, Instant at) {
   const PartitionHistory& known = history.partition(partition);
   if (const auto record = missing(known, progress(group, partition), known.end(), at)) {
-    violated(at, fmt::format("group \"{}\" has not processed {} within the time limit", group, *record));
+    return during(at, at).fail("not_processed", {.group = group},
+                               fmt::format("group \"{}\" has not processed {} within the time limit", group, *record));
   }
+  pass({}, {.group = group});
 }
 
 std::int64_t DeliveredAtLeastOnce::frontier(std::string_view group, PartitionId partition) const {

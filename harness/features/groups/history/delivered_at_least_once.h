@@ -10,15 +10,18 @@
 #include <utility>
 #include <vector>
 
+#include "harness/model/history.h"
 #include "harness/model/offset_ranges.h"
 #include "harness/verdict/check.h"
 
 namespace squall::scenarios {
 
+inline const CheckInfo delivered_at_least_once_check{"delivered_at_least_once", CheckKind::safety, Listed::always,
+                                                     "A group processes every record before it commits an offset beyond it."};
+
 class DeliveredAtLeastOnce final : public Check {
  public:
-  DeliveredAtLeastOnce()
-      : Check("delivered_at_least_once", "A group processes every record before it commits an offset beyond it.") {}
+  explicit DeliveredAtLeastOnce(CheckList& checks) : Check{checks, delivered_at_least_once_check} {}
 
   // The group begins there, if it has not begun. What lies below is not its business.
   void begins(std::string_view group, PartitionId partition, std::int64_t offset);

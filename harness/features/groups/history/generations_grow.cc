@@ -24,12 +24,10 @@ void GenerationsGrow::given(std::string_view group, std::string_view member, std
     known.floors.clear();
   }
   known.latest_intact = std::max(known.latest_intact, generation);
-  count();
   std::int32_t& floor = known.floors.try_emplace(std::string{member}, -1).first->second;
-  if (generation < floor) {
-    violated(at, fmt::format("{} was given generation {} of group \"{}\", which had reached {} before the request", member,
-                             generation, group, floor));
-  }
+  during(at, at).expect(generation >= floor, "generation_decreased", {.group = group},
+                        "{} was given generation {} of group \"{}\", which had reached {} before the request", member,
+                        generation, group, floor);
   floor = generation;
 }
 

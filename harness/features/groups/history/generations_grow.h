@@ -6,15 +6,18 @@
 #include <string>
 #include <string_view>
 
+#include "harness/model/history.h"
 #include "harness/verdict/check.h"
 
 namespace squall::scenarios {
 
+inline const CheckInfo generations_grow_check{"generations_grow", CheckKind::safety, Listed::always,
+                                              "A group's generation never decreases."};
+
 class GenerationsGrow final : public Check {
  public:
   // `history` must outlive it.
-  explicit GenerationsGrow(const History& history)
-      : Check("generations_grow", "A group's generation never decreases."), history_{history} {}
+  GenerationsGrow(CheckList& checks, const History& history) : Check{checks, generations_grow_check}, history_{history} {}
 
   // The member has let go what it had, or has only come: it asks to join after this.
   void asks(std::string_view group, std::string_view member);

@@ -13,11 +13,10 @@ void OneOwnerAGeneration::given(const History& history, std::string_view group, 
   auto& generations = known.generations;
   Owners& owners = generations[generation];
   for (const PartitionId partition : partitions) {
-    count();
     const auto [owner, first] = owners.try_emplace(partition, member);
-    if (first || owner->second == member) continue;
-    violated(at, fmt::format("in generation {} of group \"{}\" {} was assigned {}, which {} owns", generation, group, member,
-                             history.partition(partition).name(), owner->second));
+    during(at, at).expect(first || owner->second == member, "two_owners", {.group = group},
+                          "in generation {} of group \"{}\" {} was assigned {}, which {} owns", generation, group, member,
+                          history.partition(partition).name(), owner->second);
   }
   if (generations.size() > generations_kept) generations.erase(generations.begin());
 }

@@ -9,14 +9,18 @@
 #include <utility>
 #include <vector>
 
+#include "harness/model/history.h"
 #include "harness/verdict/check.h"
 
 namespace squall::scenarios {
 
+inline const CheckInfo one_owner_a_generation_check{
+    "one_owner_a_generation", CheckKind::safety, Listed::always,
+    "Within one generation of a group, a partition is assigned to at most one member."};
+
 class OneOwnerAGeneration final : public Check {
  public:
-  OneOwnerAGeneration()
-      : Check("one_owner_a_generation", "Within one generation of a group, a partition is assigned to at most one member.") {}
+  explicit OneOwnerAGeneration(CheckList& checks) : Check{checks, one_owner_a_generation_check} {}
 
   // `member` has been given all of `partitions` in the generation. A static member stays the same when its process does not.
   // `joined` is when it last asked to join as a new member.

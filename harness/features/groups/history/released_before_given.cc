@@ -15,13 +15,14 @@ void ReleasedBeforeGiven::given(const History& history, std::string_view group, 
   if (const auto taken = known.taken.find(member); taken != known.taken.end()) {
     for (const Taken& one : taken->second) {
       if (one.generation > generation) continue;
-      violated(at, fmt::format("generation {} of group \"{}\" assigned {} to {} while the live member {} still owned it",
-                               one.generation, group, history.partition(one.partition).name(), one.by, member));
+      during(at, at).fail("not_revoked", {.group = group},
+                          fmt::format("generation {} of group \"{}\" assigned {} to {} while the live member {} still owned it",
+                                      one.generation, group, history.partition(one.partition).name(), one.by, member));
     }
     std::erase_if(taken->second, [&](const Taken& one) { return one.generation <= generation; });
   }
   for (const PartitionId partition : partitions) {
-    count();
+    pass("not_revoked", {.group = group});
     Holder& holder = known.holders[partition];
     // An answer that it reads late, after a pause: by now the partition is somebody else's.
     if (holder.generation > generation && holder.member != member) continue;

@@ -10,15 +10,18 @@
 #include <string_view>
 #include <vector>
 
+#include "harness/model/history.h"
 #include "harness/verdict/check.h"
 
 namespace squall::scenarios {
 
+inline const CheckInfo released_before_given_check{
+    "released_before_given", CheckKind::safety, Listed::always,
+    "A partition is assigned to a member only after it has been revoked from its previous owner."};
+
 class ReleasedBeforeGiven final : public Check {
  public:
-  ReleasedBeforeGiven()
-      : Check("released_before_given",
-              "A partition is assigned to a member only after it has been revoked from its previous owner.") {}
+  explicit ReleasedBeforeGiven(CheckList& checks) : Check{checks, released_before_given_check} {}
 
   // All that the member has from now on. `joined` is when it last asked to join as a new member.
   void given(const History& history, std::string_view group, std::string_view member, std::int32_t generation,

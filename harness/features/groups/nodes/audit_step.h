@@ -25,7 +25,16 @@ struct MemberTimeout {
 // The surroundings of an audit: where it reports violations, and the legal decisions that other checks depend on.
 class AuditHost {
  public:
-  virtual void fail(CoordinatorCheck& check, std::string what) = 0;
+  // The coordinator's replica of the offsets topic, and the group if it is not empty.
+  [[nodiscard]] virtual Subject subject(std::string_view group) const = 0;
+  virtual void fail(const Check& check, std::string_view code, std::string_view group, const std::string& what) = 0;
+  // A comparison that concerns no single group.
+  template <class... Arguments>
+  bool expect(const Check& check, bool holds, std::string_view code, fmt::format_string<Arguments...> message,
+              Arguments&&... arguments) {
+    holds ? check.pass(code, subject({})) : fail(check, code, {}, fmt::format(message, std::forward<Arguments>(arguments)...));
+    return holds;
+  }
   // By retention, or on request.
   virtual void offset_expired(const std::string& group, const CommitKey& key) = 0;
   // The group's generations may start again at 0.
@@ -99,10 +108,13 @@ struct AuditStep {
 
   // The message continues `group "billing" ...`.
   template <class... Arguments>
-  void expect(CoordinatorCheck* check, bool holds, fmt::format_string<Arguments...> message, Arguments&&... arguments) const {
-    if (holds) return check->passed();
-    host.fail(*check, fmt::format("group \"{}\" {}", group_id, fmt::format(message, std::forward<Arguments>(arguments)...)));
+  void expect(const Check& check, bool holds, fmt::format_string<Arguments...> message, Arguments&&... arguments) const {
+    if (holds) return pass(check);
+    fail(check, fmt::format(message, std::forward<Arguments>(arguments)...));
   }
+  void pass(const Check& check) const { check.pass({}, host.subject(group_id)); }
+  // The finding's code is the step's input, such as "join_group_request" or "timer".
+  void fail(const Check& check, const std::string& problem) const;
 };
 
 // A timeout from a request or record. The coordinator treats less than a millisecond as one.

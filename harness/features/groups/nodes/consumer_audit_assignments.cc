@@ -118,7 +118,7 @@ void ConsumerAudit::check_reconciliation(const AuditStep& step, const Caller& ca
   const AssignedPartitions& target = step.log.target_of(caller.id);
   if (caller.before == &member && member.epoch == step.log.assignment_epoch && member.revoking.empty() &&
       member.assigned == target) {
-    return step.checks.assignments->passed();
+    return step.pass(step.checks.assignments);
   }
   LoggedMember expected;
   if (caller.before != nullptr) expected.assigned = caller.before->assigned;

@@ -1,5 +1,6 @@
 #include "harness/features/groups/nodes/coordinator_audit.h"
 
+#include "harness/features/api/history/service_checks.h"
 #include "harness/features/groups/nodes/admin_audit.h"
 #include "harness/features/groups/nodes/expected_errors.h"
 #include "harness/features/groups/nodes/offset_audit.h"
@@ -63,7 +64,26 @@ bool is_fencing_error(protocol::ErrorCode error) {
          error == member_id_required;
 }
 
+std::string_view group_request_name(const broker::GroupStep::Request& request) {
+  return std::visit(
+      []<class Request>(const Request*) -> std::string_view {
+        if constexpr (requires { Request::message_name; }) {
+          return Request::message_name;
+        } else {
+          return "request";
+        }
+      },
+      request.body);
+}
+
 }  // namespace
+
+void AuditStep::fail(const Check& check, const std::string& problem) const {
+  std::string_view code = is_tick() ? "timer" : "state_change";
+  if (const auto* const input = std::get_if<broker::GroupStep::Request>(&step.input))
+    code = api_finding_code(group_request_name(*input));
+  host.fail(check, code, group_id, fmt::format("group \"{}\" {}", group_id, problem));
+}
 
 CoordinatorAudit::Groups::value_type* CoordinatorAudit::apply(std::optional<ByteView> key, std::optional<ByteView> value,
                                                               const std::optional<broker::RecordTransaction>& transaction) {
@@ -106,12 +126,9 @@ void CoordinatorAudit::replay(std::int64_t offset, std::optional<ByteView> key, 
 }
 
 void CoordinatorAudit::log_ends_at(std::int64_t offset, const std::function<bool(std::int64_t)>& has_record_from) {
-  if (end_offset_ == offset || (end_offset_ < offset && has_record_from && !has_record_from(end_offset_))) {
-    checks_.matches_log->passed();
-  } else {
-    host_.fail(*checks_.matches_log,
-               fmt::format("the coordinator loads up to offset {}, but the log ends at {}", end_offset_, offset));
-  }
+  const bool is_complete = end_offset_ == offset || (end_offset_ < offset && has_record_from && !has_record_from(end_offset_));
+  host_.expect(checks_.matches_log, is_complete, "partial_load",
+               "the coordinator loads up to offset {}, but the log ends at {}", end_offset_, offset);
   end_offset_ = offset;
 }
 
@@ -177,17 +194,9 @@ void CoordinatorAudit::audit_request(const broker::GroupStep& step, const broker
                                            !step.coordinator.groups().contains(entry.first);
   if (is_old_commit || is_old_transactional_commit) error = ErrorCode::unknown_member_id;
   if (expected && !(error == ErrorCode::unknown_server_error && audited.record_may_not_fit())) {
-    const std::string_view name = std::visit(
-        []<class Request>(const Request*) -> std::string_view {
-          if constexpr (requires { Request::message_name; }) {
-            return Request::message_name;
-          } else {
-            return "request";
-          }
-        },
-        request.body);
-    audited.expect(checks_.errors, error == *expected, "responds to a {} of {} with {} instead of {}", name,
-                   request.call->client_id, protocol::to_string(audited.error), protocol::to_string(*expected));
+    audited.expect(checks_.errors, error == *expected, "responds to a {} of {} with {} instead of {}",
+                   group_request_name(request), request.call->client_id, protocol::to_string(audited.error),
+                   protocol::to_string(*expected));
   }
   if (is_join || is_fencing_error(error)) host_.membership_work(entry.first);
   audit_group(audited, group);
@@ -202,7 +211,9 @@ void CoordinatorAudit::audit_marker(const broker::GroupStep& step, const broker:
                           effects.transaction->producer_id == input.marker->producer_id &&
                           effects.transaction->producer_epoch == input.marker->producer_epoch &&
                           is_commit_marker(effects.records.front().key) == input.marker->commit;
-  if (!is_written) return host_.fail(*checks_.offsets, "the coordinator does not write a transaction marker as it was sent");
+  if (!is_written)
+    return host_.fail(checks_.offsets, "wrong_marker", {},
+                      "the coordinator does not write a transaction marker as it was sent");
   apply(effects.records.front().key, effects.records.front().value, effects.transaction);
   required_[input.request] = end_offset_;
   for (const auto& entry : groups_) {
@@ -259,7 +270,7 @@ void CoordinatorAudit::note_responses(const broker::GroupStep& step) {
   for (const broker::GroupReply& reply : step.effects.replies) {
     const auto waiting = waiting_.find(reply.request);
     if (waiting == waiting_.end()) {
-      host_.fail(*checks_.answered, "the coordinator responds twice to a request");
+      host_.fail(checks_.answered, "second_response", {}, "the coordinator responds twice to a request");
       continue;
     }
     const Group& group = *waiting->second;
@@ -277,9 +288,8 @@ std::optional<std::int64_t> CoordinatorAudit::take_required_offset(broker::Group
 
 void CoordinatorAudit::check_committed(std::int64_t required, std::int64_t high_watermark) {
   committed_end_ = std::max(committed_end_, required);
-  if (required <= high_watermark) return checks_.committed->passed();
-  host_.fail(*checks_.committed,
-             fmt::format("a response reports records up to offset {}, but the high watermark is {}", required, high_watermark));
+  host_.expect(checks_.committed, required <= high_watermark, "uncommitted_response",
+               "a response reports records up to offset {}, but the high watermark is {}", required, high_watermark);
 }
 
 void CoordinatorAudit::resume(Instant now) {

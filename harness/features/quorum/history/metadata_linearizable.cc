@@ -1,7 +1,5 @@
 #include "harness/features/quorum/history/metadata_linearizable.h"
 
-#include <fmt/format.h>
-
 namespace squall::scenarios {
 
 bool is_indefinite_failure(protocol::ErrorCode code) {
@@ -9,32 +7,24 @@ bool is_indefinite_failure(protocol::ErrorCode code) {
   return code == request_timed_out || code == not_controller || code == unknown_server_error;
 }
 
-void MetadataLinearizable::done(const std::string& topic, TopicChange change, Instant at) {
-  if (destroyed_) return;
+void MetadataLinearizable::done(const std::string& topic, TopicChange change, Instant when) {
   Known& known = topics_[topic];
   const bool creates = change == TopicChange::create;
   if (known.exists) {
-    count();
-    if (creates && *known.exists && !known.remove_may_come) {
-      violated(at, fmt::format("topic {} was created, but it already existed", topic));
-    } else if (!creates && !*known.exists && !known.create_may_come) {
-      violated(at, fmt::format("topic {} was deleted, but it did not exist", topic));
-    }
+    at(when).expect(known.may_be(!creates), "success", {topic}, "topic {} was {}", topic,
+                    creates ? "created, but it already existed" : "deleted, but it did not exist");
   }
   known.exists = creates;
 }
 
-void MetadataLinearizable::refused(const std::string& topic, TopicChange change, Instant begun, Instant at) {
-  if (destroyed_ || !judged_from_ || begun < *judged_from_) return;
+void MetadataLinearizable::refused(const std::string& topic, TopicChange change, Instant begun, Instant when) {
+  if (!judged_from_ || begun < *judged_from_) return;
   Known& known = topics_[topic];
   const bool is_there = change == TopicChange::create;
   if (known.exists) {
-    count();
-    if (is_there && !*known.exists && !known.create_may_come) {
-      violated(at, fmt::format("topic {} was deleted and acknowledged, but a response says that it exists", topic));
-    } else if (!is_there && *known.exists && !known.remove_may_come) {
-      violated(at, fmt::format("topic {} was created and acknowledged, but a response says that it does not exist", topic));
-    }
+    at(when).expect(known.may_be(is_there), "rejection", {topic},
+                    "topic {} was {} and acknowledged, but a response says that it {}", topic, is_there ? "deleted" : "created",
+                    is_there ? "exists" : "does not exist");
   }
   known.exists = is_there;
 }

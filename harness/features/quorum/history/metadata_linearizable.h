@@ -21,31 +21,34 @@ enum class TopicChange : std::uint8_t { create, remove };
 // Whether a change that failed with `code` may still take effect.
 [[nodiscard]] bool is_indefinite_failure(protocol::ErrorCode code);
 
+inline const CheckInfo metadata_linearizable_check{
+    "metadata_linearizable", CheckKind::safety, Listed::always,
+    "Creating a topic succeeds only if it does not exist, and deleting it only if it does."};
+
 class MetadataLinearizable final : public Check {
  public:
-  MetadataLinearizable()
-      : Check("metadata_linearizable",
-              "Creating a topic succeeds only if it does not exist, and deleting it only if it does.") {}
+  explicit MetadataLinearizable(CheckList& checks) : Check{checks, metadata_linearizable_check} {}
 
   // Asked for at `begun` and answered now: with success, or that the topic is there already (is not there).
-  void done(const std::string& topic, TopicChange change, Instant at);
-  void refused(const std::string& topic, TopicChange change, Instant begun, Instant at);
+  void done(const std::string& topic, TopicChange change, Instant when);
+  void refused(const std::string& topic, TopicChange change, Instant begun, Instant when);
   // A request for it was sent and its answer is not known: also one that was sent again until it was answered.
   void unanswered(const std::string& topic, TopicChange change);
   // Refusals of what is asked for from `from` on are by what is true.
   void judge_refusals(Instant from) { judged_from_ = from; }
-  // A fault destroyed the metadata.
-  void forget_all() { destroyed_ = true; }
 
  private:
   struct Known {
     std::optional<bool> exists;  // nothing: not known
     bool create_may_come = false;
     bool remove_may_come = false;
+
+    [[nodiscard]] bool may_be(bool is_there) const {
+      return exists == is_there || (is_there ? create_may_come : remove_may_come);
+    }
   };
   std::map<std::string, Known> topics_;
   std::optional<Instant> judged_from_;
-  bool destroyed_ = false;
 };
 
 }  // namespace squall::scenarios

@@ -57,7 +57,7 @@ bool same_voters(const raft::VoterSet& left, const raft::VoterSet& right) {
   return left.size() == right.size() && voters_missing_from(left, right) == 0;
 }
 
-CommittedMetadata::CommittedMetadata(const InvariantChecks& checks, UncleanElections& unclean, PartitionListener listener)
+CommittedMetadata::CommittedMetadata(CheckList& checks, UncleanElections& unclean, PartitionListener listener)
     : checks_{checks},
       unclean_{unclean},
       listener_{std::move(listener)},
@@ -74,7 +74,8 @@ raft::VoterSetPtr CommittedMetadata::voters_at(Offset end) const {
 
 bool CommittedMetadata::commit(ByteView bytes) {
   const auto records = bytes.empty() ? std::nullopt : metadata_records_in(protocol::RecordBatchView{bytes});
-  if (!checks_.metadata_state->require(records.has_value(), "the committed metadata at offset {} cannot be read", log_.end)) {
+  if (!metadata_state_.expect(records.has_value(), "unreadable", {}, "the committed metadata at offset {} cannot be read",
+                              log_.end)) {
     return false;
   }
   const protocol::RecordBatchView batch{bytes};
@@ -88,8 +89,8 @@ bool CommittedMetadata::commit(const BatchHeader& header, std::span<const protoc
   Offset offset = header.base;
   bool aborts = false;
   for (const protocol::MetadataRecord& record : records) {
-    if (!checks_.metadata_state->require(builder.replay(record, offset),
-                                         "the committed metadata record at offset {} conflicts with earlier records", offset)) {
+    if (!metadata_state_.expect(builder.replay(record, offset), "conflict", {},
+                                "the committed metadata record at offset {} conflicts with earlier records", offset)) {
       return false;
     }
     aborts = aborts || std::holds_alternative<protocol::AbortTransactionRecord>(record);
@@ -114,8 +115,8 @@ void CommittedMetadata::note_voters(Offset base, raft::VoterSetPtr voters) {
   if (voters == nullptr) return;
   if (!voters_.empty()) {
     const raft::VoterSet& before = *voters_.back().second;
-    checks_.quorum_leader->require(voters_missing_from(before, *voters) + voters_missing_from(*voters, before) <= 1,
-                                   "the voters changed from {} to {} in one step", before.to_string(), voters->to_string());
+    quorum_leader_.expect(voters_missing_from(before, *voters) + voters_missing_from(*voters, before) <= 1, "voter_step", {},
+                          "the voters changed from {} to {} in one step", before.to_string(), voters->to_string());
   }
   voters_.emplace_back(base, std::move(voters));
 }
@@ -139,9 +140,10 @@ void CommittedMetadata::check_brokers(const raft::MetadataImage& before, const r
   for (const auto& [id, broker] : after.brokers) {
     const raft::BrokerImage* was = before.brokers.get(id);
     if (was != nullptr && was->incarnation == broker.incarnation) continue;
-    checks_.ids->require(broker.epoch > broker_epoch_max_, "broker {} registered with epoch {}, but epoch {} was used before",
-                         id, broker.epoch, broker_epoch_max_);
-    checks_.partition_changes->require(broker.fenced, "a new incarnation of broker {} registered as unfenced", id);
+    ids_.expect(broker.epoch > broker_epoch_max_, "broker_epoch", {.server = id},
+                "broker {} registered with epoch {}, but epoch {} was used before", id, broker.epoch, broker_epoch_max_);
+    partition_changes_.expect(broker.fenced, "registered_unfenced", {.server = id},
+                              "a new incarnation of broker {} registered as unfenced", id);
     broker_epoch_max_ = std::max(broker_epoch_max_, broker.epoch);
   }
   if (!is_whole_decision || after.before_transaction != nullptr) return;
@@ -150,11 +152,11 @@ void CommittedMetadata::check_brokers(const raft::MetadataImage& before, const r
     const bool left = is == nullptr || is->epoch != broker.epoch || (is->fenced && !broker.fenced) ||
                       (is->in_controlled_shutdown && !broker.in_controlled_shutdown);
     if (left) {
-      check_broker_left(*checks_.partition_changes, id, after);
+      check_broker_left(partition_changes_, id, after);
     } else if (broker.fenced && !is->fenced) {
-      check_broker_unfenced(*checks_.partition_changes, id, after);
+      check_broker_unfenced(partition_changes_, id, after);
     } else if (!is->fenced && is->log_dirs.size() < broker.log_dirs.size()) {
-      check_directory_failed(*checks_.partition_changes, broker, after);
+      check_directory_failed(partition_changes_, broker, after);
     }
   }
 }
@@ -184,8 +186,8 @@ void CommittedMetadata::check_partition(raft::PartitionKey key, const raft::Meta
   const bool unclean = change.is_unclean_election();
   const bool enabled =
       unclean && (unclean_.topics.contains(topic) || (unclean_.by_default && !(is_set(before) && is_set(after))));
-  check_transition(*checks_.partition_changes, change, enabled || is_last_known_leader);
-  check_kraft_transition(*checks_.partition_changes, change, before, after);
+  check_transition(partition_changes_, change, enabled || is_last_known_leader);
+  check_kraft_transition(partition_changes_, change, before, after);
   listener_(key, topic, *is, unclean);
 }
 
@@ -195,20 +197,20 @@ void CommittedMetadata::compare(std::string_view node, std::string_view what, ra
   if (end < images_.front()->end_offset) return;
   const auto reference = std::ranges::lower_bound(images_, end, {}, [](const auto& one) { return one->end_offset; });
   const bool is_committed = reference != images_.end() && (*reference)->end_offset == end;
-  if (!checks_.metadata_state->require(is_committed, "{} of {} ends at {}, which is not the end of a committed batch", what,
-                                       node, end)) {
+  if (!metadata_state_.expect(is_committed, "image_end", {.node = node},
+                              "{} of {} ends at {}, which is not the end of a committed batch", what, node, end)) {
     return;
   }
   image.end_offset = end;
   const auto difference = raft::difference(image, **reference);
-  checks_.metadata_state->require(!difference, "{} of {} at offset {} differs from a replay of the committed log in: {}", what,
-                                  node, end, difference.value_or(""));
+  metadata_state_.expect(!difference, "image", {.node = node},
+                         "{} of {} at offset {} differs from a replay of the committed log in: {}", what, node, end,
+                         difference.value_or(""));
 }
 
 void CommittedMetadata::compare_snapshot(std::string_view node, LogPrefix id, ByteView bytes) const {
-  Invariant& check = *checks_.metadata_state;
-  if (!check.require(log_.has(id), "{} wrote a snapshot up to {} in epoch {}, which is not committed", node, id.offset,
-                     id.epoch)) {
+  if (!metadata_state_.expect(log_.has(id), "snapshot_uncommitted", {.node = node},
+                              "{} wrote a snapshot up to {} in epoch {}, which is not committed", node, id.offset, id.epoch)) {
     return;
   }
   raft::ImageBuilder builder{raft::MetadataImage{}};
@@ -220,11 +222,14 @@ void CommittedMetadata::compare_snapshot(std::string_view node, LogPrefix id, By
     const auto records = metadata_records_in(batch);
     readable = records && std::ranges::all_of(*records, [&](const auto& record) { return builder.replay(record, id.offset); });
   }
-  if (!check.require(readable, "{} wrote a snapshot at offset {} that cannot be replayed", node, id.offset)) return;
+  if (!metadata_state_.expect(readable, "snapshot_unreadable", {.node = node},
+                              "{} wrote a snapshot at offset {} that cannot be replayed", node, id.offset))
+    return;
   compare(node, "the snapshot", *builder.finish(id.offset), id.offset);
   const raft::VoterSetPtr expected = voters_at(id.offset);
-  check.require(expected == nullptr || (voters != nullptr && same_voters(*voters, *expected)),
-                "{} wrote a snapshot at offset {} with other voters than the committed log has there", node, id.offset);
+  metadata_state_.expect(expected == nullptr || (voters != nullptr && same_voters(*voters, *expected)), "snapshot_voters",
+                         {.node = node}, "{} wrote a snapshot at offset {} with other voters than the committed log has there",
+                         node, id.offset);
 }
 
 }  // namespace squall::scenarios

@@ -10,7 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "harness/features/quorum/nodes/quorum_invariants.h"
 #include "harness/features/replication/nodes/partition_change_rules.h"
+#include "harness/features/replication/nodes/replication_invariants.h"
 #include "harness/model/logs/log_shape.h"
 #include "raft/quorum/voter_set.h"
 
@@ -24,7 +26,7 @@ namespace squall::scenarios {
 class CommittedMetadata {
  public:
   // `unclean` outlives this object.
-  CommittedMetadata(const InvariantChecks& checks, UncleanElections& unclean, PartitionListener listener);
+  CommittedMetadata(CheckList& checks, UncleanElections& unclean, PartitionListener listener);
 
   [[nodiscard]] const LogShape& log() const { return log_; }
   [[nodiscard]] const raft::MetadataImage& image() const { return *images_.back(); }
@@ -49,7 +51,11 @@ class CommittedMetadata {
   void check_brokers(const raft::MetadataImage& before, const raft::MetadataImage& after, bool is_whole_decision);
   void check_partition(raft::PartitionKey key, const raft::MetadataImage& before, const raft::MetadataImage& after) const;
 
-  const InvariantChecks& checks_;
+  CheckList& checks_;
+  Check metadata_state_{checks_, metadata_state_committed_check};
+  Check quorum_leader_{checks_, quorum_leader_valid_check};
+  Check ids_{checks_, ids_unique_check};
+  Check partition_changes_{checks_, partition_changes_valid_check};
   UncleanElections& unclean_;
   PartitionListener listener_;
   LogShape log_;

@@ -21,9 +21,9 @@ void ControllerMonitor::decided(const raft::MetadataImage& image, const protocol
                                 const raft::Records& records) {
   if (records.empty()) return;
   const std::int64_t epoch = registered_epoch(image, request.broker_id);
-  check_.require(request.broker_epoch == epoch,
-                 "controller {} accepted AlterPartition from broker {} with broker epoch {}, but that broker has epoch {}",
-                 controller_, request.broker_id, request.broker_epoch, epoch);
+  check_.expect(request.broker_epoch == epoch, "alter_partition_epoch", {.server = controller_},
+                "controller {} accepted AlterPartition from broker {} with broker epoch {}, but that broker has epoch {}",
+                controller_, request.broker_id, request.broker_epoch, epoch);
   for (const protocol::MetadataRecord& record : records) {
     if (const auto* change = std::get_if<protocol::PartitionChangeRecord>(&record)) {
       check_isr_change(image, request, {change->topic_id, change->partition_id});
@@ -46,10 +46,11 @@ void ControllerMonitor::check_response(const raft::MetadataImage& image, const p
       if (result.error_code != 0 || before == nullptr) continue;
       const auto change = changes.find(key);
       const raft::PartitionImage after = change == changes.end() ? *before : raft::changed_by(*before, *change->second);
-      check_.require(LeaderEpoch{result.leader_epoch} == after.leader_epoch && result.partition_epoch == after.partition_epoch,
-                     "controller {} responds with leader epoch {} and partition epoch {} for {}-{}, which has {} and {}",
-                     controller_, result.leader_epoch, result.partition_epoch, image.find(key.topic)->name, key.partition,
-                     after.leader_epoch, after.partition_epoch);
+      check_.expect(LeaderEpoch{result.leader_epoch} == after.leader_epoch && result.partition_epoch == after.partition_epoch,
+                    "response_epochs", {.server = controller_},
+                    "controller {} responds with leader epoch {} and partition epoch {} for {}-{}, which has {} and {}",
+                    controller_, result.leader_epoch, result.partition_epoch, image.find(key.topic)->name, key.partition,
+                    after.leader_epoch, after.partition_epoch);
     }
   }
 }
@@ -63,19 +64,20 @@ void ControllerMonitor::check_isr_change(const raft::MetadataImage& image, const
     const auto wanted = std::ranges::find(topic.partitions, key.partition, &Request::PartitionData::partition_index);
     if (wanted == topic.partitions.end()) continue;
     const std::string& name = image.find(key.topic)->name;
-    check_.require(
-        NodeId{request.broker_id} == partition->leader && LeaderEpoch{wanted->leader_epoch} == partition->leader_epoch &&
-            wanted->partition_epoch == partition->partition_epoch,
-        "controller {} let broker {} change the ISR of {}-{} with leader epoch {} and partition epoch {}, but broker "
-        "{} leads it with {} and {}",
-        controller_, request.broker_id, name, key.partition, wanted->leader_epoch, wanted->partition_epoch, partition->leader,
-        partition->leader_epoch, partition->partition_epoch);
+    check_.expect(NodeId{request.broker_id} == partition->leader &&
+                      LeaderEpoch{wanted->leader_epoch} == partition->leader_epoch &&
+                      wanted->partition_epoch == partition->partition_epoch,
+                  "stale_isr_change", {.server = controller_},
+                  "controller {} let broker {} change the ISR of {}-{} with leader epoch {} and partition epoch {}, but broker "
+                  "{} leads it with {} and {}",
+                  controller_, request.broker_id, name, key.partition, wanted->leader_epoch, wanted->partition_epoch,
+                  partition->leader, partition->leader_epoch, partition->partition_epoch);
     for (const Request::BrokerState& member : wanted->new_isr_with_epochs) {
       if (partition->in_sync_replicas.contains(NodeId{member.broker_id})) continue;
       const std::int64_t epoch = registered_epoch(image, member.broker_id);
-      check_.require(member.broker_epoch == -1 || member.broker_epoch == epoch,
-                     "controller {} added broker {} to the ISR of {}-{} with broker epoch {}, but that broker has epoch {}",
-                     controller_, member.broker_id, name, key.partition, member.broker_epoch, epoch);
+      check_.expect(member.broker_epoch == -1 || member.broker_epoch == epoch, "isr_member_epoch", {.server = controller_},
+                    "controller {} added broker {} to the ISR of {}-{} with broker epoch {}, but that broker has epoch {}",
+                    controller_, member.broker_id, name, key.partition, member.broker_epoch, epoch);
     }
     return;
   }
@@ -86,18 +88,20 @@ void ControllerMonitor::decided(const raft::MetadataImage& image, const protocol
   if (response.error_code != 0) return;
   const NodeId id{request.broker_id};
   const std::int64_t epoch = registered_epoch(image, request.broker_id);
-  if (!check_.require(epoch >= 0 && request.broker_epoch == epoch,
-                      "controller {} accepted a heartbeat from broker {} with broker epoch {}, but that broker has epoch {}",
-                      controller_, id, request.broker_epoch, epoch)) {
+  if (!check_.expect(epoch >= 0 && request.broker_epoch == epoch, "heartbeat_epoch", {.server = controller_},
+                     "controller {} accepted a heartbeat from broker {} with broker epoch {}, but that broker has epoch {}",
+                     controller_, id, request.broker_epoch, epoch)) {
     return;
   }
   contacted_by(id, now);
   const bool unfences = image.brokers.get(id)->fenced && !response.is_fenced;
-  check_.require(!unfences || (request.current_metadata_offset >= epoch && !request.want_fence && !request.want_shut_down),
-                 "controller {} unfenced broker {}, which is not ready: it has metadata up to {} and registered at {}",
-                 controller_, id, request.current_metadata_offset, epoch);
-  check_.require(!response.should_shut_down || !image.index.any(raft::PartitionRole::leads, id),
-                 "controller {} let broker {} shut down before its leaderships had moved", controller_, id);
+  check_.expect(!unfences || (request.current_metadata_offset >= epoch && !request.want_fence && !request.want_shut_down),
+                "unfenced_early", {.server = controller_},
+                "controller {} unfenced broker {}, which is not ready: it has metadata up to {} and registered at {}",
+                controller_, id, request.current_metadata_offset, epoch);
+  check_.expect(!response.should_shut_down || !image.index.any(raft::PartitionRole::leads, id), "shutdown_early",
+                {.server = controller_}, "controller {} let broker {} shut down before its leaderships had moved", controller_,
+                id);
 }
 
 void ControllerMonitor::check_offline_directories(const raft::MetadataImage& image,
@@ -115,15 +119,16 @@ void ControllerMonitor::check_offline_directories(const raft::MetadataImage& ima
     const auto* change = std::get_if<protocol::BrokerRegistrationChangeRecord>(&record);
     if (change != nullptr && !change->log_dirs.empty()) online = &change->log_dirs;
   }
-  check_.require(*online == expected, "controller {} keeps {} log directories of broker {} online, but {} are", controller_,
-                 online->size(), broker->id, expected.size());
+  check_.expect(*online == expected, "online_directories", {.server = controller_},
+                "controller {} keeps {} log directories of broker {} online, but {} are", controller_, online->size(),
+                broker->id, expected.size());
 }
 
 void ControllerMonitor::accepted(const raft::MetadataImage& image, NodeId broker, std::int64_t broker_epoch) {
   const std::int64_t epoch = registered_epoch(image, broker.value());
-  check_.require(broker_epoch == epoch,
-                 "controller {} accepted a request from broker {} with broker epoch {}, but that broker has epoch {}",
-                 controller_, broker, broker_epoch, epoch);
+  check_.expect(broker_epoch == epoch, "request_epoch", {.server = controller_},
+                "controller {} accepted a request from broker {} with broker epoch {}, but that broker has epoch {}",
+                controller_, broker, broker_epoch, epoch);
 }
 
 void ControllerMonitor::contacted_by(NodeId broker, Instant now) { sessions_[broker] = {now, std::nullopt}; }
@@ -139,8 +144,9 @@ void ControllerMonitor::ran_periodic_task(const raft::MetadataImage& image, cons
     // A controller knows that an earlier incarnation of its own node is gone.
     if (id == controller_ && !contact) continue;
     const Duration silence = now - contact.value_or(activated_);
-    check_.require(silence >= session_timeout_, "controller {} fenced broker {} after {} ms of a session of {} ms", controller_,
-                   id, to_ms(silence), to_ms(session_timeout_));
+    check_.expect(silence >= session_timeout_, "fenced_early", {.server = controller_},
+                  "controller {} fenced broker {} after {} ms of a session of {} ms", controller_, id, to_ms(silence),
+                  to_ms(session_timeout_));
   }
   if (fences) return;
   // The controller looks for expired sessions eight times per session, and before any other task that is due.
@@ -149,9 +155,9 @@ void ControllerMonitor::ran_periodic_task(const raft::MetadataImage& image, cons
     const Duration silence = now - session.last_contact.value_or(activated_);
     if (broker.fenced || silence < session_timeout_) continue;
     if (!session.expired_since) session.expired_since = now;
-    check_.require(now - *session.expired_since <= session_timeout_ / 4,
-                   "controller {} has not fenced broker {} after {} ms without a heartbeat, with a session of {} ms",
-                   controller_, id, to_ms(silence), to_ms(session_timeout_));
+    check_.expect(now - *session.expired_since <= session_timeout_ / 4, "fenced_late", {.server = controller_},
+                  "controller {} has not fenced broker {} after {} ms without a heartbeat, with a session of {} ms",
+                  controller_, id, to_ms(silence), to_ms(session_timeout_));
   }
 }
 

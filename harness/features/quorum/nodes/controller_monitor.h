@@ -5,15 +5,15 @@
 #include <map>
 #include <optional>
 
-#include "harness/targets/sim/observers/invariant_checks.h"
+#include "harness/features/quorum/nodes/quorum_invariants.h"
 #include "raft/shell/metadata_observer.h"
 
 namespace squall::scenarios {
 
 class ControllerMonitor {
  public:
-  ControllerMonitor(const InvariantChecks& checks, NodeId controller, Duration session_timeout, Instant activated)
-      : check_{*checks.controller_decisions},
+  ControllerMonitor(CheckList& checks, NodeId controller, Duration session_timeout, Instant activated)
+      : check_{checks, controller_decisions_valid_check},
         controller_{controller},
         session_timeout_{session_timeout},
         activated_{activated} {}
@@ -41,7 +41,7 @@ class ControllerMonitor {
   void check_isr_change(const raft::MetadataImage& image, const protocol::AlterPartitionRequest& request,
                         raft::PartitionKey key);
 
-  Invariant& check_;
+  Check check_;
   NodeId controller_;
   Duration session_timeout_;
   Instant activated_;

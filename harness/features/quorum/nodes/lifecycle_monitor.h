@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-#include "harness/targets/sim/observers/invariant_checks.h"
+#include "harness/features/quorum/nodes/quorum_invariants.h"
 #include "protocol/messages/broker_heartbeat.h"
 #include "protocol/messages/broker_registration.h"
 
@@ -16,8 +16,8 @@ class LifecycleMonitor {
  public:
   // `node` outlives the monitor. `marker_epoch` is the broker epoch in the clean-shutdown markers that the process found in
   // all its log directories, or -1.
-  LifecycleMonitor(const InvariantChecks& checks, std::string_view node, std::int64_t marker_epoch)
-      : check_{checks.server_messages}, node_{node}, marker_epoch_{marker_epoch} {}
+  LifecycleMonitor(CheckList& checks, std::string_view node, std::int64_t marker_epoch)
+      : check_{checks, server_messages_valid_check}, node_{node}, marker_epoch_{marker_epoch} {}
 
   // If the directory holds the metadata log, the process exits instead of reporting it.
   void directory_failed(bool holds_metadata);
@@ -29,7 +29,7 @@ class LifecycleMonitor {
   void stopped(std::int64_t marker_epoch) const;
 
  private:
-  Invariant* check_;
+  Check check_;
   std::string_view node_;
   std::int64_t marker_epoch_;
   std::optional<std::int64_t> epoch_;  // of the last heartbeat, unless a registration followed

@@ -65,13 +65,14 @@ void QuorumMessageMonitor::stepped(const raft::Event& event, const QuorumPositio
   // A node that is elected in this step appends its own record.
   if (after.log_end == before.log_end || after.is_leader != before.is_leader) return;
   if (const auto* proposal = std::get_if<raft::Propose>(&event)) {
-    check_->require(proposal->epoch == after.epoch || !after.is_leader || after.epoch != before.epoch,
-                    "{} leads epoch {}, but appended a proposal of epoch {}", node_, after.epoch, proposal->epoch);
+    check_.expect(proposal->epoch == after.epoch || !after.is_leader || after.epoch != before.epoch, "stale_proposal",
+                  {.node = node_}, "{} leads epoch {}, but appended a proposal of epoch {}", node_, after.epoch,
+                  proposal->epoch);
   }
   const auto* response = std::get_if<raft::ResponseReceived>(&event);
   if (const auto* fetch = response == nullptr ? nullptr : std::get_if<raft::FetchResponse>(&response->body)) {
-    check_->require(fetch->current.epoch == before.epoch || after.is_leader,
-                    "{} is in epoch {}, but applied a Fetch response of epoch {}", node_, before.epoch, fetch->current.epoch);
+    check_.expect(fetch->current.epoch == before.epoch || after.is_leader, "stale_fetch_response", {.node = node_},
+                  "{} is in epoch {}, but applied a Fetch response of epoch {}", node_, before.epoch, fetch->current.epoch);
   }
 }
 
@@ -80,8 +81,8 @@ void QuorumMessageMonitor::sending(const raft::OutboundRequest& request) {
   if (fetch != nullptr && std::exchange(encoded_request_, fetch->epoch) == fetch->epoch) return;
   const auto check = [&](const auto& body) {
     if constexpr (requires { body.epoch; }) {
-      check_->require(request_keeps_epochs(body), "{} sends a quorum request in epoch {} whose encoding loses an epoch", node_,
-                      body.epoch);
+      check_.expect(request_keeps_epochs(body), "request_encoding", {.node = node_},
+                    "{} sends a quorum request in epoch {} whose encoding loses an epoch", node_, body.epoch);
     }
   };
   std::visit(check, request.body);
@@ -97,11 +98,12 @@ void QuorumMessageMonitor::sending(const raft::OutboundResponse& response) {
   const auto check = [&](const auto& body) {
     if constexpr (requires { body.current; }) {
       const LeaderEpoch epoch = body.current.epoch;
-      check_->require(epoch >= received.own && (body.error != raft::ErrorCode::none || epoch == received.requested),
-                      "{} was in epoch {}, and responds to a quorum request of epoch {} with {} and epoch {}", node_,
-                      received.own, received.requested, protocol::to_string(body.error), epoch);
-      check_->require(is_repetition || response_keeps_epochs(body),
-                      "{} sends a quorum response in epoch {} whose encoding loses an epoch", node_, epoch);
+      check_.expect(epoch >= received.own && (body.error != raft::ErrorCode::none || epoch == received.requested),
+                    "response_epoch", {.node = node_},
+                    "{} was in epoch {}, and responds to a quorum request of epoch {} with {} and epoch {}", node_,
+                    received.own, received.requested, protocol::to_string(body.error), epoch);
+      check_.expect(is_repetition || response_keeps_epochs(body), "response_encoding", {.node = node_},
+                    "{} sends a quorum response in epoch {} whose encoding loses an epoch", node_, epoch);
     }
   };
   std::visit(check, response.body);

@@ -5,7 +5,7 @@
 #include <map>
 #include <string_view>
 
-#include "harness/targets/sim/observers/invariant_checks.h"
+#include "harness/features/quorum/nodes/quorum_invariants.h"
 #include "raft/quorum/effects.h"
 #include "raft/quorum/events.h"
 
@@ -21,7 +21,7 @@ struct QuorumPosition {
 class QuorumMessageMonitor {
  public:
   // `node` outlives the monitor.
-  QuorumMessageMonitor(const InvariantChecks& checks, std::string_view node) : check_{checks.server_messages}, node_{node} {}
+  QuorumMessageMonitor(CheckList& checks, std::string_view node) : check_{checks, server_messages_valid_check}, node_{node} {}
 
   void stepped(const raft::Event& event, const QuorumPosition& before, const QuorumPosition& after);
   void sending(const raft::OutboundRequest& request);
@@ -33,7 +33,7 @@ class QuorumMessageMonitor {
     LeaderEpoch own;  // before the request
   };
 
-  Invariant* check_;
+  Check check_;
   std::string_view node_;
   std::map<raft::RequestToken, Received> unanswered_;
   // The encoding of an ordinary Fetch is checked once per epoch.

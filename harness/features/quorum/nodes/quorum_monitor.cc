@@ -31,36 +31,36 @@ void ElectionMonitor::voted(const raft::ReplicaKey& voter, LeaderEpoch epoch, No
   // A durable later epoch, or a durable leader of this one, also rules out another vote.
   const bool durable = stored && (stored->epoch > epoch ||
                                   (stored->epoch == epoch && (stored->voted.id == candidate || stored->leader != no_node)));
-  checks_.votes->require(durable, "node {} sent its vote for node {} in epoch {} before the vote was durable", voter.id,
-                         candidate, epoch);
+  votes_.expect(durable, "vote_not_durable", {.server = voter.id},
+                "node {} sent its vote for node {} in epoch {} before the vote was durable", voter.id, candidate, epoch);
   const NodeId first = cast_.try_emplace({epoch, voter}, candidate).first->second;
-  checks_.votes->require(first == candidate, "node {} voted for nodes {} and {} in epoch {}", voter.id, first, candidate,
-                         epoch);
+  votes_.expect(first == candidate, "double_vote", {.server = voter.id}, "node {} voted for nodes {} and {} in epoch {}",
+                voter.id, first, candidate, epoch);
 }
 
 void ElectionMonitor::granted(const raft::ReplicaKey& voter, const raft::VoteRequest& request, LogPrefix acknowledged,
                               const raft::ElectionState& previous) {
   const bool is_repeated = !request.pre_vote && previous.epoch == request.epoch && previous.voted.id == request.candidate.id;
-  checks_.votes->require(
-      is_repeated || request.last >= acknowledged,
-      "node {} granted a {} to node {}, whose log ends at {} in epoch {}, but had acknowledged {} in epoch {}", voter.id,
-      std::string_view{request.pre_vote ? "pre-vote" : "vote"}, request.candidate.id, request.last.offset, request.last.epoch,
-      acknowledged.offset, acknowledged.epoch);
-  (request.pre_vote ? pre_votes_ : votes_)[{request.epoch, request.candidate.id}].insert(voter);
+  votes_.expect(is_repeated || request.last >= acknowledged, "stale_candidate", {.server = voter.id},
+                "node {} granted a {} to node {}, whose log ends at {} in epoch {}, but had acknowledged {} in epoch {}",
+                voter.id, std::string_view{request.pre_vote ? "pre-vote" : "vote"}, request.candidate.id, request.last.offset,
+                request.last.epoch, acknowledged.offset, acknowledged.epoch);
+  (request.pre_vote ? pre_votes_ : grants_)[{request.epoch, request.candidate.id}].insert(voter);
 }
 
 void ElectionMonitor::became_candidate(const raft::ReplicaKey& node, LeaderEpoch epoch, const raft::VoterSet& voters) {
   const std::size_t grants = count_grants(voters, node, pre_votes_[{epoch - 1, node.id}]);
-  checks_.votes->require(2 * grants > voters.size(), "node {} became a candidate in epoch {} with {} pre-votes of {} voters",
-                         node.id, epoch, grants, voters.size());
+  votes_.expect(2 * grants > voters.size(), "few_pre_votes", {.server = node.id},
+                "node {} became a candidate in epoch {} with {} pre-votes of {} voters", node.id, epoch, grants, voters.size());
 }
 
 void ElectionMonitor::elected(const raft::ReplicaKey& node, LeaderEpoch epoch, const raft::VoterSet& voters) {
-  const std::size_t grants = count_grants(voters, node, votes_[{epoch, node.id}]);
-  checks_.quorum_leader->require(2 * grants > voters.size(), "node {} leads the quorum in epoch {} with {} votes of {} voters",
-                                 node.id, epoch, grants, voters.size());
-  checks_.quorum_leader->require(!announced_.contains({epoch, node.id}),
-                                 "node {} leads the quorum in epoch {} for the second time", node.id, epoch);
+  const std::size_t grants = count_grants(voters, node, grants_[{epoch, node.id}]);
+  quorum_leader_.expect(2 * grants > voters.size(), "few_votes", {.server = node.id},
+                        "node {} leads the quorum in epoch {} with {} votes of {} voters", node.id, epoch, grants,
+                        voters.size());
+  quorum_leader_.expect(!announced_.contains({epoch, node.id}), "second_term", {.server = node.id},
+                        "node {} leads the quorum in epoch {} for the second time", node.id, epoch);
 }
 
 void ElectionMonitor::wiped(NodeId node) {
@@ -93,32 +93,31 @@ void LeadershipMonitor::check_progress(const raft::VoterSet& voters, Offset epoc
     return std::ranges::any_of(followers_,
                                [&](const Follower& one) { return is_replica_of(voter, one.key) && one.position > committed; });
   });
-  checks_.quorum_commit->require(
-      2 * ahead <= voters.size(),
-      "node {} has not committed offset {} in epoch {}, although {} of {} voters have acknowledged it", leader_.id, committed,
-      epoch_, ahead, voters.size());
+  quorum_commit_.expect(2 * ahead <= voters.size(), "commit_stalled", {.server = leader_.id},
+                        "node {} has not committed offset {} in epoch {}, although {} of {} voters have acknowledged it",
+                        leader_.id, committed, epoch_, ahead, voters.size());
 }
 
 void LeadershipMonitor::committed(LogPrefix prefix, const raft::VoterSet& voters, bool leader_has_it) {
   high_watermark_ = prefix.offset;
-  checks_.quorum_commit->require(prefix.epoch == epoch_,
-                                 "node {} committed the metadata up to {} in epoch {}, but the last record is of epoch {}",
-                                 leader_.id, prefix.offset, epoch_, prefix.epoch);
+  quorum_commit_.expect(prefix.epoch == epoch_, "old_epoch_commit", {.server = leader_.id},
+                        "node {} committed the metadata up to {} in epoch {}, but the last record is of epoch {}", leader_.id,
+                        prefix.offset, epoch_, prefix.epoch);
   const std::size_t copies = count_voters(voters, [&](const raft::Voter& voter) {
     if (is_replica_of(voter, leader_)) return leader_has_it;
     return std::ranges::any_of(
         followers_, [&](const Follower& one) { return is_replica_of(voter, one.key) && one.acknowledged >= prefix.offset; });
   });
-  checks_.quorum_commit->require(2 * copies > voters.size(),
-                                 "node {} committed the metadata up to {} in epoch {}, but it is durable on {} of {} voters",
-                                 leader_.id, prefix.offset, epoch_, copies, voters.size());
+  quorum_commit_.expect(2 * copies > voters.size(), "minority_commit", {.server = leader_.id},
+                        "node {} committed the metadata up to {} in epoch {}, but it is durable on {} of {} voters", leader_.id,
+                        prefix.offset, epoch_, copies, voters.size());
 }
 
 void LeadershipMonitor::voters_changed(Offset previous, Instant now) {
   since_ = now;
-  checks_.quorum_leader->require(high_watermark_ != no_offset && previous < high_watermark_,
-                                 "node {} changed the voters in epoch {} before it had committed its epoch and the last change",
-                                 leader_.id, epoch_);
+  quorum_leader_.expect(
+      high_watermark_ != no_offset && previous < high_watermark_, "early_voter_change", {.server = leader_.id},
+      "node {} changed the voters in epoch {} before it had committed its epoch and the last change", leader_.id, epoch_);
 }
 
 // Kafka restarts the timer when a majority has fetched since the last restart. If that takes several followers, the first of
@@ -131,9 +130,10 @@ void LeadershipMonitor::still_leads(const raft::VoterSet& voters, Instant now) {
   const Duration limit = check_quorum_timeout_ * (needed > 1 ? 3 : 1);
   const auto recent = std::ranges::count_if(
       followers_, [&](const Follower& one) { return voters.find(one.key.id) != nullptr && now - one.last_fetch <= limit; });
-  checks_.quorum_leader->require(now - since_ <= limit || static_cast<std::size_t>(recent) >= needed,
-                                 "node {} still leads the quorum in epoch {}, although no majority has fetched for {} ms",
-                                 leader_.id, epoch_, to_ms(limit));
+  quorum_leader_.expect(now - since_ <= limit || static_cast<std::size_t>(recent) >= needed, "check_quorum",
+                        {.server = leader_.id},
+                        "node {} still leads the quorum in epoch {}, although no majority has fetched for {} ms", leader_.id,
+                        epoch_, to_ms(limit));
 }
 
 // Only valid fetches since the last change of the voters have a position.
@@ -150,9 +150,9 @@ void LeadershipMonitor::note_majority(const raft::VoterSet& voters, std::size_t 
 }
 
 void LeadershipMonitor::resigned_by_itself(Instant now) const {
-  checks_.quorum_leader->require(now - last_majority_ >= check_quorum_timeout_,
-                                 "node {} resigned in epoch {} without a reason: a majority fetched {} ms earlier", leader_.id,
-                                 epoch_, to_ms(now - last_majority_));
+  quorum_leader_.expect(now - last_majority_ >= check_quorum_timeout_, "resigned", {.server = leader_.id},
+                        "node {} resigned in epoch {} without a reason: a majority fetched {} ms earlier", leader_.id, epoch_,
+                        to_ms(now - last_majority_));
 }
 
 }  // namespace squall::scenarios

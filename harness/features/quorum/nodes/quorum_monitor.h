@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "harness/features/quorum/nodes/quorum_invariants.h"
 #include "harness/model/logs/log_shape.h"
-#include "harness/targets/sim/observers/invariant_checks.h"
 #include "raft/quorum/messages.h"
 
 namespace squall::scenarios {
@@ -16,7 +16,7 @@ namespace squall::scenarios {
 // The votes of all nodes, across restarts.
 class ElectionMonitor {
  public:
-  explicit ElectionMonitor(const InvariantChecks& checks) : checks_{checks} {}
+  explicit ElectionMonitor(CheckList& checks) : checks_{checks} {}
 
   // `voter` sends a vote for `candidate`; a candidate's request is its vote for itself. `stored` is its durable quorum state.
   void voted(const raft::ReplicaKey& voter, LeaderEpoch epoch, NodeId candidate,
@@ -36,9 +36,11 @@ class ElectionMonitor {
  private:
   using Grants = std::map<std::pair<LeaderEpoch, NodeId>, std::set<raft::ReplicaKey>>;  // by epoch and candidate
 
-  const InvariantChecks& checks_;
+  CheckList& checks_;
+  Check votes_{checks_, votes_valid_check};
+  Check quorum_leader_{checks_, quorum_leader_valid_check};
   std::map<std::pair<LeaderEpoch, raft::ReplicaKey>, NodeId> cast_;
-  Grants votes_;
+  Grants grants_;
   Grants pre_votes_;
   std::set<std::pair<LeaderEpoch, NodeId>> announced_;
 };
@@ -46,8 +48,7 @@ class ElectionMonitor {
 // One term of one leader. Times are on the leader's own clock.
 class LeadershipMonitor {
  public:
-  LeadershipMonitor(const InvariantChecks& checks, raft::ReplicaKey leader, LeaderEpoch epoch, Duration fetch_timeout,
-                    Instant now)
+  LeadershipMonitor(CheckList& checks, raft::ReplicaKey leader, LeaderEpoch epoch, Duration fetch_timeout, Instant now)
       : checks_{checks},
         leader_{leader},
         epoch_{epoch},
@@ -82,7 +83,9 @@ class LeadershipMonitor {
 
   void note_majority(const raft::VoterSet& voters, std::size_t needed);
 
-  const InvariantChecks& checks_;
+  CheckList& checks_;
+  Check quorum_commit_{checks_, quorum_commit_durable_check};
+  Check quorum_leader_{checks_, quorum_leader_valid_check};
   raft::ReplicaKey leader_;
   LeaderEpoch epoch_;
   Duration check_quorum_timeout_;

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "protocol/record_batch.h"
-#include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum.h"
 #include "raft/quorum/quorum_state.h"
 #include "raft/shell/metadata_log.h"
@@ -102,13 +101,12 @@ void QuorumObserver::quorum_started(const raft::Quorum& quorum, Instant now) {
     claims_.opened(process.files);
     check_log_start();
   }
-  cluster_.checks.votes->require(quorum.epoch() >= epoch_sent_, "{} restarted in epoch {}, but had sent epoch {} before",
-                                 machine_.name(), quorum.epoch(), epoch_sent_);
+  votes_.expect(quorum.epoch() >= epoch_sent_, "epoch_forgotten", replica_,
+                "{} restarted in epoch {}, but had sent epoch {} before", machine_.name(), quorum.epoch(), epoch_sent_);
   const LogPrefix last{quorum.log().epoch_before(end), end};
-  cluster_.checks.quorum_commit->require(
-      last >= acknowledged_ || awaits_repair(),
-      "{} restarted with a metadata log that ends at {} in epoch {}, but had acknowledged {} in epoch {}", machine_.name(),
-      last.offset, last.epoch, acknowledged_.offset, acknowledged_.epoch);
+  quorum_commit_.expect(last >= acknowledged_ || awaits_repair(), "log_forgotten", replica_,
+                        "{} restarted with a metadata log that ends at {} in epoch {}, but had acknowledged {} in epoch {}",
+                        machine_.name(), last.offset, last.epoch, acknowledged_.offset, acknowledged_.epoch);
   if (quorum.is_leader()) check_election(quorum, now);
   remember(quorum);
 }
@@ -138,9 +136,9 @@ void QuorumObserver::quorum_stepped(const raft::Quorum& quorum, const raft::Even
     const LogPrefix claimed{quorum.log().epoch_before(end), end};
     const bool holds = cluster_.metadata.log().has(claimed);
     if (!holds && cluster_.scope.may_lose_metadata()) return cluster_.lose_track();
-    cluster_.checks.quorum_commit->require(holds,
-                                           "{} has the metadata high watermark {} in epoch {}, which no leader committed",
-                                           machine_.name(), end, claimed.epoch);
+    quorum_commit_.expect(holds, "high_watermark", replica_,
+                          "{} has the metadata high watermark {} in epoch {}, which no leader committed", machine_.name(), end,
+                          claimed.epoch);
   }
   if (quorum.log().end() < process.last.offset) check_truncation(quorum);
   remember(quorum);
@@ -194,9 +192,8 @@ void QuorumObserver::check_leadership(const raft::Quorum& quorum, const raft::Ev
   if (!quorum.is_leader() && quorum.epoch() == leadership.epoch()) check_resignation(quorum, event, now);
   if (!quorum.is_leader() || quorum.epoch() != leadership.epoch()) return process.leadership.reset();
   leadership.still_leads(quorum.voters(), now);
-  cluster_.checks.quorum_leader->require(quorum.is_voter() || voters.offset >= quorum.high_watermark(),
-                                         "{} still leads the quorum, although its removal from the voters is committed",
-                                         machine_.name());
+  quorum_leader_.expect(quorum.is_voter() || voters.offset >= quorum.high_watermark(), "removed_leader", replica_,
+                        "{} still leads the quorum, although its removal from the voters is committed", machine_.name());
 }
 
 void QuorumObserver::check_resignation(const raft::Quorum& quorum, const raft::Event& event, Instant now) const {
@@ -229,17 +226,18 @@ void QuorumObserver::check_election(const raft::Quorum& quorum, Instant now) {
   const Offset start = *quorum.epoch_start();
   const bool is_written = process.log.end == start && process.log.has({quorum.log().epoch_before(start), start});
   const raft::VoterSetPtr stored = is_written && !is_damaged() ? stored_voters() : nullptr;
-  Invariant& check = *cluster_.checks.quorum_leader;
-  check.require(stored == nullptr || same_voters(*stored, quorum.voters()),
-                "{} leads the quorum with the voters {}, but its log has others", machine_.name(), quorum.voters().to_string());
+  quorum_leader_.expect(stored == nullptr || same_voters(*stored, quorum.voters()), "stored_voters", replica_,
+                        "{} leads the quorum with the voters {}, but its log has others", machine_.name(),
+                        quorum.voters().to_string());
   cluster_.elections.elected(process.self, quorum.epoch(), quorum.voters());
   process.leadership.emplace(cluster_.checks, process.self, quorum.epoch(), quorum.config().fetch_timeout, now);
   const LogPrefix committed = cluster_.metadata.log().whole();
   if (!is_written || committed.epoch >= quorum.epoch()) return;
   const bool is_complete = process.log.has(committed);
   if (!is_complete && cluster_.scope.may_lose_metadata()) return cluster_.lose_track();
-  check.require(is_complete, "{} leads the quorum in epoch {} without the metadata that is committed up to {} in epoch {}",
-                machine_.name(), quorum.epoch(), committed.offset, committed.epoch);
+  quorum_leader_.expect(is_complete, "incomplete_leader", replica_,
+                        "{} leads the quorum in epoch {} without the metadata that is committed up to {} in epoch {}",
+                        machine_.name(), quorum.epoch(), committed.offset, committed.epoch);
 }
 
 void QuorumObserver::commit(const raft::Quorum& quorum) {
@@ -252,15 +250,15 @@ void QuorumObserver::commit(const raft::Quorum& quorum) {
   if (quorum.log().flushed_end() >= prefix.offset) acknowledged_ = std::max(acknowledged_, prefix);
   if (prefix.offset <= metadata.log().end) return;
   if (!process.log.has(metadata.log().whole())) {
-    cluster_.checks.quorum_commit->require(cluster_.scope.may_lose_metadata(),
-                                           "{} committed metadata that replaces committed records", machine_.name());
+    quorum_commit_.expect(cluster_.scope.may_lose_metadata(), "commit_replaced", replica_,
+                          "{} committed metadata that replaces committed records", machine_.name());
     return cluster_.lose_track();
   }
   while (metadata.log().end < prefix.offset) {
     const ByteBuffer batch = committed_batch(metadata.log().end);
     if ((batch.empty() && is_damaged()) || !metadata.commit(batch)) return cluster_.lose_track();
   }
-  cluster_.update_rules();
+  cluster_.on_commit();
 }
 
 // A follower of a deposed leader may remove records that a later leader commits.
@@ -269,9 +267,9 @@ void QuorumObserver::check_truncation(const raft::Quorum& quorum) const {
   if (quorum.epoch() < committed.whole().epoch || process_->log.whole() != process_->last || cluster_.scope.may_lose_metadata())
     return;
   const LogPrefix first_removed = process_->log.prefix(quorum.log().end() + 1);
-  cluster_.checks.quorum_commit->require(first_removed.epoch == no_epoch || !committed.has(first_removed),
-                                         "{} truncates its metadata log to {}, but it is committed up to {}", machine_.name(),
-                                         quorum.log().end(), committed.end);
+  quorum_commit_.expect(first_removed.epoch == no_epoch || !committed.has(first_removed), "commit_truncated", replica_,
+                        "{} truncates its metadata log to {}, but it is committed up to {}", machine_.name(),
+                        quorum.log().end(), committed.end);
 }
 
 // ---- messages ----
@@ -291,8 +289,8 @@ void QuorumObserver::sent_epoch(LeaderEpoch epoch) {
   if (epoch <= process.durable_epoch) return;
   const auto stored = durable_election_state();
   process.durable_epoch = stored ? stored->epoch : no_epoch;
-  cluster_.checks.votes->require(process.durable_epoch >= epoch, "{} sent epoch {} before that epoch was durable",
-                                 machine_.name(), epoch);
+  votes_.expect(process.durable_epoch >= epoch, "epoch_not_durable", replica_, "{} sent epoch {} before that epoch was durable",
+                machine_.name(), epoch);
   epoch_sent_ = std::max(epoch_sent_, epoch);
 }
 
@@ -300,9 +298,9 @@ void QuorumObserver::claims_log(LogPrefix prefix, std::string_view message) {
   if (is_damaged()) return;
   Process& process = *process_;
   const bool durable = process.log.has(prefix) && process.files.is_durable(prefix.offset);
-  cluster_.checks.quorum_commit->require(
-      durable, "{} sent a {} for a metadata log that ends at {} in epoch {}, but its log is durable only up to {}",
-      machine_.name(), message, prefix.offset, prefix.epoch, process.files.durable_end());
+  quorum_commit_.expect(durable, "log_not_durable", replica_,
+                        "{} sent a {} for a metadata log that ends at {} in epoch {}, but its log is durable only up to {}",
+                        machine_.name(), message, prefix.offset, prefix.epoch, process.files.durable_end());
 }
 
 void QuorumObserver::sending(const raft::OutboundRequest& request) {
@@ -332,12 +330,12 @@ void QuorumObserver::sending(const raft::OutboundResponse& response) {
   sent_epoch(vote->current.epoch);
   const auto pending = process_->votes.extract(response.token);
   if (pending.empty() || !vote->granted) return;
-  cluster_.checks.votes->require(!awaits_repair(), "{} granted a vote or pre-vote before its metadata log was repaired",
-                                 machine_.name());
+  votes_.expect(!awaits_repair(), "vote_before_repair", replica_,
+                "{} granted a vote or pre-vote before its metadata log was repaired", machine_.name());
   const auto& [request, acknowledged, has_leader, previous] = pending.mapped();
-  cluster_.checks.votes->require(!has_leader && request.epoch == vote->current.epoch,
-                                 "{} granted a vote or pre-vote for epoch {}, although it has a live leader or is in epoch {}",
-                                 machine_.name(), request.epoch, vote->current.epoch);
+  votes_.expect(!has_leader && request.epoch == vote->current.epoch, "vote_with_leader", replica_,
+                "{} granted a vote or pre-vote for epoch {}, although it has a live leader or is in epoch {}", machine_.name(),
+                request.epoch, vote->current.epoch);
   cluster_.elections.granted(process_->self, request, acknowledged, previous);
   if (!request.pre_vote)
     cluster_.elections.voted(process_->self, request.epoch, request.candidate.id, durable_election_state());
@@ -383,19 +381,20 @@ void QuorumObserver::log_start_moved(Offset start) {
 }
 
 void QuorumObserver::check_replay(Offset base, LogPrefix end) {
-  Invariant& check = *cluster_.checks.metadata_state;
-  check.require(base == process_->replayed && end.offset >= base, "{} replayed the metadata from {} to {}, but had reached {}",
-                machine_.name(), base, end.offset, process_->replayed);
-  check.require(cluster_.metadata.log().has(end), "{} replayed the metadata up to {} in epoch {}, which is not committed",
-                machine_.name(), end.offset, end.epoch);
+  metadata_state_.expect(base == process_->replayed && end.offset >= base, "replay_gap", replica_,
+                         "{} replayed the metadata from {} to {}, but had reached {}", machine_.name(), base, end.offset,
+                         process_->replayed);
+  metadata_state_.expect(cluster_.metadata.log().has(end), "replay_uncommitted", replica_,
+                         "{} replayed the metadata up to {} in epoch {}, which is not committed", machine_.name(), end.offset,
+                         end.epoch);
   process_->replayed = end.offset;
 }
 
 void QuorumObserver::check_snapshot(LogPrefix id) const {
   const StoredLog& files = process_->files;
   const auto content = durable_content(files.disk(), fmt::format("{}/{}", files.path(), raft::snapshot_file_name(id)));
-  if (cluster_.checks.durability->require(content.has_value(), "{} uses its snapshot at offset {}, which is not durable",
-                                          machine_.name(), id.offset)) {
+  if (durability_.expect(content.has_value(), "snapshot_not_durable", replica_,
+                         "{} uses its snapshot at offset {}, which is not durable", machine_.name(), id.offset)) {
     cluster_.metadata.compare_snapshot(machine_.name(), id, as_bytes(*content));
   }
 }
@@ -409,9 +408,9 @@ void QuorumObserver::check_log_start() const {
     if (!id) id = raft::parse_snapshot_file_name(name, raft::install_suffix);
     return id && id->offset >= start && is_durable_file(files.disk(), fmt::format("{}/{}", files.path(), name));
   };
-  cluster_.checks.durability->require(std::ranges::any_of(entries_of(files.disk(), files.path()), covers),
-                                      "the metadata log of {} starts at {}, but no durable snapshot reaches that offset",
-                                      machine_.name(), start);
+  durability_.expect(std::ranges::any_of(entries_of(files.disk(), files.path()), covers), "start_without_snapshot", replica_,
+                     "the metadata log of {} starts at {}, but no durable snapshot reaches that offset", machine_.name(),
+                     start);
 }
 
 // ---- the controller ----
@@ -426,9 +425,9 @@ void QuorumObserver::activating(const raft::MetadataImage& image, Offset high_wa
 // Null if the controller is not checked. After a new election its state may have decisions that were truncated since.
 ControllerMonitor* QuorumObserver::deciding_controller() {
   if (!is_checked() || !process_->controller) return nullptr;
-  cluster_.checks.metadata_state->require(process_->activated_in == process_->epoch,
-                                          "{} makes a decision in epoch {} with the controller state of epoch {}",
-                                          machine_.name(), process_->epoch, process_->activated_in);
+  metadata_state_.expect(process_->activated_in == process_->epoch, "stale_state", replica_,
+                         "{} makes a decision in epoch {} with the controller state of epoch {}", machine_.name(),
+                         process_->epoch, process_->activated_in);
   return &*process_->controller;
 }
 
@@ -449,8 +448,8 @@ void QuorumObserver::decided(const raft::MetadataImage& image, const protocol::B
 void QuorumObserver::decided(const raft::MetadataImage& image, NodeId broker, std::int64_t broker_epoch, bool accepted) {
   if (deciding_controller() == nullptr) return;
   // Only a migrating broker serves before it has registered with the quorum.
-  cluster_.checks.server_messages->require(broker_epoch >= 0 || cluster_.scope.migrates,
-                                           "broker {} sent a request to the controller without its broker epoch", broker);
+  server_messages_.expect(broker_epoch >= 0 || cluster_.scope.migrates, "no_broker_epoch", {.server = broker},
+                          "broker {} sent a request to the controller without its broker epoch", broker);
   if (accepted) process_->controller->accepted(image, broker, broker_epoch);
 }
 
@@ -469,10 +468,9 @@ void QuorumObserver::ran_periodic_task(const raft::MetadataImage& image, const r
 void QuorumObserver::responding(LeaderEpoch epoch, Offset end) {
   if (!is_checked()) return;
   const LogShape& committed = cluster_.metadata.log();
-  cluster_.checks.metadata_state->require(
-      committed.has({epoch, end}),
-      "{} responded in epoch {} with a decision that needs the log up to {}, but only {} is committed", machine_.name(), epoch,
-      end, committed.end);
+  metadata_state_.expect(committed.has({epoch, end}), "response_uncommitted", replica_,
+                         "{} responded in epoch {} with a decision that needs the log up to {}, but only {} is committed",
+                         machine_.name(), epoch, end, committed.end);
 }
 
 }  // namespace squall::scenarios

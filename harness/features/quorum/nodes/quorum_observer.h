@@ -7,9 +7,11 @@
 #include <string>
 
 #include "harness/features/quorum/nodes/controller_monitor.h"
+#include "harness/features/quorum/nodes/metadata_tracker.h"
 #include "harness/features/quorum/nodes/quorum_message_monitor.h"
 #include "harness/features/storage/nodes/storage_claims.h"
-#include "harness/targets/sim/observers/cluster_state.h"
+#include "harness/features/storage/nodes/storage_invariants.h"
+#include "raft/metadata/metadata_topic.h"
 #include "runtime/product_event.h"
 #include "sim/node.h"
 
@@ -17,7 +19,7 @@ namespace squall::scenarios {
 
 class QuorumObserver final : public raft::MetadataObserver {
  public:
-  QuorumObserver(ClusterState& cluster, sim::Node& machine, NodeId id) : cluster_{cluster}, machine_{machine}, id_{id} {}
+  QuorumObserver(MetadataTracker& cluster, sim::Node& machine, NodeId id) : cluster_{cluster}, machine_{machine}, id_{id} {}
   virtual ~QuorumObserver() = default;
   QuorumObserver(const QuorumObserver&) = delete;
   QuorumObserver& operator=(const QuorumObserver&) = delete;
@@ -105,10 +107,17 @@ class QuorumObserver final : public raft::MetadataObserver {
   void check_replay(Offset base, LogPrefix end);
   void remember(const raft::Quorum& quorum);
 
-  ClusterState& cluster_;
+  MetadataTracker& cluster_;
   sim::Node& machine_;
   NodeId id_;
-  StorageClaims claims_{cluster_.checks, machine_.name()};
+  Subject replica_ = log_subject(raft::metadata_log_name, id_);
+  Check quorum_commit_{cluster_.checks, quorum_commit_durable_check};
+  Check votes_{cluster_.checks, votes_valid_check};
+  Check quorum_leader_{cluster_.checks, quorum_leader_valid_check};
+  Check metadata_state_{cluster_.checks, metadata_state_committed_check};
+  Check server_messages_{cluster_.checks, server_messages_valid_check};
+  Check durability_{cluster_.checks, durability_claims_true_check};
+  StorageClaims claims_{cluster_.checks, machine_.name(), id_};
   std::optional<Process> process_;
   // The promises that this node has made to others. They must survive its restarts.
   LeaderEpoch epoch_sent_{0};

@@ -8,7 +8,7 @@
 
 namespace squall::scenarios {
 
-void StaysAvailable::on_acked(const History& history, const AckedBatch& batch) {
+void StaysAvailable::on_acked(const PartitionHistory& partition, const AckedBatch& batch) {
   if (!possible_ || batch.sent < possible_since_) {
     if (!batch.probe) ++latencies_.excused;
     return;
@@ -16,12 +16,11 @@ void StaysAvailable::on_acked(const History& history, const AckedBatch& batch) {
   const Duration latency = batch.at - batch.sent;
   if (!batch.probe) latencies_.add(latency);
   if (!bounds_.latency_max) return;
-  count();
-  if (latency <= *bounds_.latency_max) return;
-  const PartitionHistory& partition = history.partition(batch.partition);
-  violated(batch.at, fmt::format("{} was acknowledged after {}, but at most {} is expected",
-                                 describe(partition, batch.client, batch.first_sequence, batch.base_offset), show(latency),
-                                 show(*bounds_.latency_max)));
+  check_.during(batch.sent, batch.at).expect(latency <= *bounds_.latency_max, "latency", partition.subject(), [&] {
+    return fmt::format("{} was acknowledged after {}, but at most {} is expected",
+                       describe(partition, batch.client, batch.first_sequence, batch.base_offset), show(latency),
+                       show(*bounds_.latency_max));
+  });
 }
 
 void StaysAvailable::sending(std::size_t workload, Instant at) {
@@ -42,11 +41,10 @@ void StaysAvailable::acknowledged(std::size_t workload, Instant at) {
   if (!possible_) return;
   longest_gap_ = std::max(longest_gap_, gap);
   if (!bounds_.unavailable_max) return;
-  count();
-  if (gap > *bounds_.unavailable_max) {
-    violated(at, fmt::format("workload {} got no acknowledgement for {}, but at most {} is expected", workload + 1, show(gap),
-                             show(*bounds_.unavailable_max)));
-  }
+  check_.at(at).expect(gap <= *bounds_.unavailable_max, "gap", {}, [&] {
+    return fmt::format("workload {} got no acknowledgement for {}, but at most {} is expected", workload + 1, show(gap),
+                       show(*bounds_.unavailable_max));
+  });
 }
 
 void StaysAvailable::possible(bool is, Instant at) {
@@ -62,10 +60,11 @@ void StaysAvailable::controlled(bool is, bool could, Instant at) {
     const Duration lasted = at - *uncontrolled_since_;
     const bool told = bounds_.controller_failover && longest_failover_ > *bounds_.controller_failover;
     longest_failover_ = std::max(longest_failover_, lasted);
-    if (is) count();
+    if (is) check_.at(at).pass("controller_failover", {});
     if (bounds_.controller_failover && !told && longest_failover_ > *bounds_.controller_failover) {
-      violated(at, fmt::format("there was no active controller for {}, but at most {} is expected", show(lasted),
-                               show(*bounds_.controller_failover)));
+      check_.at(at).fail("controller_failover", {},
+                         fmt::format("there was no active controller for {}, but at most {} is expected", show(lasted),
+                                     show(*bounds_.controller_failover)));
     }
   }
   if (is || !could) {
@@ -78,22 +77,21 @@ void StaysAvailable::controlled(bool is, bool could, Instant at) {
 void StaysAvailable::works(const PartitionHistory& partition, Instant at) {
   const Duration after = at - healed_at_.value_or(at);
   available_after_ = std::max(available_after_, after);
-  count();
-  if (bounds_.after_heal && after > *bounds_.after_heal) {
-    violated(at, fmt::format("{} became writable and readable only {} after the heal, but at most {} is expected",
-                             partition.name(), show(after), show(*bounds_.after_heal)));
-  }
+  const Duration bound = bounds_.after_heal.value_or(Duration::max());
+  check_.at(at).expect(after <= bound, "slow_recovery", partition.subject(), [&] {
+    return fmt::format("{} became writable and readable only {} after the heal, but at most {} is expected", partition.name(),
+                       show(after), show(bound));
+  });
 }
 
 void StaysAvailable::never_worked(const PartitionHistory& partition, Instant at) {
-  count();
-  violated(at, fmt::format("{} did not become writable and readable within {} after the heal", partition.name(),
-                           show(at - healed_at_.value_or(at))));
+  check_.at(at).fail("no_recovery", partition.subject(),
+                     fmt::format("{} did not become writable and readable within {} after the heal", partition.name(),
+                                 show(at - healed_at_.value_or(at))));
 }
 
-void StaysAvailable::stands_still(std::string_view client, std::string_view lacks, Instant at) {
-  count();
-  violated(at, fmt::format("{} makes no progress after the heal: {}", client, lacks));
+void StaysAvailable::stands_still(std::string_view client, std::string_view lacks, Instant at, const Subject& subject) {
+  check_.at(at).fail("no_progress", subject, fmt::format("{} makes no progress after the heal: {}", client, lacks));
 }
 
 }  // namespace squall::scenarios

@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "harness/model/observations.h"
 #include "harness/verdict/check.h"
 #include "harness/verdict/histogram.h"
 
@@ -36,12 +37,14 @@ struct Latencies {
   [[nodiscard]] Duration mean() const { return count == 0 ? Duration{} : sum / count; }
 };
 
-class StaysAvailable final : public Check {
- public:
-  explicit StaysAvailable(AvailabilityBounds bounds)
-      : Check("stays_available", "The cluster responds within the time bounds that the scenario sets."), bounds_{bounds} {}
+inline const CheckInfo stays_available_check{"stays_available", CheckKind::liveness, Listed::always,
+                                             "The cluster responds within the time bounds that the scenario sets."};
 
-  void on_acked(const History& history, const AckedBatch& batch) override;
+class StaysAvailable {
+ public:
+  StaysAvailable(CheckList& list, AvailabilityBounds bounds) : check_{list, stays_available_check}, bounds_{bounds} {}
+
+  void on_acked(const PartitionHistory& partition, const AckedBatch& batch);
   // The workload `workload` begins or ends to send.
   void sending(std::size_t workload, Instant at);
   void stopped(std::size_t workload, Instant at);
@@ -62,7 +65,7 @@ class StaysAvailable final : public Check {
   // It never did.
   void never_worked(const PartitionHistory& partition, Instant at);
   // A client had time enough after the heal. `lacks` is a clause: what shows that it does not go on.
-  void stands_still(std::string_view client, std::string_view lacks, Instant at);
+  void stands_still(std::string_view client, std::string_view lacks, Instant at, const Subject& subject = {});
 
   [[nodiscard]] const Latencies& latencies() const { return latencies_; }
   [[nodiscard]] Duration longest_gap() const { return longest_gap_; }
@@ -73,6 +76,7 @@ class StaysAvailable final : public Check {
   [[nodiscard]] bool lacked_quorum() const { return lacked_quorum_; }
 
  private:
+  Check check_;
   AvailabilityBounds bounds_;
   std::vector<std::optional<Instant>> last_ack_;  // by workload, while it sends
   std::optional<Instant> healed_at_;

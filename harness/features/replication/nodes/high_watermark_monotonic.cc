@@ -23,21 +23,21 @@ bool HighWatermarkMonotonic::may_lose(const Commits& commits, const Truncation& 
   return later != commits.peaks.begin() && offset < std::prev(later)->second;
 }
 
-void HighWatermarkMonotonic::fell(std::string_view node, std::string_view partition, Offset from, Offset to, Instant at) {
-  violated(at, fmt::format("the high watermark of {} on {} went from {} to {}", partition, node, from, to));
+void HighWatermarkMonotonic::fell(std::string_view node, std::string_view partition, Offset from, Offset to) const {
+  fail("decreased", log_subject(partition),
+       fmt::format("the high watermark of {} on {} went from {} to {}", partition, node, from, to));
 }
 
 void HighWatermarkMonotonic::truncated(std::uint32_t node, std::string_view node_name, std::string_view partition,
-                                       const Truncation& cut, Instant at) {
-  count();
+                                       const Truncation& cut) {
   const Offset left = std::min(cut.end, cut.high_watermark);
   Mark& mark = *place(node, partition, left).known;
   mark.offset = left;
   // What lay below the log start was deleted on purpose, and a compaction gap has no records to lose.
   const Offset gone_from = std::max(cut.end, cut.log_start);
-  if (std::max(gone_from, cut.gap_end) >= cut.high_watermark || may_lose(*mark.commits, cut, gone_from)) return;
-  violated(at, fmt::format("{} truncated {} to {}, but its high watermark was {}", node_name, partition, cut.end,
-                           cut.high_watermark));
+  expect(std::max(gone_from, cut.gap_end) >= cut.high_watermark || may_lose(*mark.commits, cut, gone_from), "truncated",
+         log_subject(partition, cut.server), "{} truncated {} to {}, but its high watermark was {}", node_name, partition,
+         cut.end, cut.high_watermark);
 }
 
 void HighWatermarkMonotonic::leader_started(std::string_view partition, LeaderEpoch epoch, Offset log_end) {

@@ -21,12 +21,16 @@ struct Truncation {
   std::int64_t excused_from = INT64_MAX;  // what lies from here on a fault may have cost
   Instant excused_until = end_of_time;    // offsets that were first committed after this time are guaranteed again
   Offset gap_end = no_offset;             // the offsets from `end` up to this one had no record
+  NodeId server = no_node;
 };
+
+inline const CheckInfo high_watermark_monotonic_check{
+    "high_watermark_monotonic", CheckKind::safety, Listed::with_inspector,
+    "A replica's high watermark never decreases, and no record below it is truncated."};
 
 class HighWatermarkMonotonic final : public Check {
  public:
-  HighWatermarkMonotonic()
-      : Check("high_watermark_monotonic", "A replica's high watermark never decreases, and no record below it is truncated.") {}
+  explicit HighWatermarkMonotonic(CheckList& checks) : Check{checks, high_watermark_monotonic_check} {}
 
   // Nodes are numbered. This is told with most requests.
   void moved(std::uint32_t node, std::string_view node_name, std::string_view partition, Offset to, Instant at) {
@@ -34,11 +38,10 @@ class HighWatermarkMonotonic final : public Check {
     auto& peaks = known->commits->peaks;
     if (peaks.empty() || to > peaks.back().second) peaks.emplace_back(at, to);
     if (first) return;
-    count();
-    if (to <= known->offset) fell(node_name, partition, known->offset, to, at);
+    to > known->offset ? pass("decreased", {}) : fell(node_name, partition, known->offset, to);
     known->offset = to;
   }
-  void truncated(std::uint32_t node, std::string_view node_name, std::string_view partition, const Truncation& cut, Instant at);
+  void truncated(std::uint32_t node, std::string_view node_name, std::string_view partition, const Truncation& cut);
   // A broker began to lead after its successor had. It may commit records of its own although every waiver has ended.
   void stale_leader_started(std::string_view partition) { commits_[std::string{partition}].had_stale_leader = true; }
   void leader_started(std::string_view partition, LeaderEpoch epoch, Offset log_end);
@@ -66,7 +69,7 @@ class HighWatermarkMonotonic final : public Check {
     bool first;
   };
   Place place(std::uint32_t node, std::string_view partition, Offset first);
-  void fell(std::string_view node, std::string_view partition, Offset from, Offset to, Instant at);
+  void fell(std::string_view node, std::string_view partition, Offset from, Offset to) const;
   [[nodiscard]] static bool may_lose(const Commits& commits, const Truncation& cut, Offset offset);
 
   std::vector<Marks> nodes_;

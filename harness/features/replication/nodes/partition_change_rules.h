@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "harness/targets/sim/observers/invariant_checks.h"
+#include "harness/features/replication/nodes/replication_invariants.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::scenarios {
@@ -27,6 +27,7 @@ struct PartitionTransition {
 
   // Whether the new leader was neither in the ISR nor in the ELR.
   [[nodiscard]] bool is_unclean_election() const;
+  [[nodiscard]] Subject subject() const { return {.topic = topic, .partition = index}; }
 };
 
 // Called with each committed state of a partition.
@@ -34,16 +35,16 @@ using PartitionListener =
     std::function<void(raft::PartitionKey key, std::string_view topic, const raft::PartitionImage& state, bool unclean)>;
 
 // The rules of both metadata modes.
-void check_transition(Invariant& check, const PartitionTransition& change, bool may_be_unclean);
+void check_transition(const Check& check, const PartitionTransition& change, bool may_be_unclean);
 // The further rules of KRaft. `before` and `after` are the images around the batch that holds the change.
-void check_kraft_transition(Invariant& check, const PartitionTransition& change, const raft::MetadataImage& before,
+void check_kraft_transition(const Check& check, const PartitionTransition& change, const raft::MetadataImage& before,
                             const raft::MetadataImage& after);
 // `broker` was fenced, began a controlled shutdown, registered again or was unregistered; `image` is the result.
-void check_broker_left(Invariant& check, NodeId broker, const raft::MetadataImage& image);
+void check_broker_left(const Check& check, NodeId broker, const raft::MetadataImage& image);
 // `broker` was unfenced, so it leads the offline partitions for which it is a candidate.
-void check_broker_unfenced(Invariant& check, NodeId broker, const raft::MetadataImage& image);
+void check_broker_unfenced(const Check& check, NodeId broker, const raft::MetadataImage& image);
 // `broker` has lost a log directory, so its replicas there neither lead nor count as in sync (KIP-858). As in Kafka, an
 // AlterPartition request in flight may add such a replica again, so directories that were offline `before` are exempt.
-void check_directory_failed(Invariant& check, const raft::BrokerImage& before, const raft::MetadataImage& image);
+void check_directory_failed(const Check& check, const raft::BrokerImage& before, const raft::MetadataImage& image);
 
 }  // namespace squall::scenarios

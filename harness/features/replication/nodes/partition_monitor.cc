@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "harness/features/quorum/nodes/quorum_invariants.h"
+#include "harness/features/storage/nodes/storage_invariants.h"
+
 namespace squall::scenarios {
 
 bool PartitionMonitor::Replica::once_had(LogPrefix prefix) const {
@@ -35,11 +38,12 @@ void PartitionMonitor::require_prefix(NodeId node, std::string_view role, LogPre
   // A leader cannot detect divergence in records that it has deleted, so only the length of such a prefix is required.
   const bool is_past_deleted_prefix = prefix.offset <= log_start_max_ && prefix.offset <= member.log.end;
   if (member.log.has(prefix) || is_past_deleted_prefix || (may_have_lost_it && member.once_had(prefix))) {
-    checks_.isr->pass();
+    isr_.pass("lacks_committed", subject(node));
     return;
   }
-  checks_.isr->require(false, "broker {} {} of {}, which is committed up to {} in epoch {}, but its log ends at {} in epoch {}",
-                       node, role, name_, prefix.offset, prefix.epoch, member.log.end, member.log.whole().epoch);
+  isr_.expect(false, "lacks_committed", subject(node),
+              "broker {} {} of {}, which is committed up to {} in epoch {}, but its log ends at {} in epoch {}", node, role,
+              name_, prefix.offset, prefix.epoch, member.log.end, member.log.whole().epoch);
 }
 
 // ---- the controller ----
@@ -67,8 +71,9 @@ void PartitionMonitor::committed(const raft::PartitionImage& state, bool unclean
 
 void PartitionMonitor::loaded(NodeId node, LogShape log) {
   Replica& opened = replica(node);
-  checks_.durability->require(log.end >= opened.flushed, "broker {} had flushed {} up to {}, but recovered it only up to {}",
-                              node, name_, opened.flushed, log.end);
+  Check{isr_.list(), durability_claims_true_check}.expect(log.end >= opened.flushed, "flushed_lost", subject(node),
+                                                          "broker {} had flushed {} up to {}, but recovered it only up to {}",
+                                                          node, name_, opened.flushed, log.end);
   if (!log.has(opened.log.whole())) opened.lost.push_back(std::move(opened.log));
   opened.flushed = Offset{0};
   opened.leads = no_epoch;
@@ -95,14 +100,14 @@ void PartitionMonitor::log_start_moved(NodeId node, Offset start) {
 void PartitionMonitor::leader_appended(NodeId node, LeaderEpoch epoch, const BatchHeader& batch,
                                        std::vector<std::uint64_t> records) {
   LogShape& log = replica(node).log;
-  checks_.divergence->require(batch.epoch == epoch && log.whole().epoch <= epoch,
-                              "broker {} leads {} in epoch {}, but appended a batch of epoch {} after one of epoch {}", node,
-                              name_, epoch, batch.epoch, log.whole().epoch);
+  divergence_.expect(batch.epoch == epoch && log.whole().epoch <= epoch, "wrong_epoch", subject(node),
+                     "broker {} leads {} in epoch {}, but appended a batch of epoch {} after one of epoch {}", node, name_,
+                     epoch, batch.epoch, log.whole().epoch);
   EpochHistory* history = history_of(batch.epoch);
   if (history == nullptr) history = &epochs_.emplace_back(EpochHistory{.epoch = batch.epoch, .previous = log.whole().epoch});
   if (!history->batches.empty() && history->batches.back().base >= batch.base) {
-    checks_.divergence->require(state_.replicas.size() < 2, "broker {} wrote offset {} of {} twice in leader epoch {}", node,
-                                batch.base, name_, batch.epoch);
+    divergence_.expect(state_.replicas.size() < 2, "offset_written_twice", subject(node),
+                       "broker {} wrote offset {} of {} twice in leader epoch {}", node, batch.base, name_, batch.epoch);
     std::erase_if(history->batches, [&](const EpochHistory::Batch& one) { return one.base >= batch.base; });
   }
   history->batches.push_back({batch.base, batch.crc});
@@ -127,9 +132,9 @@ bool PartitionMonitor::is_cleaned_copy(const EpochHistory& history, const BatchH
 void PartitionMonitor::follower_appended(NodeId node, const BatchHeader& batch, std::span<const std::uint64_t> records) {
   LogShape& log = replica(node).log;
   if (batch.base > log.end) {
-    checks_.divergence->require(is_compacted_ && batch.base <= high_watermark_max_,
-                                "broker {} skipped the offsets {} to {} of {}, which no cleaner can have removed", node,
-                                log.end, batch.base - 1, name_);
+    divergence_.expect(is_compacted_ && batch.base <= high_watermark_max_, "offsets_skipped", subject(node),
+                       "broker {} skipped the offsets {} to {} of {}, which no cleaner can have removed", node, log.end,
+                       batch.base - 1, name_);
   }
   const LeaderEpoch tail = batch.base > log.end ? no_epoch : log.whole().epoch;
   log.append(batch);
@@ -139,17 +144,17 @@ void PartitionMonitor::follower_appended(NodeId node, const BatchHeader& batch, 
   const auto original = batches.back().base == batch.base
                             ? batches.end() - 1
                             : std::ranges::lower_bound(batches, batch.base, {}, &EpochHistory::Batch::base);
-  checks_.divergence->require(
+  divergence_.expect(
       original == batches.end() ||
           (original->base == batch.base && (original->crc == batch.crc || is_cleaned_copy(*history, batch, records))),
-      "broker {} appended a batch at offset {} of {} that the leader of epoch {} did not write", node, batch.base, name_,
-      batch.epoch);
+      "foreign_batch", subject(node), "broker {} appended a batch at offset {} of {} that the leader of epoch {} did not write",
+      node, batch.base, name_, batch.epoch);
   // A leader cannot detect divergence in records that it has deleted.
   const LeaderEpoch expected = original == batches.begin() ? history->previous : batch.epoch;
   if (tail == no_epoch || expected == no_epoch || batch.base <= log_start_max_) return;
-  checks_.divergence->require(
-      tail == expected, "broker {} appended offset {} of {} after a record of epoch {}, but the leader wrote it after epoch {}",
-      node, batch.base, name_, tail, expected);
+  divergence_.expect(tail == expected, "wrong_predecessor", subject(node),
+                     "broker {} appended offset {} of {} after a record of epoch {}, but the leader wrote it after epoch {}",
+                     node, batch.base, name_, tail, expected);
 }
 
 void PartitionMonitor::truncating(NodeId node, LeaderEpoch epoch, Offset end) {
@@ -159,12 +164,13 @@ void PartitionMonitor::truncating(NodeId node, LeaderEpoch epoch, Offset end) {
     const Replica* leader = leader_of(epoch);
     const bool shared = leader != nullptr && first_removed.epoch != no_epoch && first_removed.offset > leader->log.start &&
                         leader->log.epoch_before(first_removed.offset) == first_removed.epoch;
-    checks_.divergence->require(!shared, "broker {} truncates {} to {}, but its leader in epoch {} has the same record there",
-                                node, name_, end, epoch);
+    divergence_.expect(!shared, "shared_truncated", subject(node),
+                       "broker {} truncates {} to {}, but its leader in epoch {} has the same record there", node, name_, end,
+                       epoch);
     const bool loses_committed = epoch >= std::max(committed_in_, tracked_from_) && follower.log.has(committed_) &&
                                  !follower.log.contradicts(committed_) && std::max(end, log_start_max_) < committed_.offset;
-    checks_.isr->require(!loses_committed, "broker {} truncates {} to {}, but it is committed up to {}", node, name_, end,
-                         committed_.offset);
+    isr_.expect(!loses_committed, "committed_truncated", subject(node),
+                "broker {} truncates {} to {}, but it is committed up to {}", node, name_, end, committed_.offset);
   }
   follower.flushed = Offset{0};
   follower.log.truncate(end);
@@ -216,17 +222,17 @@ void PartitionMonitor::check_view(const LeaderView& leader) const {
   if (state_.replicas.empty() || !rules_.has_exact_partition_epochs || leader.partition_epoch < state_.partition_epoch) return;
   const bool is_committed = leader.partition_epoch == state_.partition_epoch && leader.node == state_.leader &&
                             std::ranges::is_permutation(leader.in_sync, state_.in_sync_replicas);
-  checks_.isr->require(is_committed,
-                       "broker {} leads {} with an ISR of {} in partition epoch {}, but the controller has committed leader {} "
-                       "and an ISR of {} in partition epoch {}",
-                       leader.node, name_, leader.in_sync.size(), leader.partition_epoch, state_.leader,
-                       state_.in_sync_replicas.size(), state_.partition_epoch);
+  isr_.expect(is_committed, "uncommitted_isr", subject(leader.node),
+              "broker {} leads {} with an ISR of {} in partition epoch {}, but the controller has committed leader {} "
+              "and an ISR of {} in partition epoch {}",
+              leader.node, name_, leader.in_sync.size(), leader.partition_epoch, state_.leader, state_.in_sync_replicas.size(),
+              state_.partition_epoch);
 }
 
 void PartitionMonitor::check_min_in_sync(const LeaderView& leader, Offset end) const {
-  checks_.isr->require(leader.in_sync.size() >= leader.min_in_sync,
-                       "broker {} commits {} up to {} with an ISR of {}, but min.insync.replicas is {}", leader.node, name_,
-                       end, leader.in_sync.size(), leader.min_in_sync);
+  isr_.expect(leader.in_sync.size() >= leader.min_in_sync, "below_min_isr", subject(leader.node),
+              "broker {} commits {} up to {} with an ISR of {}, but min.insync.replicas is {}", leader.node, name_, end,
+              leader.in_sync.size(), leader.min_in_sync);
 }
 
 void PartitionMonitor::leads(const LeaderView& leader, Offset high_watermark) {
@@ -247,19 +253,20 @@ void PartitionMonitor::leads(const LeaderView& leader, Offset high_watermark) {
 void PartitionMonitor::follows(NodeId node, LeaderEpoch epoch, Offset high_watermark) {
   Replica& follower = replica(node);
   follower.leads = no_epoch;
-  checks_.isr->require(high_watermark <= high_watermark_max_,
-                       "broker {} follows {} in epoch {} with the high watermark {}, but no leader has committed more than {}",
-                       node, name_, epoch, high_watermark, high_watermark_max_);
+  isr_.expect(high_watermark <= high_watermark_max_, "follower_ahead", subject(node),
+              "broker {} follows {} in epoch {} with the high watermark {}, but no leader has committed more than {}", node,
+              name_, epoch, high_watermark, high_watermark_max_);
 }
 
 void PartitionMonitor::fetch_counted(NodeId leader, LeaderEpoch epoch, const broker::ObservedFetch& fetch) {
-  checks_.server_messages->require(fetch.leader_epoch == epoch,
-                                   "broker {} leads {} in epoch {}, but counted a fetch of broker {} for epoch {}", leader,
-                                   name_, epoch, fetch.replica, fetch.leader_epoch);
+  Check{isr_.list(), server_messages_valid_check}.expect(
+      fetch.leader_epoch == epoch, "fetch_leader_epoch", subject(leader),
+      "broker {} leads {} in epoch {}, but counted a fetch of broker {} for epoch {}", leader, name_, epoch, fetch.replica,
+      fetch.leader_epoch);
   if (fetch.offset <= fetch.log_start) return;  // the follower has no records
   const LeaderEpoch own = replica(leader).log.prefix(fetch.offset).epoch;
-  checks_.divergence->require(
-      fetch.last_fetched_epoch != no_epoch && fetch.last_fetched_epoch >= own,
+  divergence_.expect(
+      fetch.last_fetched_epoch != no_epoch && fetch.last_fetched_epoch >= own, "diverged_fetch_counted", subject(leader),
       "broker {} counted a fetch of broker {} for {} from offset {} after epoch {}, but its own log has epoch {} there", leader,
       fetch.replica, name_, fetch.offset, fetch.last_fetched_epoch, own);
 }
@@ -280,10 +287,9 @@ void PartitionMonitor::high_watermark_advanced(const LeaderView& leader, Offset 
 
 void PartitionMonitor::acknowledging(const LeaderView& leader, Offset high_watermark, LeaderEpoch epoch, Offset end) {
   const LogShape& log = replica(leader.node).log;
-  checks_.isr->require(
-      end <= log.end && log.prefix(end).epoch <= epoch,
-      "broker {} acknowledges {} up to {} with acks=all, but no longer has the records that it appended in epoch {}",
-      leader.node, name_, end, epoch);
+  isr_.expect(end <= log.end && log.prefix(end).epoch <= epoch, "acknowledged_missing", subject(leader.node),
+              "broker {} acknowledges {} up to {} with acks=all, but no longer has the records that it appended in epoch {}",
+              leader.node, name_, end, epoch);
   if (end <= high_watermark) return check_min_in_sync(leader, end);
   // A leader that is storing a new epoch has not moved its log's high watermark yet.
   high_watermark_advanced(leader, end);

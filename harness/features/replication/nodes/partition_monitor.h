@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "broker/node/node_observer.h"
+#include "harness/features/replication/nodes/replication_invariants.h"
 #include "harness/model/logs/log_shape.h"
-#include "harness/targets/sim/observers/invariant_checks.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::scenarios {
@@ -39,8 +39,14 @@ struct LeaderView {
 class PartitionMonitor {
  public:
   // `rules` outlives the monitor.
-  PartitionMonitor(const InvariantChecks& checks, const ReplicationRules& rules, std::string name)
-      : checks_{checks}, rules_{rules}, name_{std::move(name)} {}
+  PartitionMonitor(CheckList& checks, const ReplicationRules& rules, std::string name)
+      : isr_{checks, isr_has_committed_check}, rules_{rules}, name_{std::move(name)} {}
+  PartitionMonitor(const PartitionMonitor&) = delete;
+  PartitionMonitor& operator=(const PartitionMonitor&) = delete;
+
+  [[nodiscard]] Subject subject(NodeId node) const {
+    return {.topic = partition_.topic, .partition = partition_.partition, .server = node};
+  }
 
   // ---- the controller ----
   // The controller has committed `state`, with an unclean election if `unclean`.
@@ -141,9 +147,11 @@ class PartitionMonitor {
   void check_min_in_sync(const LeaderView& leader, Offset end) const;
   void restart_from(LeaderEpoch epoch);
 
-  const InvariantChecks& checks_;
+  Check isr_;
+  Check divergence_{isr_.list(), logs_never_diverge_check};
   const ReplicationRules& rules_;
   std::string name_;
+  Subject partition_ = log_subject(name_);
   raft::PartitionImage state_;  // has no replicas until the controller has committed something
   std::vector<Replica> replicas_;
   std::vector<EpochHistory> epochs_;

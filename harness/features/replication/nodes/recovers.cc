@@ -47,7 +47,7 @@ void Recovers::begin(const raft::MetadataImage& image) {
       if (is_waited_for(partition)) partitions_.emplace(name, static_cast<std::int32_t>(index));
     }
   }
-  count(partitions_.size() + brokers_.size());
+  pass("", {}, partitions_.size() + brokers_.size());
 }
 
 void Recovers::exempt(const std::set<std::string, std::less<>>& logs) {
@@ -87,27 +87,24 @@ std::string Recovers::stuck(const PartitionName& name) const {
 void Recovers::out_of_time(Instant at, std::string_view remark) {
   if (!healed_at_ || recovered()) return;
   const std::string after = show_quantity((at - *healed_at_).count(), Unit::duration);
-  if (!began_) return violated(at, fmt::format("{} after the heal no node has any metadata", after));
+  if (!began_) return fail("no_metadata", {}, fmt::format("{} after the heal no node has any metadata", after));
   for (const NodeId id : brokers_) {
     const raft::BrokerImage* known = seen_->brokers.get(id);
-    violated(at, fmt::format("{} after the heal broker {} is {}", after, id,
-                             known == nullptr ? "not registered"
-                             : known->fenced  ? "still fenced"
-                                              : "in controlled shutdown"));
+    fail("broker_inactive", {.server = id},
+         fmt::format("{} after the heal broker {} is {}", after, id,
+                     known == nullptr ? "not registered"
+                     : known->fenced  ? "still fenced"
+                                      : "in controlled shutdown"));
   }
   if (partitions_.empty()) return;
   const std::string others = partitions_.size() == 1 ? "" : fmt::format(" ({} partitions in total)", partitions_.size());
-  violated(at, fmt::format("{} after the heal {}{}{}", after, stuck(*partitions_.begin()), others, remark));
+  fail("isr_incomplete", {.topic = partitions_.begin()->first, .partition = partitions_.begin()->second},
+       fmt::format("{} after the heal {}{}{}", after, stuck(*partitions_.begin()), others, remark));
 }
 
 void Recovers::does_not_serve(NodeId broker, Instant at) {
-  count();
-  violated(at, fmt::format("{} after the heal broker {} is not serving yet", show(at - healed_at_.value_or(at)), broker));
-}
-
-void Recovers::lags(std::string_view node, Offset end, Offset others, Instant at) {
-  count();
-  violated(at, fmt::format("{} has replayed the metadata up to {}, others up to {}", node, end, others));
+  fail("not_serving", {.server = broker},
+       fmt::format("{} after the heal broker {} is not serving yet", show(at - healed_at_.value_or(at)), broker));
 }
 
 }  // namespace squall::scenarios

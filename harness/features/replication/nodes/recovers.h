@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/types.h"
-#include "harness/verdict/check.h"
+#include "harness/features/replication/nodes/replication_invariants.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::scenarios {
@@ -20,8 +20,7 @@ class Recovers final : public Check {
  public:
   using Image = std::shared_ptr<const raft::MetadataImage>;
 
-  Recovers()
-      : Check("recovers", "After the heal, every partition gets a leader and its full ISR, and every broker is unfenced.") {}
+  explicit Recovers(CheckList& checks) : Check{checks, recovers_check} {}
 
   // Everything is healed. Partitions with a replica on one of `damaged` are not waited for. Those with a replica on one of
   // `removed` need a leader and every other replica in the ISR, unless only removed brokers were in sync.
@@ -39,8 +38,6 @@ class Recovers final : public Check {
   void out_of_time(Instant at, std::string_view remark = {});
   // The bound has passed, and the process of this broker has not come to serve.
   void does_not_serve(NodeId broker, Instant at);
-  // `node` did not follow the metadata up to where others have it.
-  void lags(std::string_view node, Offset end, Offset others, Instant at);
 
  private:
   using PartitionName = std::pair<std::string, std::int32_t>;

@@ -5,7 +5,8 @@
 #include <optional>
 #include <string_view>
 
-#include "harness/targets/sim/observers/invariant_checks.h"
+#include "harness/features/storage/nodes/storage_invariants.h"
+#include "harness/model/invariant_scope.h"
 
 namespace squall::scenarios {
 
@@ -17,13 +18,14 @@ struct AppendedLog {
   Offset recovery_point;
   Offset end;
   Instant now;  // on the simulator's clock
+  NodeId server = no_node;
 };
 
 class FlushTimerMonitor {
  public:
   // `scope` outlives the monitor.
-  FlushTimerMonitor(const InvariantChecks& checks, const InvariantScope& scope, std::int64_t flush_ms)
-      : check_{checks.durability}, scope_{&scope}, flush_ms_{flush_ms} {}
+  FlushTimerMonitor(CheckList& checks, const InvariantScope& scope, std::int64_t flush_ms)
+      : check_{checks, durability_claims_true_check}, scope_{&scope}, flush_ms_{flush_ms} {}
 
   void appended(const AppendedLog& log);
   void truncated() { pending_.reset(); }
@@ -34,7 +36,7 @@ class FlushTimerMonitor {
     Instant at;
   };
 
-  Invariant* check_;
+  Check check_;
   const InvariantScope* scope_;
   std::optional<std::int64_t> flush_ms_;  // empty once it has changed, because a timer may still run with the old value
   std::optional<Append> pending_;

@@ -2,11 +2,12 @@
 
 namespace squall::scenarios {
 
-void check_producer_state(Invariant& check, const StoredProducers& stored, const log::ProducerStateManager& state) {
+void check_producer_state(const Check& check, const StoredProducers& stored, const log::ProducerStateManager& state) {
+  const Subject replica = replica_at(stored.path, stored.server);
   for (const auto& [producer, batch] : stored.last_batches) {
-    check.require(state.find(producer) != nullptr || stored.may_have_expired || batch.last_offset < stored.start,
-                  "{} has a batch of producer {} at offset {} of {}, but no state for that producer", stored.node, producer,
-                  batch.last_offset, stored.path);
+    check.expect(state.find(producer) != nullptr || stored.may_have_expired || batch.last_offset < stored.start,
+                 "state_missing", replica, "{} has a batch of producer {} at offset {} of {}, but no state for that producer",
+                 stored.node, producer, batch.last_offset, stored.path);
   }
   for (const auto& [producer, entry] : state.producers()) {
     const SequencedBatch known{entry.producer_epoch, entry.last_sequence(), entry.last_offset()};
@@ -15,8 +16,9 @@ void check_producer_state(Invariant& check, const StoredProducers& stored, const
     // The cleaner keeps only a producer's last batch, and a truncation may remove that one.
     const bool is_compacted_away =
         stored.is_compacted_away(known.last_offset) && (!is_stored || batch->second.last_offset < known.last_offset);
-    check.require(
+    check.expect(
         entry.batches().empty() || is_compacted_away || (is_stored ? known == batch->second : known.last_offset < stored.start),
+        "state_differs", replica,
         "{} has epoch {} and sequence {} at offset {} as the state of producer {}, but that is not its last batch in {}",
         stored.node, known.epoch, known.last_sequence, known.last_offset, producer, stored.path);
   }

@@ -5,8 +5,8 @@
 #include <functional>
 #include <string_view>
 
+#include "harness/features/storage/nodes/storage_invariants.h"
 #include "harness/model/logs/stored_log.h"
-#include "harness/targets/sim/observers/invariant_checks.h"
 #include "log/producers/producer_state.h"
 
 namespace squall::scenarios {
@@ -19,8 +19,9 @@ struct StoredProducers {
   bool may_have_expired = false;
   // Whether compaction has removed the batch at this offset.
   std::function<bool(Offset)> is_compacted_away = [](Offset) { return false; };
+  NodeId server = no_node;
 };
 
-void check_producer_state(Invariant& check, const StoredProducers& stored, const log::ProducerStateManager& state);
+void check_producer_state(const Check& check, const StoredProducers& stored, const log::ProducerStateManager& state);
 
 }  // namespace squall::scenarios

@@ -44,15 +44,17 @@ LogStartMove without_excess_segments(const StoredLog& files, const log::LogConfi
 
 }  // namespace
 
-void check_expiry(Invariant& check, const StoredLog& files, const log::LogConfig& config, const LogStartMove& expiry) {
-  check.require(expiry.to <= expiry.high_watermark, "{} deletes the records of {} below {}, but its high watermark is {}",
-                expiry.node, files.path(), expiry.to, expiry.high_watermark);
+void check_expiry(const Check& check, const StoredLog& files, const log::LogConfig& config, const LogStartMove& expiry) {
+  const Subject replica = replica_at(files.path(), expiry.server);
+  check.expect(expiry.to <= expiry.high_watermark, "uncommitted_deleted", replica,
+               "{} deletes the records of {} below {}, but its high watermark is {}", expiry.node, files.path(), expiry.to,
+               expiry.high_watermark);
   const bool is_large = config.retention_bytes >= 0 && segment_bytes_from(files, expiry.to) >= config.retention_bytes;
   const bool is_old = !is_large && config.retention_ms >= 0 &&
                       are_batches_expired(files, without_excess_segments(files, config, expiry), config.retention_ms);
-  check.require(config.cleanup_delete && (is_large || is_old),
-                "{} deletes the records of {} from {} to {}, which retention.ms={} and retention.bytes={} keep", expiry.node,
-                files.path(), expiry.from, expiry.to - 1, config.retention_ms, config.retention_bytes);
+  check.expect(config.cleanup_delete && (is_large || is_old), "retained_deleted", replica,
+               "{} deletes the records of {} from {} to {}, which retention.ms={} and retention.bytes={} keep", expiry.node,
+               files.path(), expiry.from, expiry.to - 1, config.retention_ms, config.retention_bytes);
 }
 
 }  // namespace squall::scenarios

@@ -5,8 +5,8 @@
 #include <optional>
 #include <string_view>
 
+#include "harness/features/storage/nodes/storage_invariants.h"
 #include "harness/model/logs/stored_log.h"
-#include "harness/targets/sim/observers/invariant_checks.h"
 #include "log/log_config.h"
 
 namespace squall::scenarios {
@@ -18,8 +18,9 @@ struct LogStartMove {
   Offset to;
   Offset high_watermark;
   std::optional<std::int64_t> now_ms;  // on the node's wall clock; empty if that may have been set back
+  NodeId server = no_node;
 };
 
-void check_expiry(Invariant& check, const StoredLog& files, const log::LogConfig& config, const LogStartMove& expiry);
+void check_expiry(const Check& check, const StoredLog& files, const log::LogConfig& config, const LogStartMove& expiry);
 
 }  // namespace squall::scenarios

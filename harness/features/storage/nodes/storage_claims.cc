@@ -11,21 +11,22 @@ namespace squall::scenarios {
 
 void StorageClaims::flushed(StoredLog& log, Offset end, std::string_view claim) const {
   const bool durable = log.is_durable(end);
-  check_.require(durable, "{} has {} durable up to {}, but {} requires {}", node_, log.path(), log.durable_end(), claim, end);
+  check_.expect(durable, "flush_not_durable", of_log(log.path()), "{} has {} durable up to {}, but {} requires {}", node_,
+                log.path(), log.durable_end(), claim, end);
 }
 
 void StorageClaims::relies_on(sim::Disk& disk, const std::string& path, std::string_view moment) const {
   const sim::InodeRef file = disk.names().find(path);
-  check_.require(file == nullptr || file->image.size() == 0 || is_durable_file(disk, path), "{} {}, but {} is not durable",
-                 node_, moment, path);
+  check_.expect(file == nullptr || file->image.size() == 0 || is_durable_file(disk, path), "file_not_durable", of_file(path),
+                "{} {}, but {} is not durable", node_, moment, path);
 }
 
 void StorageClaims::renaming(sim::Disk& disk, const std::string& from, const std::string& to) const {
   const sim::InodeRef file = disk.names().find(from);
   if (file == nullptr || file->is_directory || to.ends_with(log::deleted_suffix)) return;
   if (to.contains(fmt::format("/{}/replaced-", raft::metadata_log_name))) return;  // nothing reads these files again
-  check_.require(file->image.durable_size() == file->image.size(), "{} renamed {} to {} before its content was durable", node_,
-                 from, to);
+  check_.expect(file->image.durable_size() == file->image.size(), "renamed_unsynced", of_file(to),
+                "{} renamed {} to {} before its content was durable", node_, from, to);
   if (!to.ends_with(raft::bootstrap_file_name)) return;
   // This file marks the directory as formatted.
   const std::string metadata = raft::metadata_log_path(log::parent_of(to));
@@ -35,20 +36,22 @@ void StorageClaims::renaming(sim::Disk& disk, const std::string& from, const std
 }
 
 void StorageClaims::removed(sim::Disk& disk, const std::string& path) const {
-  check_.require(disk.names().is_durable(path), "{} removed {}, but a power cut could bring it back", node_, path);
+  check_.expect(disk.names().is_durable(path), "removal_not_durable", of_file(path),
+                "{} removed {}, but a power cut could bring it back", node_, path);
 }
 
 void StorageClaims::epoch_written(const StoredLog& log, LeaderEpoch epoch) const {
   relies_on(log.disk(), fmt::format("{}/{}", log.path(), log::partition_metadata_name), "appended a record");
   relies_on(log.disk(), fmt::format("{}/{}", log::parent_of(log.path()), log::meta_properties_name), "appended a record");
   const auto text = durable_content(log.disk(), fmt::format("{}/{}", log.path(), log::epoch_checkpoint_name));
-  check_.require(text && text->contains(fmt::format("\n{} ", epoch)),
-                 "{} appended a record of epoch {} to {} before that epoch was durable in the checkpoint", node_, epoch,
-                 log.path());
+  check_.expect(text && text->contains(fmt::format("\n{} ", epoch)), "epoch_not_durable", of_log(log.path()),
+                "{} appended a record of epoch {} to {} before that epoch was durable in the checkpoint", node_, epoch,
+                log.path());
 }
 
 void StorageClaims::truncated(const StoredLog& log, Offset end) const {
-  check_.require(log.are_removals_durable(), "{} truncated {} to {}, but a power cut could undo that", node_, log.path(), end);
+  check_.expect(log.are_removals_durable(), "truncation_not_durable", of_log(log.path()),
+                "{} truncated {} to {}, but a power cut could undo that", node_, log.path(), end);
   const std::string directory = log::parent_of(log.path());
   const auto partition = log::parse_directory_name(std::string_view{log.path()}.substr(directory.size() + 1));
   if (!partition) return;
@@ -61,15 +64,16 @@ void StorageClaims::truncated(const StoredLog& log, Offset end) const {
     if (line == std::string_view::npos) return;
     text.remove_prefix(line + key.size());
     const Offset stored{log::parse_number<std::int64_t>(text.substr(0, text.find('\n'))).value_or(0)};
-    check_.require(stored <= end, "{} truncated {} to {}, but its checkpoint still has the {} {}", node_, log.path(), end, what,
-                   stored);
+    check_.expect(stored <= end, "checkpoint_past_end", of_log(log.path()),
+                  "{} truncated {} to {}, but its checkpoint still has the {} {}", node_, log.path(), end, what, stored);
   };
   check(log::recovery_point_checkpoint_name, "recovery point");
   check(log::log_start_checkpoint_name, "log start");
 }
 
 void StorageClaims::recovered(sim::Disk& disk, const std::string& path, bool has_truncated) const {
-  check_.require(disk.names().is_durable(path), "{} recovered {}, but a power cut could remove it", node_, path);
+  check_.expect(disk.names().is_durable(path), "directory_not_durable", of_log(path),
+                "{} recovered {}, but a power cut could remove it", node_, path);
   if (!has_truncated) return;
   // Either the last segment was truncated, or whole segments after it were deleted.
   std::string last;
@@ -79,8 +83,8 @@ void StorageClaims::recovered(sim::Disk& disk, const std::string& path, bool has
     if (name.ends_with(".log.deleted")) deleted = name.substr(0, name.size() - log::deleted_suffix.size());
   }
   if (deleted > last) return removed(disk, fmt::format("{}/{}", path, deleted));
-  check_.require(last.empty() || disk.names().find(fmt::format("{}/{}", path, last))->image.is_synced(),
-                 "{} removed the torn end of {}, but a power cut could undo that", node_, path);
+  check_.expect(last.empty() || disk.names().find(fmt::format("{}/{}", path, last))->image.is_synced(), "torn_end_not_durable",
+                of_log(path), "{} removed the torn end of {}, but a power cut could undo that", node_, path);
 }
 
 // An earlier process may have died between a truncation and its sync.
@@ -91,26 +95,28 @@ void StorageClaims::starts_using(sim::Disk& disk, const std::string& path) const
   }
   if (last.empty()) return;
   const sim::InodeRef file = disk.names().find(fmt::format("{}/{}", path, last));
-  check_.require(file->rewrites == 0 || file->image.is_synced(),
-                 "{} uses the recovered log {}, but a power cut could still change its last segment", node_, path);
+  check_.expect(file->rewrites == 0 || file->image.is_synced(), "last_segment_unsynced", of_log(path),
+                "{} uses the recovered log {}, but a power cut could still change its last segment", node_, path);
 }
 
 void StorageClaims::reported_diverged_copies(std::string_view partition, std::size_t copies, Offset to) {
-  check_.require(copies > 1, "{} reports diverged copies of {}, but has {}", node_, partition, copies);
+  check_.expect(copies > 1, "false_diverged_copies", of_log(partition), "{} reports diverged copies of {}, but has {}", node_,
+                partition, copies);
   diverged_.emplace(partition, to);
 }
 
 void StorageClaims::reported_unknown_loss(std::string_view partition, bool lacks_directory) {
   if (lacks_directory) unknown_losses_.emplace(partition);
-  check_.require(unknown_losses_.contains(partition), "{} reports a loss of unknown extent in {}, but has all its directories",
-                 node_, partition);
+  check_.expect(unknown_losses_.contains(partition), "false_unknown_loss", of_log(partition),
+                "{} reports a loss of unknown extent in {}, but has all its directories", node_, partition);
 }
 
 void StorageClaims::reported_damage(std::string_view partition, std::string_view reason, Offset to) const {
   if (reason == "end-missing" && diverged_.contains({std::string{partition}, to})) return;
   // The leader has told the node the extent since.
   if ((reason == "directory-missing" || reason == "end-missing") && unknown_losses_.contains(partition)) return;
-  check_.require(false, "{} reports damage to {} ({}), but no fault has destroyed durable data", node_, partition, reason);
+  check_.expect(false, "false_damage_report", of_log(partition),
+                "{} reports damage to {} ({}), but no fault has destroyed durable data", node_, partition, reason);
 }
 
 void StorageClaims::opened(const StoredLog& log) const {
@@ -118,8 +124,8 @@ void StorageClaims::opened(const StoredLog& log) const {
   const sim::NameTree& names = log.disk().names();
   // The creation of a log syncs the marker's directory before the first record is written.
   const bool is_created = names.find(log.path()) != nullptr && names.is_durable(log.path());
-  check_.require(names.find(marker) == nullptr && (!is_created || names.is_durable(marker)),
-                 "{} uses {}, but a power cut could leave the clean-shutdown marker in place", node_, log.path());
+  check_.expect(names.find(marker) == nullptr && (!is_created || names.is_durable(marker)), "marker_left", of_log(log.path()),
+                "{} uses {}, but a power cut could leave the clean-shutdown marker in place", node_, log.path());
 }
 
 // The next start trusts the segments without reading them, and goes on from the last indexes and the last producer snapshot.

@@ -7,15 +7,16 @@
 #include <string_view>
 #include <utility>
 
+#include "harness/features/storage/nodes/storage_invariants.h"
 #include "harness/model/logs/stored_log.h"
-#include "harness/targets/sim/observers/invariant_checks.h"
 
 namespace squall::scenarios {
 
 class StorageClaims {
  public:
   // `node` outlives this object.
-  StorageClaims(const InvariantChecks& checks, std::string_view node) : check_{*checks.durability}, node_{node} {}
+  StorageClaims(CheckList& checks, std::string_view node, NodeId server = no_node)
+      : check_{checks, durability_claims_true_check}, node_{node}, server_{server} {}
 
   // The node treats the records below `end` as durable. `claim` says why, as in "its recovery point".
   void flushed(StoredLog& log, Offset end, std::string_view claim) const;
@@ -50,8 +51,14 @@ class StorageClaims {
                const std::function<bool(std::string_view log)>& was_damaged = nullptr) const;
 
  private:
-  Invariant& check_;
+  [[nodiscard]] Subject of_log(std::string_view path) const { return replica_at(path, server_); }
+  [[nodiscard]] Subject of_file(std::string_view path) const {
+    return {.server = server_, .node = server_ == no_node ? node_ : "", .item = path};
+  }
+
+  Check check_;
   std::string_view node_;
+  NodeId server_;
   std::set<std::pair<std::string, Offset>> diverged_;  // the partition and `to`
   std::set<std::string, std::less<>> unknown_losses_;
 };

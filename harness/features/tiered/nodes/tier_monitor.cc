@@ -6,7 +6,8 @@
 
 #include "base/config_text.h"
 #include "broker/tiered/segment_layout.h"
-#include "harness/targets/sim/observers/cluster_state.h"
+#include "harness/features/quorum/nodes/committed_metadata.h"
+#include "harness/features/replication/nodes/partition_monitor.h"
 #include "log/files.h"
 #include "protocol/compression.h"
 #include "protocol/record.h"
@@ -23,6 +24,11 @@ bool is_finished_copy(const broker::RemoteSegmentRef& segment) {
   return segment != nullptr && segment->state == broker::RemoteSegmentState::copy_finished;
 }
 
+Subject tiered_subject(const TieredReplica& replica) {
+  const std::string_view path = replica.files.path();
+  return log_subject(path.substr(path.rfind('/') + 1));
+}
+
 // The size and timestamp of the leader's batch at `offset`, from either tier.
 std::optional<RemoteBatch> batch_in_either_tier(const TieredReplica& leader, const RemoteCopies& copies, Offset offset) {
   if (offset < leader.local_start) {
@@ -35,8 +41,12 @@ std::optional<RemoteBatch> batch_in_either_tier(const TieredReplica& leader, con
 
 }  // namespace
 
-TierMonitor::TierMonitor(ClusterState& cluster, sim::ObjectStore& store, LeaderVisitor for_each_leader)
-    : cluster_{cluster}, store_{store}, for_each_leader_{std::move(for_each_leader)} {
+TierMonitor::TierMonitor(CheckList& checks, TieredCluster cluster, sim::ObjectStore& store, LeaderVisitor for_each_leader)
+    : copies_{checks, tiered_copies_identical_check},
+      deletes_{checks, tiered_deletes_safe_check},
+      cluster_{std::move(cluster)},
+      store_{store},
+      for_each_leader_{std::move(for_each_leader)} {
   store_.bucket().on_remove = [this](const std::string& key) { removing_object(key); };
 }
 
@@ -64,9 +74,8 @@ void TierMonitor::event(const runtime::ProductEvent& event) {
   // A store fault can hide an object that exists.
   if (std::ranges::any_of(store_.bucket().objects(), [key](const auto& one) { return one.first.ends_with(key); })) return;
   const auto name = broker::parse_object_name(key.substr(key.rfind('/') + 1));
-  cluster_.checks.tiered_deletes->require(name && segment_partitions_.contains(name->segment) && owner_of(key) == nullptr,
-                                          "{} does not find the object {}, whose deletion is not recorded", event.node_name,
-                                          key);
+  deletes_.expect(name && segment_partitions_.contains(name->segment) && owner_of(key) == nullptr, "object_missing",
+                  {.item = key}, "{} does not find the object {}, whose deletion is not recorded", event.node_name, key);
 }
 
 // ---- __remote_log_metadata ----
@@ -107,8 +116,8 @@ void TierMonitor::read_metadata_batch(ByteView bytes, MetadataLog& log) {
   for (protocol::RecordView record; records && records->next(record);) {
     if (!record.value) continue;
     const auto decoded = broker::decode_remote_record(*record.value);
-    if (cluster_.checks.tiered_copies->require(decoded.has_value(), "offset {} of __remote_log_metadata cannot be decoded",
-                                               record.offset)) {
+    if (copies_.expect(decoded.has_value(), "format", {}, "offset {} of __remote_log_metadata cannot be decoded",
+                       record.offset)) {
       committed(*decoded);
     }
   }
@@ -127,9 +136,8 @@ void TierMonitor::committed(const broker::RemoteMetadataRecord& record) {
   } else if (const auto* start = std::get_if<broker::RemoteLogStart>(&record.change)) {
     start_recorded(record, *start, partition);
   } else if (std::holds_alternative<broker::RemotePartitionDeletion>(record.change)) {
-    cluster_.checks.tiered_deletes->require(cluster_.metadata.image().find(key.topic) == nullptr,
-                                            "broker {} deletes the remote segments of {}, although its topic exists",
-                                            record.broker, partition.name);
+    deletes_.expect(cluster_.metadata.image().find(key.topic) == nullptr, "topic_exists", log_subject(partition.name),
+                    "broker {} deletes the remote segments of {}, although its topic exists", record.broker, partition.name);
     before.assign(partition.recorded.segments().begin(), partition.recorded.segments().end());
   }
   broker::replay_remote_record(record, partition.recorded);
@@ -150,9 +158,9 @@ void TierMonitor::start_recorded(const broker::RemoteMetadataRecord& record, con
   const bool disables = start.deletion.cause == broker::DeletionCause::tiering_disabled;
   const Offset end = start.deletion.end;
   const Offset limit = std::max(monitor->log_start_max(), disables ? partition.local_start_max : Offset{0});
-  cluster_.checks.tiered_deletes->require(end <= limit,
-                                          "broker {} records the deletion of {} below {}, but no replica has deleted beyond {}",
-                                          record.broker, partition.name, end, limit);
+  deletes_.expect(end <= limit, "start_too_high", log_subject(partition.name),
+                  "broker {} records the deletion of {} below {}, but no replica has deleted beyond {}", record.broker,
+                  partition.name, end, limit);
   if (!disables) return check_cause(record.partition, end, partition);
   if (start.metadata_offset >= partition.recorded.fence()) partition.disabled_end = std::max(partition.disabled_end, end);
 }
@@ -161,9 +169,8 @@ void TierMonitor::start_recorded(const broker::RemoteMetadataRecord& record, con
 void TierMonitor::check_cause(const broker::RemotePartitionId& id, Offset end, const Partition& partition) const {
   if (!partition.had_damaged_replica || partition.had_retention || end <= partition.disabled_end) return;
   const auto requested = cluster_.scope.deletable_below(id.topic, id.partition);
-  cluster_.checks.tiered_deletes->require(!requested || end <= *requested,
-                                          "the remote records of {} below {} are deleted without retention or a request",
-                                          partition.name, end);
+  deletes_.expect(!requested || end <= *requested, "no_cause", log_subject(partition.name),
+                  "the remote records of {} below {} are deleted without retention or a request", partition.name, end);
 }
 
 void TierMonitor::damaged_replica(raft::PartitionKey key, const log::LogConfig& config, Offset local_start, bool leads) {
@@ -199,7 +206,6 @@ const sim::Extents* TierMonitor::find_object(const std::string& key_without_clus
 
 void TierMonitor::copy_finished(const broker::RemotePartitionId& id, const broker::RemoteSegment& segment,
                                 Partition& partition) {
-  Invariant& check = *cluster_.checks.tiered_copies;
   const raft::PartitionKey key{id.topic_id, id.partition};
   ++measures_.segments_uploaded;
   // The objects of a deleted topic may go at any time.
@@ -210,7 +216,9 @@ void TierMonitor::copy_finished(const broker::RemotePartitionId& id, const broke
   for (const broker::SegmentObject object : broker::segment_objects) {
     const std::string name = broker::object_key("", id, segment, object);
     const sim::Extents* const bytes = find_object(name);
-    if (!check.require(bytes != nullptr, "{}, but the store has no object {}", what, name)) return;
+    if (!copies_.expect(bytes != nullptr, "object_missing", log_subject(partition.name), "{}, but the store has no object {}",
+                        what, name))
+      return;
     if (object == broker::SegmentObject::data) data = bytes;
   }
   if (data == nullptr) return;
@@ -220,9 +228,9 @@ void TierMonitor::copy_finished(const broker::RemotePartitionId& id, const broke
   RemoteBatch whole{.header = {.base = segment.start_offset, .end = segment.start_offset, .epoch = no_epoch}};
   for (const RemoteBatch& batch : batches) {
     const bool follows = batch.header.base == whole.header.end || may_have_gaps;
-    if (!check.require(follows && monitor.was_written(batch.header),
-                       "{}, but no leader wrote its batch at offset {} of epoch {}", what, batch.header.base,
-                       batch.header.epoch)) {
+    if (!copies_.expect(follows && monitor.was_written(batch.header), "foreign_batch", log_subject(partition.name),
+                        "{}, but no leader wrote its batch at offset {} of epoch {}", what, batch.header.base,
+                        batch.header.epoch)) {
       return;
     }
     whole.header.end = batch.header.end;
@@ -231,12 +239,13 @@ void TierMonitor::copy_finished(const broker::RemotePartitionId& id, const broke
   }
   const bool is_complete = (whole.header.end == segment.end_offset || may_have_gaps) &&
                            std::cmp_equal(whole.bytes, data->size()) && data->size() == segment.size_bytes;
-  check.require(is_complete, "{} with {} bytes, but the object has {} bytes, and {} of them are intact batches up to offset {}",
-                what, segment.size_bytes, data->size(), whole.bytes, whole.header.end);
-  check.require(whole.max_timestamp_ms <= segment.max_timestamp_ms, "{} with the max timestamp {}, but a batch has {}", what,
-                segment.max_timestamp_ms, whole.max_timestamp_ms);
-  check.require(segment.end_offset <= monitor.high_watermark_max(), "{}, but no leader has committed more than {}", what,
-                monitor.high_watermark_max());
+  copies_.expect(is_complete, "incomplete", log_subject(partition.name),
+                 "{} with {} bytes, but the object has {} bytes, and {} of them are intact batches up to offset {}", what,
+                 segment.size_bytes, data->size(), whole.bytes, whole.header.end);
+  copies_.expect(whole.max_timestamp_ms <= segment.max_timestamp_ms, "timestamp", log_subject(partition.name),
+                 "{} with the max timestamp {}, but a batch has {}", what, segment.max_timestamp_ms, whole.max_timestamp_ms);
+  copies_.expect(segment.end_offset <= monitor.high_watermark_max(), "uncommitted", log_subject(partition.name),
+                 "{}, but no leader has committed more than {}", what, monitor.high_watermark_max());
   if (batches.empty()) return;
   if (partition.had_damaged_leader) {  // the copy also stands for lost offsets at its ends
     batches.front().header.base = segment.start_offset;
@@ -254,9 +263,9 @@ void TierMonitor::deletion_started(raft::PartitionKey key, const broker::RemoteS
     const Offset from = std::max(segment.start_offset, monitor->log_start_max());
     const Offset to = std::min({segment.end_offset, local_start, log->end});
     const Offset missing = partition.copies.copied_end(*log, from, to, CopyFilter::live);
-    cluster_.checks.tiered_deletes->require(
-        missing >= to, "the only copy of offset {} of {} is being deleted, but broker {} has its records locally only from {}",
-        missing, partition.name, node, local_start);
+    deletes_.expect(missing >= to, "last_copy", log_subject(partition.name),
+                    "the only copy of offset {} of {} is being deleted, but broker {} has its records locally only from {}",
+                    missing, partition.name, node, local_start);
   }
 }
 
@@ -273,8 +282,8 @@ broker::RemoteSegmentRef TierMonitor::owner_of(std::string_view key) const {
 
 void TierMonitor::removing_object(const std::string& key) const {
   if (!is_checked()) return;
-  cluster_.checks.tiered_deletes->require(owner_of(key) == nullptr,
-                                          "the object {} is deleted or replaced while its copy is recorded as finished", key);
+  deletes_.expect(owner_of(key) == nullptr, "object_removed", {.item = key},
+                  "the object {} is deleted or replaced while its copy is recorded as finished", key);
 }
 
 // ---- replicas ----
@@ -290,9 +299,9 @@ void TierMonitor::relies_on_store(const TieredReplica& replica, Offset from, Off
   const bool is_in_sync = std::ranges::count(monitor->in_sync_logs(), &replica.log, &PartitionMonitor::InSyncLog::log) > 0;
   const CopyFilter filter = deletes && is_in_sync && is_tiered_now(replica.key) ? CopyFilter::live : CopyFilter::deleted_too;
   const Offset missing = copies_of(replica.key).copied_end(replica.log, from, to, filter);
-  cluster_.checks.tiered_deletes->require(
-      missing >= to, "{} {} the local records of {} below {}, but no recorded copy has offset {} in epoch {}", replica.node,
-      deletes ? "deletes" : "lacks", replica.files.path(), to, missing, replica.log.epoch_before(missing + 1));
+  deletes_.expect(missing >= to, "no_copy", tiered_subject(replica),
+                  "{} {} the local records of {} below {}, but no recorded copy has offset {} in epoch {}", replica.node,
+                  deletes ? "deletes" : "lacks", replica.files.path(), to, missing, replica.log.epoch_before(missing + 1));
 }
 
 Offset TierMonitor::add_remote_producers(const TieredReplica& replica, LastBatches& last) const {
@@ -318,17 +327,18 @@ void TierMonitor::check_expiry(const TieredReplica& leader, const LogStartMove& 
     if (!batch) return;  // other invariants report the gap
     bytes_left += batches.emplace_back(*batch).bytes;
   }
-  Invariant& check = *cluster_.checks.tiered_deletes;
-  check.require(expiry.to <= expiry.high_watermark, "{} deletes the records of {} below {}, but its high watermark is {}",
-                expiry.node, leader.files.path(), expiry.to, expiry.high_watermark);
+  deletes_.expect(expiry.to <= expiry.high_watermark, "uncommitted", tiered_subject(leader),
+                  "{} deletes the records of {} below {}, but its high watermark is {}", expiry.node, leader.files.path(),
+                  expiry.to, expiry.high_watermark);
   for (const RemoteBatch& batch : batches) {
     if (batch.header.base >= expiry.to) break;
     bytes_left -= batch.bytes;
     const bool is_large = config.retention_bytes >= 0 && bytes_left >= config.retention_bytes;
     const bool is_old =
         config.retention_ms >= 0 && (!expiry.now_ms || *expiry.now_ms - batch.max_timestamp_ms > config.retention_ms);
-    if (!check.require(is_large || is_old, "{} deletes offset {} of {}, which retention.ms={} and retention.bytes={} keep",
-                       expiry.node, batch.header.base, leader.files.path(), config.retention_ms, config.retention_bytes)) {
+    if (!deletes_.expect(is_large || is_old, "retained", tiered_subject(leader),
+                         "{} deletes offset {} of {}, which retention.ms={} and retention.bytes={} keep", expiry.node,
+                         batch.header.base, leader.files.path(), config.retention_ms, config.retention_bytes)) {
       return;
     }
   }

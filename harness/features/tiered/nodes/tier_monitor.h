@@ -16,6 +16,8 @@
 #include "broker/tiered/metadata/metadata_records.h"
 #include "harness/features/storage/nodes/retention_rules.h"
 #include "harness/features/tiered/nodes/remote_copies.h"
+#include "harness/features/tiered/nodes/tiered_invariants.h"
+#include "harness/model/invariant_scope.h"
 #include "harness/targets/tier_inspector.h"
 #include "raft/metadata/metadata_image.h"
 #include "runtime/product_event.h"
@@ -26,7 +28,17 @@ class ObjectStore;
 
 namespace squall::scenarios {
 
-class ClusterState;
+class CommittedMetadata;
+class PartitionMonitor;
+
+// The other monitors of the cluster.
+struct TieredCluster {
+  const InvariantScope& scope;
+  const CommittedMetadata& metadata;
+  std::function<bool()> is_checked;
+  std::function<PartitionMonitor*(raft::PartitionKey)> find;
+  std::function<PartitionMonitor&(raft::PartitionKey, std::string_view topic)> monitor;  // creates it if needed
+};
 
 // One replica of a partition with remote storage. Valid only until the next wait.
 struct TieredReplica {
@@ -44,8 +56,8 @@ class TierMonitor final : public TierInspector {
   // Calls its argument for each current leader of a partition with remote storage.
   using LeaderVisitor = std::function<void(const std::function<void(const TieredReplica&)>&)>;
 
-  // `cluster` outlives the monitor. No method is called after `store` is destroyed.
-  TierMonitor(ClusterState& cluster, sim::ObjectStore& store, LeaderVisitor for_each_leader);
+  // No method is called after `store` is destroyed.
+  TierMonitor(CheckList& checks, TieredCluster cluster, sim::ObjectStore& store, LeaderVisitor for_each_leader);
 
   void event(const runtime::ProductEvent& event);
   // The leader of a partition of __remote_log_metadata has committed its log up to `end`.
@@ -112,7 +124,9 @@ class TierMonitor final : public TierInspector {
   [[nodiscard]] Backlog backlog_of(const TieredReplica& leader) const;
   [[nodiscard]] const RemoteCopies& copies_of(raft::PartitionKey key) const;
 
-  ClusterState& cluster_;
+  Check copies_;
+  Check deletes_;
+  TieredCluster cluster_;
   sim::ObjectStore& store_;
   LeaderVisitor for_each_leader_;
   std::map<std::int32_t, MetadataLog> metadata_logs_;

@@ -7,30 +7,6 @@
 
 namespace squall::scenarios {
 
-TransactionChecks::TransactionChecks(CheckList& list, const History& history)
-    : history_{&history},
-      atomic_{list.add<ServiceCheck>("transactions_atomic",
-                                     "The records and offsets of a transaction are all visible or all invisible, and an "
-                                     "acknowledged commit makes them visible.")},
-      reads_{list.add<ServiceCheck>("reads_committed",
-                                    "A read_committed consumer gets no record or offset of an aborted or open transaction, "
-                                    "and does not read past an open one.")},
-      exactly_once_{list.add<ServiceCheck>("exactly_once",
-                                           "A pipeline writes one visible output for each input below its committed offset, "
-                                           "and none for any other.")},
-      zombies_{list.add<ServiceCheck>("zombies_fenced",
-                                      "A producer can neither write nor commit after a successor with its transactional id "
-                                      "has been initialised.")},
-      epochs_{list.add<ServiceCheck>("producer_epochs_valid",
-                                     "Transactional producer epochs are unique, grow and never overflow, and no producer is "
-                                     "fenced without a cause.")},
-      hanging_{list.add<ServiceCheck>("no_hanging_transaction",
-                                      "After the heal, the last stable offset reaches the end of each partition, and committed "
-                                      "offsets become stable.")},
-      progress_{list.add<ServiceCheck>("transactions_progress",
-                                       "After the heal, each transactional producer commits, and each pipeline processes all "
-                                       "its input.")} {}
-
 // ---- waivers ----
 
 bool TransactionChecks::may_have_lost_data() const {
@@ -70,6 +46,16 @@ std::string TransactionChecks::name_of(const PipelineOffset& input) const {
   return fmt::format("offset {} of {}", input.offset, history_->partition(input.partition).name());
 }
 
+Subject TransactionChecks::subject_of(TransactionId transaction) const {
+  return {.transaction = transaction + 1, .item = instances_[transactions_[transaction].instance].start.transactional_id};
+}
+
+Subject TransactionChecks::subject_of(const PipelineOffset& input) const {
+  Subject subject = history_->partition(input.partition).subject({input.offset, input.offset + 1});
+  subject.group = input.group;
+  return subject;
+}
+
 // ---- reads ----
 
 void TransactionChecks::read(const CommittedRead& read) {
@@ -94,12 +80,13 @@ void TransactionChecks::read(const CommittedRead& read) {
 
 void TransactionChecks::became_visible(Record& record, Instant at) {
   const Transaction& transaction = transactions_[record.transaction];
-  reads_->expect(transaction.may_be_committed() || is_waived(transaction), at, [&] {
-    return fmt::format("a read_committed consumer got {}, which {}", name_of(record),
-                       transaction.outcome == Outcome::aborted ? "was aborted" : "its producer has not committed");
-  });
+  reads_.at(at).expect(
+      transaction.may_be_committed() || is_waived(transaction), "uncommitted_read", subject_of(record.transaction), [&] {
+        return fmt::format("a read_committed consumer got {}, which {}", name_of(record),
+                           transaction.outcome == Outcome::aborted ? "was aborted" : "its producer has not committed");
+      });
   if (transaction.by_zombie) {
-    zombies_->expect(is_waived(transaction), at, [&] {
+    zombies_.at(at).expect(is_waived(transaction), "zombie_visible", subject_of(record.transaction), [&] {
       return fmt::format("{} is visible, although a successor had fenced its producer before the commit", name_of(record));
     });
   }
@@ -108,10 +95,11 @@ void TransactionChecks::became_visible(Record& record, Instant at) {
   const auto other = std::ranges::find_if(
       input.outputs, [&](std::uint32_t number) { return &records_[number] != &record && records_[number].visible; });
   if (other != input.outputs.end()) ++counts_.inputs_duplicated;
-  exactly_once_->expect(other == input.outputs.end() || is_waived(source, input), at, [&] {
-    return fmt::format("pipeline \"{}\" wrote two outputs for {}: {}, and {}", source.group, name_of(source),
-                       name_of(records_[*other]), name_of(record));
-  });
+  exactly_once_.at(at).expect(other == input.outputs.end() || is_waived(source, input), "duplicate_output", subject_of(source),
+                              [&] {
+                                return fmt::format("pipeline \"{}\" wrote two outputs for {}: {}, and {}", source.group,
+                                                   name_of(source), name_of(records_[*other]), name_of(record));
+                              });
 }
 
 void TransactionChecks::offset_found(const PipelineOffset& found, std::int32_t generation, Instant asked, Instant at) {
@@ -126,10 +114,10 @@ void TransactionChecks::offset_found(const PipelineOffset& found, std::int32_t g
     // A deposed coordinator does not know the commits of later generations.
     if (transaction.committed_at < asked && commit.generation < generation) least = std::max(least, commit.offset);
   }
-  reads_->expect(is_committed || may_hang(), at, [&] {
+  reads_.at(at).expect(is_committed || may_hang(), "uncommitted_offset", subject_of(found), [&] {
     return fmt::format("group \"{}\" found {} committed, but no transaction has committed it", found.group, name_of(found));
   });
-  atomic_->expect(found.offset >= least || may_go_back || may_hang(), at, [&] {
+  atomic_.at(at).expect(found.offset >= least || may_go_back || may_hang(), "offset_lost", subject_of(found), [&] {
     return fmt::format("group \"{}\" found {} committed, but a transaction had committed offset {}", found.group,
                        name_of(found), least);
   });
@@ -164,15 +152,15 @@ void TransactionChecks::judge_transaction(TransactionId id, Instant at) {
   const bool is_lost = visible == nullptr && missing != nullptr && transaction.outcome == Outcome::committed;
   counts_.torn += is_torn ? 1 : 0;
   counts_.lost += is_lost ? 1 : 0;
-  atomic_->expect(!(is_torn || is_lost) || is_waived(transaction), at, [&] {
+  atomic_.at(at).expect(!(is_torn || is_lost) || is_waived(transaction), "torn", subject_of(id), [&] {
     if (is_lost) return fmt::format("{} is invisible, although the commit was acknowledged", name_of(*missing));
     return fmt::format("a transaction is torn: a consumer got {}, but one did not get {}", name_of(*visible),
                        name_of(*missing));
   });
   // A consumer may have read it between a failed commit and the abort.
   if (transaction.outcome != Outcome::aborted) return;
-  reads_->expect(visible == nullptr || is_waived(transaction), at,
-                 [&] { return fmt::format("a read_committed consumer got {}, which was aborted", name_of(*visible)); });
+  reads_.at(at).expect(visible == nullptr || is_waived(transaction), "aborted_read", subject_of(id),
+                       [&] { return fmt::format("a read_committed consumer got {}, which was aborted", name_of(*visible)); });
 }
 
 void TransactionChecks::judge_transactions(Instant at) {
@@ -192,10 +180,11 @@ void TransactionChecks::judge_pipeline(const PipelineOffset& committed, Instant 
         });
     const bool is_consumed = offset < committed.offset;
     if (is_consumed && !may_have_output) ++counts_.inputs_skipped;
-    exactly_once_->expect((is_consumed ? may_have_output : !has_output) || is_waived(source, input), at, [&] {
-      return fmt::format("pipeline \"{}\" has {} output for {}, but its committed offset is {}", committed.group,
-                         is_consumed ? "no" : "an", name_of(source), committed.offset);
-    });
+    exactly_once_.at(at).expect(
+        (is_consumed ? may_have_output : !has_output) || is_waived(source, input), "output_mismatch", subject_of(source), [&] {
+          return fmt::format("pipeline \"{}\" has {} output for {}, but its committed offset is {}", committed.group,
+                             is_consumed ? "no" : "an", name_of(source), committed.offset);
+        });
   }
 }
 

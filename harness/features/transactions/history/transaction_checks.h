@@ -19,11 +19,40 @@
 #include <utility>
 #include <vector>
 
-#include "harness/features/api/history/service_checks.h"
+#include "harness/model/observations.h"
 #include "harness/model/offset_ranges.h"
+#include "harness/verdict/check.h"
 #include "harness/verdict/impact/transaction_counts.h"
 
 namespace squall::scenarios {
+
+inline const CheckInfo transactions_atomic_check{
+    "transactions_atomic", CheckKind::safety, Listed::always,
+    "The records and offsets of a transaction are all visible or all invisible, and an "
+    "acknowledged commit makes them visible."};
+inline const CheckInfo reads_committed_check{
+    "reads_committed", CheckKind::safety, Listed::always,
+    "A read_committed consumer gets no record or offset of an aborted or open transaction, "
+    "and does not read past an open one."};
+inline const CheckInfo exactly_once_check{"exactly_once", CheckKind::safety, Listed::always,
+                                          "A pipeline writes one visible output for each input below its committed offset, "
+                                          "and none for any other."};
+inline const CheckInfo zombies_fenced_check{
+    "zombies_fenced", CheckKind::safety, Listed::always,
+    "A producer can neither write nor commit after a successor with its transactional id "
+    "has been initialised."};
+inline const CheckInfo producer_epochs_valid_check{
+    "producer_epochs_valid", CheckKind::safety, Listed::always,
+    "Transactional producer epochs are unique, grow and never overflow, and no producer is "
+    "fenced without a cause."};
+inline const CheckInfo no_hanging_transaction_check{
+    "no_hanging_transaction", CheckKind::liveness, Listed::always,
+    "After the heal, the last stable offset reaches the end of each partition, and committed "
+    "offsets become stable."};
+inline const CheckInfo transactions_progress_check{
+    "transactions_progress", CheckKind::liveness, Listed::always,
+    "After the heal, each transactional producer commits, and each pipeline processes all "
+    "its input."};
 
 using InstanceId = std::uint32_t;     // one producer object, from its InitProducerId to its end
 using TransactionId = std::uint32_t;  // counts all transactions of the run
@@ -62,7 +91,7 @@ struct CommittedRead {
 
 class TransactionChecks {
  public:
-  TransactionChecks(CheckList& list, const History& history);
+  TransactionChecks(CheckList& list, const History& history) : history_{&history}, list_{list} {}
 
   // ---- waivers ----
   void uses(PartitionId partition) { used_.insert(partition); }
@@ -107,8 +136,8 @@ class TransactionChecks {
   // Call after `judge_transactions`, with the last committed offset of each input partition.
   void judge_pipeline(const PipelineOffset& committed, Instant at);
 
-  [[nodiscard]] ServiceCheck& hanging() const { return *hanging_; }
-  [[nodiscard]] ServiceCheck& progress() const { return *progress_; }
+  [[nodiscard]] const Check& hanging() const { return hanging_; }
+  [[nodiscard]] const Check& progress() const { return progress_; }
   [[nodiscard]] TransactionCounts counts() const;
 
  private:
@@ -170,18 +199,21 @@ class TransactionChecks {
   [[nodiscard]] std::string name_of(TransactionId transaction) const;
   [[nodiscard]] std::string name_of(const Record& record) const;
   [[nodiscard]] std::string name_of(const PipelineOffset& input) const;
+  [[nodiscard]] Subject subject_of(TransactionId transaction) const;
+  [[nodiscard]] Subject subject_of(const PipelineOffset& input) const;
   void note_duration(Instance& instance, Instant at);
   void became_visible(Record& record, Instant at);
   void judge_transaction(TransactionId id, Instant at);
 
   const History* history_;
-  ServiceCheck* atomic_;
-  ServiceCheck* reads_;
-  ServiceCheck* exactly_once_;
-  ServiceCheck* zombies_;
-  ServiceCheck* epochs_;
-  ServiceCheck* hanging_;
-  ServiceCheck* progress_;
+  CheckList& list_;
+  Check atomic_{list_, transactions_atomic_check};
+  Check reads_{list_, reads_committed_check};
+  Check exactly_once_{list_, exactly_once_check};
+  Check zombies_{list_, zombies_fenced_check};
+  Check epochs_{list_, producer_epochs_valid_check};
+  Check hanging_{list_, no_hanging_transaction_check};
+  Check progress_{list_, transactions_progress_check};
   std::vector<Instance> instances_;
   std::vector<Transaction> transactions_;
   std::vector<Record> records_;

@@ -40,22 +40,25 @@ void TransactionChecks::granted(InstanceId instance, const EpochGrant& grant, In
   owner.late_offsets = false;
   if (may_have_lost_data()) return;
   const std::string& name = owner.start.transactional_id;
-  const auto expect = [&](bool holds, std::string_view problem) {
-    epochs_->expect(holds, at, [&] {
+  const auto expect = [&](bool holds, std::string_view code, std::string_view problem) {
+    epochs_.at(at).expect(holds, code, {.item = name}, [&] {
       const std::string previous = before ? fmt::format(" after id {} and epoch {}", before->producer_id, before->epoch) : "";
       return fmt::format("producer \"{}\" got id {} and epoch {}{}, {}", name, grant.producer_id, grant.epoch, previous,
                          problem);
     });
   };
-  expect(grant.producer_id >= 0 && grant.epoch >= 0 && grant.epoch <= last_client_epoch, "which is out of range");
-  expect(producer_ids_.try_emplace(grant.producer_id, name).first->second == name, "but that id has another transactional id");
+  expect(grant.producer_id >= 0 && grant.epoch >= 0 && grant.epoch <= last_client_epoch, "out_of_range",
+         "which is out of range");
+  expect(producer_ids_.try_emplace(grant.producer_id, name).first->second == name, "shared_id",
+         "but that id has another transactional id");
   // A zombie's repeated request may get the epoch of its successor's fencing abort, but never the successor's own.
-  expect(epoch_owners_.try_emplace({grant.producer_id, grant.epoch}, instance).second, "which was given out before");
+  expect(epoch_owners_.try_emplace({grant.producer_id, grant.epoch}, instance).second, "reused_epoch",
+         "which was given out before");
   if (!before) return;
   const bool same_id = before->producer_id == grant.producer_id;
-  if (!grant.by_end_txn) return expect(!same_id || grant.epoch > before->epoch, "which is no bump");
+  if (!grant.by_end_txn) return expect(!same_id || grant.epoch > before->epoch, "no_bump", "which is no bump");
   const bool is_exhausted = before->epoch == last_client_epoch;
-  expect(is_exhausted ? !same_id && grant.epoch == 0 : same_id && grant.epoch == before->epoch + 1,
+  expect(is_exhausted ? !same_id && grant.epoch == 0 : same_id && grant.epoch == before->epoch + 1, "wrong_bump",
          is_exhausted ? "but an exhausted epoch needs a new id with epoch 0" : "but EndTxn bumps the epoch by one");
 }
 
@@ -97,7 +100,7 @@ void TransactionChecks::failed_fatally(InstanceId instance, std::string_view err
   const bool coordinator_moved = history_->partition(failed.start.state_partition).superseded_at(0) != end_of_time;
   const bool has_cause = failed.may_be_fenced || failed.start.may_expire || coordinator_moved ||
                          late_inits_.contains(failed.start.transactional_id) || may_hang();
-  epochs_->expect(has_cause, at, [&] {
+  epochs_.at(at).expect(has_cause, "fenced_without_cause", {.item = failed.start.transactional_id}, [&] {
     return fmt::format("producer \"{}\" failed fatally without a successor, a timeout or a failover: {}",
                        failed.start.transactional_id, error);
   });
@@ -135,7 +138,7 @@ std::uint32_t TransactionChecks::sent(TransactionId transaction, const RecordTag
 void TransactionChecks::acknowledged(std::uint32_t record, std::int64_t offset, Instant at) {
   Record& acked = records_[record];
   if (offset >= 0) acked.offset = offset;
-  zombies_->expect(!acked.by_zombie || may_hang(), at, [&] {
+  zombies_.at(at).expect(!acked.by_zombie || may_hang(), "zombie_write", subject_of(acked.transaction), [&] {
     return fmt::format("{} was acknowledged, although it was sent after a successor had fenced its producer", name_of(acked));
   });
 }
@@ -161,10 +164,10 @@ void TransactionChecks::committed(TransactionId transaction, Instant at) {
   ended.outcome = Outcome::committed;
   ended.committed_at = at;
   note_duration(instances_[ended.instance], at);
-  zombies_->expect(!ended.by_zombie || may_have_lost_data(), at, [&] {
+  zombies_.at(at).expect(!ended.by_zombie || may_have_lost_data(), "zombie_commit", subject_of(transaction), [&] {
     return fmt::format("{} was committed after a successor had fenced its producer", name_of(transaction));
   });
-  reads_->expect(!ended.overtaken || is_waived(ended), at, [&] {
+  reads_.at(at).expect(!ended.overtaken || is_waived(ended), "read_past_open", subject_of(transaction), [&] {
     return fmt::format("a read_committed consumer read past {} while that transaction was open",
                        name_of(records_[ended.overtaken.value_or(0)]));
   });

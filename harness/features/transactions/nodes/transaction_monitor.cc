@@ -85,8 +85,8 @@ void TransactionMonitor::read_batch(ByteView bytes, StateLog& log) {
   for (protocol::RecordView record; records && records->next(record);) {
     const auto key = protocol::decode_transaction_key(record.key.value_or(ByteView{}));
     const auto value = protocol::decode_transaction_value(0, record.value.value_or(ByteView{}));
-    if (!check_.require(key && (value || !record.value), "offset {} of __transaction_state is not in Kafka's format",
-                        record.offset)) {
+    if (!check_.expect(key && (value || !record.value), "format", {.topic = protocol::transaction_state_topic_name},
+                       "offset {} of __transaction_state is not in Kafka's format", record.offset)) {
       continue;
     }
     state_committed(std::get<protocol::TransactionLogKey>(*key).transactional_id,
@@ -98,8 +98,8 @@ void TransactionMonitor::state_committed(const std::string& id, const protocol::
   const auto before = transactions_.find(id);
   if (value == nullptr) {
     if (before == transactions_.end()) return;
-    check_.require(is_stored_idle(before->second.value), "the transactional id '{}' expires in {}", id,
-                   stored_state_name(before->second.value));
+    check_.expect(is_stored_idle(before->second.value), "expires_open", {.item = id}, "the transactional id '{}' expires in {}",
+                  id, stored_state_name(before->second.value));
     transactions_.erase(before);
     return;
   }
@@ -110,8 +110,8 @@ void TransactionMonitor::state_committed(const std::string& id, const protocol::
     }
   }
   if (before == transactions_.end()) {
-    check_.require(stored_state(*value) == StoredState::empty, "the transactional id '{}' begins in {}", id,
-                   stored_state_name(*value));
+    check_.expect(stored_state(*value) == StoredState::empty, "first_state", {.item = id},
+                  "the transactional id '{}' begins in {}", id, stored_state_name(*value));
   } else {
     check_transition(id, before->second, after);
   }
@@ -123,16 +123,17 @@ void TransactionMonitor::state_committed(const std::string& id, const protocol::
 }
 
 void TransactionMonitor::check_transition(const std::string& id, const Transaction& before, const Transaction& after) {
-  if (!check_.require(may_follow_stored(before.value, after.value), "the transactional id '{}' goes from {} to {}", id,
-                      stored_state_name(before.value), stored_state_name(after.value))) {
+  if (!check_.expect(may_follow_stored(before.value, after.value), "transition", {.item = id},
+                     "the transactional id '{}' goes from {} to {}", id, stored_state_name(before.value),
+                     stored_state_name(after.value))) {
     return;
   }
   check_epoch(id, before.value, after.value);
   if (stored_state(before.value) == StoredState::ongoing) {
-    check_.require(std::ranges::includes(after.partitions, before.partitions),
-                   "the transaction of '{}' loses a partition when it is stored as {}", id, stored_state_name(after.value));
-    check_.require(after.value.transaction_start_timestamp_ms == before.value.transaction_start_timestamp_ms,
-                   "the transaction of '{}' changes its start time, on which its timeout depends", id);
+    check_.expect(std::ranges::includes(after.partitions, before.partitions), "partition_dropped", {.item = id},
+                  "the transaction of '{}' loses a partition when it is stored as {}", id, stored_state_name(after.value));
+    check_.expect(after.value.transaction_start_timestamp_ms == before.value.transaction_start_timestamp_ms, "start_time",
+                  {.item = id}, "the transaction of '{}' changes its start time, on which its timeout depends", id);
   }
   if (is_stored_decision(before.value)) check_markers(id, marker_of_decision(before.value));
 }
@@ -152,16 +153,17 @@ void TransactionMonitor::check_epoch(const std::string& id, const protocol::Tran
     is_valid = rise == 0 || rise == 1;
   }
   if (state == StoredState::empty || state == StoredState::ongoing) is_valid &= after.producer_epoch != marker_only_epoch;
-  check_.require(is_valid,
-                 "the transactional id '{}' goes from producer {} with epoch {} in {} to producer {} with epoch {} in {}", id,
-                 before.producer_id, before.producer_epoch, stored_state_name(before), after.producer_id, after.producer_epoch,
-                 stored_state_name(after));
+  check_.expect(is_valid, "epoch", {.item = id},
+                "the transactional id '{}' goes from producer {} with epoch {} in {} to producer {} with epoch {} in {}", id,
+                before.producer_id, before.producer_epoch, stored_state_name(before), after.producer_id, after.producer_epoch,
+                stored_state_name(after));
 }
 
 void TransactionMonitor::check_markers(const std::string& id, const Marker& marker) {
   for (const auto& [topic, index] : std::exchange(decided_[marker], {})) {
-    check_.require(deleted_topics_.contains(topic) || unobserved_.contains({topic, index}),
-                   "the transaction of '{}' completes without a committed marker in {}/{}", id, topic, index);
+    check_.expect(deleted_topics_.contains(topic) || unobserved_.contains({topic, index}), "marker_missing",
+                  {.topic = topic, .partition = index, .item = id},
+                  "the transaction of '{}' completes without a committed marker in {}/{}", id, topic, index);
   }
 }
 
@@ -190,20 +192,22 @@ void TransactionMonitor::records_appended(NodeId leader, const Partition& partit
   if (has_lost_state_) return;
   opened_.try_emplace({producer, partition}, now);
   const auto added = added_.find(producer);
-  check_.require(added != added_.end() && added->second.contains(partition),
-                 "broker {} appends a transactional batch of producer {} with epoch {} to {}/{}, but no committed state adds "
-                 "that partition",
-                 leader, producer.first, producer.second, partition.first, partition.second);
+  check_.expect(added != added_.end() && added->second.contains(partition), "partition_not_added",
+                {.topic = partition.first, .partition = partition.second, .server = leader},
+                "broker {} appends a transactional batch of producer {} with epoch {} to {}/{}, but no committed state adds "
+                "that partition",
+                leader, producer.first, producer.second, partition.first, partition.second);
 }
 
 std::optional<TransactionMonitor::UndecidedEnd> TransactionMonitor::marker_appended(NodeId leader, const Partition& partition,
                                                                                     const Marker& marker, Offset end) {
   if (has_lost_state_) return std::nullopt;
   const auto decision = decided_.find(marker);
-  check_.require(decision != decided_.end(),
-                 "broker {} writes {} marker for producer {} with epoch {} to {}/{}, but no such decision is committed", leader,
-                 std::string_view{marker.commit ? "a commit" : "an abort"}, marker.producer_id, marker.epoch, partition.first,
-                 partition.second);
+  check_.expect(decision != decided_.end(), "undecided_marker",
+                {.topic = partition.first, .partition = partition.second, .server = leader},
+                "broker {} writes {} marker for producer {} with epoch {} to {}/{}, but no such decision is committed", leader,
+                std::string_view{marker.commit ? "a commit" : "an abort"}, marker.producer_id, marker.epoch, partition.first,
+                partition.second);
   uncommitted_.push_back({leader, partition, marker, end});
   const Producer producer{marker.producer_id, marker.epoch};
   const auto open = opened_.extract({producer, partition});

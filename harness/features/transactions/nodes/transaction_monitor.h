@@ -17,10 +17,14 @@
 
 #include "base/time.h"
 #include "harness/model/logs/log_shape.h"
-#include "harness/targets/sim/observers/invariant_checks.h"
+#include "harness/verdict/check.h"
 #include "protocol/messages/transaction_records.h"
 
 namespace squall::scenarios {
+
+inline const CheckInfo transaction_decisions_valid_check{
+    "transaction_decisions_valid", CheckKind::safety, Listed::with_inspector,
+    "Markers follow a committed decision, and a transaction completes only after all of them."};
 
 class TransactionMonitor {
  public:
@@ -47,7 +51,7 @@ class TransactionMonitor {
     std::function<ByteBuffer(Offset)> batch_at;
   };
 
-  explicit TransactionMonitor(const InvariantChecks& checks) : check_{*checks.transactions} {}
+  explicit TransactionMonitor(CheckList& checks) : check_{checks, transaction_decisions_valid_check} {}
 
   // Reads the records that are newly committed.
   void read_state(const StateLeader& leader);
@@ -85,7 +89,7 @@ class TransactionMonitor {
                    const protocol::TransactionLogValue& after);
   void check_markers(const std::string& id, const Marker& marker);
 
-  Invariant& check_;
+  Check check_;
   bool has_lost_state_ = false;
   std::map<std::int32_t, StateLog> logs_;
   std::map<std::string, Transaction> transactions_;

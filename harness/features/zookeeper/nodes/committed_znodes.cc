@@ -36,8 +36,8 @@ void CommittedZnodes::written(zookeeper::Zxid zxid, std::string_view path, ByteV
   using zookeeper::child_of;
   if (path == zookeeper::controller_epoch_path) {
     const zookeeper::ControllerEpoch epoch = zookeeper::decode_controller_epoch(data).value_or(zookeeper::ControllerEpoch{0});
-    checks_.stale_controller->require(version == 0 || epoch > controller_epoch_, "the controller epoch went from {} to {}",
-                                      controller_epoch_, epoch);
+    stale_controller_.expect(version == 0 || epoch > controller_epoch_, "controller_epoch", {},
+                             "the controller epoch went from {} to {}", controller_epoch_, epoch);
     controller_epoch_ = epoch;
   } else if (const auto broker = zookeeper::parse_number(child_of(zookeeper::broker_ids_path, path))) {
     if (version == 0) broker_epochs_[NodeId{*broker}] = zxid.value();
@@ -78,9 +78,9 @@ void CommittedZnodes::state_written(std::string_view name, std::int32_t index, c
   const auto found = topics_.find(name);
   if (found == topics_.end() || index < 0 || index >= std::ssize(found->second.assignment.partitions)) return;
   Topic& topic = found->second;
-  checks_.stale_controller->require(state.controller_epoch == controller_epoch_,
-                                    "the controller of epoch {} changed {}-{}, but the controller epoch is {}",
-                                    state.controller_epoch, name, index, controller_epoch_);
+  stale_controller_.expect(state.controller_epoch == controller_epoch_, "stale_write", {name, index},
+                           "the controller of epoch {} changed {}-{}, but the controller epoch is {}", state.controller_epoch,
+                           name, index, controller_epoch_);
   raft::PartitionImage next;
   next.replicas = raft::NodeList{topic.assignment.partitions[static_cast<std::size_t>(index)].replicas};
   next.in_sync_replicas = raft::NodeList{state.in_sync};
@@ -90,7 +90,7 @@ void CommittedZnodes::state_written(std::string_view name, std::int32_t index, c
   next.recovery = static_cast<raft::LeaderRecovery>(state.recovery);
   const auto [known, is_new] = topic.partitions.try_emplace(index);
   const PartitionTransition change{name, index, known->second, next};
-  if (!is_new) check_transition(*checks_.partition_changes, change, unclean_.by_default || unclean_.topics.contains(name));
+  if (!is_new) check_transition(partition_changes_, change, unclean_.by_default || unclean_.topics.contains(name));
   listener_({topic.assignment.id, index}, name, next, !is_new && change.is_unclean_election());
   known->second = std::move(next);
 }

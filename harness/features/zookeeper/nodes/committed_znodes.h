@@ -7,6 +7,8 @@
 #include <string_view>
 
 #include "harness/features/replication/nodes/partition_change_rules.h"
+#include "harness/features/replication/nodes/replication_invariants.h"
+#include "harness/features/zookeeper/nodes/zookeeper_invariants.h"
 #include "zookeeper/controller/types.h"
 
 namespace squall::scenarios {
@@ -14,7 +16,7 @@ namespace squall::scenarios {
 class CommittedZnodes {
  public:
   // `unclean` outlives this object.
-  CommittedZnodes(const InvariantChecks& checks, UncleanElections& unclean, PartitionListener listener)
+  CommittedZnodes(CheckList& checks, UncleanElections& unclean, PartitionListener listener)
       : checks_{checks}, unclean_{unclean}, listener_{std::move(listener)} {}
 
   // Called once for each committed transaction, in order.
@@ -38,7 +40,9 @@ class CommittedZnodes {
   void topic_written(std::string_view name, ByteView data);
   void state_written(std::string_view name, std::int32_t index, const zookeeper::LeaderAndIsr& state);
 
-  const InvariantChecks& checks_;
+  CheckList& checks_;
+  Check stale_controller_{checks_, stale_controller_rejected_check};
+  Check partition_changes_{checks_, partition_changes_valid_check};
   UncleanElections& unclean_;
   PartitionListener listener_;
   std::map<std::string, Topic, std::less<>> topics_;

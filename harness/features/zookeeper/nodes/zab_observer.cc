@@ -5,8 +5,6 @@
 #include <charconv>
 #include <utility>
 
-#include "harness/features/storage/nodes/storage_claims.h"
-
 namespace squall::scenarios {
 namespace {
 
@@ -34,8 +32,8 @@ zookeeper::Epochs epochs_in(std::string_view text) { return {epoch_after(text, "
 
 }  // namespace
 
-ZabObserver::ZabObserver(ClusterState& cluster, EnsembleState& ensemble, sim::Node& machine)
-    : cluster_{cluster}, ensemble_{ensemble}, machine_{machine} {
+ZabObserver::ZabObserver(MetadataTracker& cluster, CommittedZnodes& znodes, EnsembleState& ensemble, sim::Node& machine)
+    : cluster_{cluster}, znodes_{znodes}, ensemble_{ensemble}, machine_{machine} {
   ensemble_.servers.push_back(this);
 }
 
@@ -100,12 +98,12 @@ bool ZabObserver::are_durable(zookeeper::Epochs epochs) {
 
 void ZabObserver::check_last_log(std::string_view moment) const {
   sim::Disk& disk = machine_.disk(data_dir_);
-  if (!removed_last_log_.empty()) StorageClaims{cluster_.checks, machine_.name()}.removed(disk, removed_last_log_);
+  if (!removed_last_log_.empty()) claims_.removed(disk, removed_last_log_);
   const std::vector<std::string> names = entries_of(disk, data_dir_);
   const auto last =
       std::find_if(names.rbegin(), names.rend(), [](const std::string& name) { return name.starts_with("log."); });
   if (last == names.rend()) return;
-  StorageClaims{cluster_.checks, machine_.name()}.relies_on(disk, fmt::format("{}/{}", data_dir_, *last), moment);
+  claims_.relies_on(disk, fmt::format("{}/{}", data_dir_, *last), moment);
 }
 
 // A power cut may keep any unsynced change of the directory and lose the others, so each must be safe alone.
@@ -118,8 +116,9 @@ void ZabObserver::changing_entry(const std::string& from, const std::string& to)
   if (!after) return;
   if (to == removed_last_log_) removed_last_log_.clear();
   const bool durable = is_durable(*after);
-  cluster_.checks.durability->require(durable, "{} creates {}, but the transactions before it are durable only up to {:#x}",
-                                      machine_.name(), to, scan_.zxid.value());
+  durability_.expect(durable, "log_after_gap", server_,
+                     "{} creates {}, but the transactions before it are durable only up to {:#x}", machine_.name(), to,
+                     scan_.zxid.value());
   scan_ = {};  // recovery may not have truncated a torn end yet
 }
 
@@ -128,10 +127,9 @@ void ZabObserver::check_new_epochs(const std::string& from, const std::string& t
   const sim::Disk& disk = machine_.disk(data_dir_);
   const zookeeper::Epochs before = epochs_in(as_text(disk.peek(to).value_or(ByteBuffer{})));
   const zookeeper::Epochs after = epochs_in(as_text(disk.peek(from).value_or(ByteBuffer{})));
-  cluster_.checks.zab_commit->require(
-      after.accepted >= before.accepted && (after.current == before.current || after.current == after.accepted),
-      "{} changes its accepted and current epochs from {} and {} to {} and {}", machine_.name(), before.accepted,
-      before.current, after.accepted, after.current);
+  zab_commit_.expect(after.accepted >= before.accepted && (after.current == before.current || after.current == after.accepted),
+                     "epoch_change", server_, "{} changes its accepted and current epochs from {} and {} to {} and {}",
+                     machine_.name(), before.accepted, before.current, after.accepted, after.current);
 }
 
 void ZabObserver::check_removal(const std::string& path) {
@@ -147,13 +145,13 @@ void ZabObserver::check_removal(const std::string& path) {
     if (zxid && is_durable_file(disk, fmt::format("{}/{}", data_dir_, name))) newest_snapshot = zxid;
   }
   if (snapshot || next_log) {
-    cluster_.checks.durability->require(snapshot ? newest_snapshot > snapshot : newest_snapshot >= next_log,
-                                        "{} removes {}, but no durable snapshot replaces it", machine_.name(), path);
+    durability_.expect(snapshot ? newest_snapshot > snapshot : newest_snapshot >= next_log, "early_removal", server_,
+                       "{} removes {}, but no durable snapshot replaces it", machine_.name(), path);
     return;
   }
   removed_last_log_ = path;
   if (installed_snapshot_.empty()) return;
-  StorageClaims{cluster_.checks, machine_.name()}.relies_on(disk, installed_snapshot_, "removes its last log");
+  claims_.relies_on(disk, installed_snapshot_, "removes its last log");
 }
 
 void ZabObserver::recovered() {
@@ -162,7 +160,7 @@ void ZabObserver::recovered() {
   sim::Disk& disk = machine_.disk(data_dir_);
   for (const std::string& name : entries_of(disk, data_dir_)) {
     if (name != "epochs" && !zxid_in_name(name, "snapshot.")) continue;
-    StorageClaims{cluster_.checks, machine_.name()}.relies_on(disk, fmt::format("{}/{}", data_dir_, name), "started");
+    claims_.relies_on(disk, fmt::format("{}/{}", data_dir_, name), "started");
   }
 }
 
@@ -185,29 +183,29 @@ void ZabObserver::stepped(const zookeeper::Notification* heard, zookeeper::Serve
   const bool claims_to_lead = own_report != reported_leaders_.end() && own_report->second == elected;
   const auto members = std::ranges::count_if(reported_leaders_, [&](const auto& one) { return one.second == elected; });
   const bool must_join = claims_to_lead && 2 * (members + 1) > std::ssize(ensemble_.servers);
-  cluster_.checks.zab_commit->require(leader == (must_join ? elected : zookeeper::no_server),
-                                      "{} {} server {}, which {} of {} servers report as their leader", machine_.name(),
-                                      std::string_view{must_join ? "does not join" : "ends its election because of"},
-                                      elected.value(), members, ensemble_.servers.size());
+  zab_commit_.expect(leader == (must_join ? elected : zookeeper::no_server), "join", server_,
+                     "{} {} server {}, which {} of {} servers report as their leader", machine_.name(),
+                     std::string_view{must_join ? "does not join" : "ends its election because of"}, elected.value(), members,
+                     ensemble_.servers.size());
 }
 
 void ZabObserver::sending(const zookeeper::LinkMessage& message) {
   if (!is_checked()) return;
-  Invariant& check = *cluster_.checks.zab_commit;
   if (const auto* ack = std::get_if<zookeeper::Ack>(&message)) {
     const bool durable = is_durable(ack->zxid);
-    check.require(durable, "{} acknowledged zxid {:#x}, but its log is durable only up to {:#x}", machine_.name(),
-                  ack->zxid.value(), scan_.zxid.value());
-    check.require(are_durable({.current = zookeeper::leader_epoch(ack->zxid)}),
-                  "{} acknowledged zxid {:#x} before that epoch was durable", machine_.name(), ack->zxid.value());
+    zab_commit_.expect(durable, "ack_not_durable", server_,
+                       "{} acknowledged zxid {:#x}, but its log is durable only up to {:#x}", machine_.name(),
+                       ack->zxid.value(), scan_.zxid.value());
+    zab_commit_.expect(are_durable({.current = zookeeper::leader_epoch(ack->zxid)}), "ack_epoch", server_,
+                       "{} acknowledged zxid {:#x} before that epoch was durable", machine_.name(), ack->zxid.value());
     acknowledged_ = std::max(acknowledged_, ack->zxid);
   } else if (const auto* info = std::get_if<zookeeper::LeaderInfo>(&message)) {
-    check.require(are_durable({.accepted = info->epoch}), "{} proposed epoch {} before that epoch was durable", machine_.name(),
-                  info->epoch);
+    zab_commit_.expect(are_durable({.accepted = info->epoch}), "proposed_epoch", server_,
+                       "{} proposed epoch {} before that epoch was durable", machine_.name(), info->epoch);
   } else if (const auto* promise = std::get_if<zookeeper::AckEpoch>(&message); promise != nullptr && promise->counts) {
     // The promise is for a later epoch than any that this server has promised before.
-    check.require(are_durable({.accepted = promised_ + 1}), "{} accepted an epoch after {} before that was durable",
-                  machine_.name(), promised_);
+    zab_commit_.expect(are_durable({.accepted = promised_ + 1}), "promised_epoch", server_,
+                       "{} accepted an epoch after {} before that was durable", machine_.name(), promised_);
     promised_ = durable_epochs_.accepted;
   }
 }
@@ -218,18 +216,17 @@ void ZabObserver::applied(Zxid zxid, ByteView transaction) {
   const bool has_it = is_durable(zxid);
   const auto copies = std::ranges::count_if(
       ensemble_.servers, [&](const ZabObserver* server) { return server == this ? has_it : server->acknowledged_ >= zxid; });
-  cluster_.checks.zab_commit->require(2 * copies > std::ssize(ensemble_.servers),
-                                      "{} committed zxid {:#x}, but it is durable on {} of {} servers", machine_.name(),
-                                      zxid.value(), copies, ensemble_.servers.size());
-  cluster_.znodes.commit(zxid, transaction);
+  zab_commit_.expect(2 * copies > std::ssize(ensemble_.servers), "minority_commit", server_,
+                     "{} committed zxid {:#x}, but it is durable on {} of {} servers", machine_.name(), zxid.value(), copies,
+                     ensemble_.servers.size());
+  znodes_.commit(zxid, transaction);
 }
 
 void ZabObserver::leading(zookeeper::Epoch epoch, Zxid applied) {
   if (!is_checked()) return;
-  Invariant& check = *cluster_.checks.zab_commit;
-  check.require(applied >= ensemble_.committed || zookeeper::leader_epoch(ensemble_.committed) > epoch,
-                "{} leads epoch {} with transactions up to {:#x}, but {:#x} is committed", machine_.name(), epoch,
-                applied.value(), ensemble_.committed.value());
+  zab_commit_.expect(applied >= ensemble_.committed || zookeeper::leader_epoch(ensemble_.committed) > epoch,
+                     "incomplete_leader", server_, "{} leads epoch {} with transactions up to {:#x}, but {:#x} is committed",
+                     machine_.name(), epoch, applied.value(), ensemble_.committed.value());
   // Another server may be replacing its file with a later epoch at this moment, so its visible content counts.
   const auto followers = std::ranges::count_if(ensemble_.servers, [&](const ZabObserver* server) {
     if (server == this) return are_durable({.current = epoch});
@@ -237,8 +234,9 @@ void ZabObserver::leading(zookeeper::Epoch epoch, Zxid applied) {
     const auto bytes = server->machine_.disk(server->data_dir_).peek(server->data_dir_ + "/epochs");
     return bytes && epochs_in(as_text(*bytes)).current >= epoch;
   });
-  check.require(2 * followers > std::ssize(ensemble_.servers), "{} leads epoch {}, but {} of {} servers have stored that epoch",
-                machine_.name(), epoch, followers, ensemble_.servers.size());
+  zab_commit_.expect(2 * followers > std::ssize(ensemble_.servers), "minority_epoch", server_,
+                     "{} leads epoch {}, but {} of {} servers have stored that epoch", machine_.name(), epoch, followers,
+                     ensemble_.servers.size());
 }
 
 }  // namespace squall::scenarios

@@ -7,7 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "harness/targets/sim/observers/cluster_state.h"
+#include "harness/features/quorum/nodes/metadata_tracker.h"
+#include "harness/features/storage/nodes/storage_claims.h"
+#include "harness/features/storage/nodes/storage_invariants.h"
+#include "harness/features/zookeeper/nodes/committed_znodes.h"
 #include "sim/node.h"
 #include "zookeeper/observer.h"
 
@@ -23,7 +26,7 @@ struct EnsembleState {
 class ZabObserver final : public zookeeper::Observer {
  public:
   // Adds itself to `ensemble`.
-  ZabObserver(ClusterState& cluster, EnsembleState& ensemble, sim::Node& machine);
+  ZabObserver(MetadataTracker& cluster, CommittedZnodes& znodes, EnsembleState& ensemble, sim::Node& machine);
   virtual ~ZabObserver() = default;
   ZabObserver(const ZabObserver&) = delete;
   ZabObserver& operator=(const ZabObserver&) = delete;
@@ -57,9 +60,14 @@ class ZabObserver final : public zookeeper::Observer {
   void scan_log(const std::string& name);
   [[nodiscard]] bool are_durable(zookeeper::Epochs epochs);
 
-  ClusterState& cluster_;
+  MetadataTracker& cluster_;
+  CommittedZnodes& znodes_;
   EnsembleState& ensemble_;
   sim::Node& machine_;
+  Subject server_{.node = machine_.name()};
+  Check zab_commit_{cluster_.checks, zab_commit_durable_check};
+  Check durability_{cluster_.checks, durability_claims_true_check};
+  StorageClaims claims_{cluster_.checks, machine_.name()};
   std::string data_dir_;
   Scan scan_;
   bool is_electing_ = true;  // after its last step

@@ -67,18 +67,19 @@ void ZnodeControllerObserver::check_write(const zookeeper::Cluster& cluster, con
   const zookeeper::LeaderAndIsr& before = *partition->state;
   for (const NodeId node : after->in_sync) {
     if (zookeeper::has(before.in_sync, node)) continue;
-    checks_.partition_changes->require(
-        cluster.is_live(node) && !cluster.brokers.at(node).shutting_down,
-        "controller {} adds broker {} to the ISR of {}-{}, but that broker is gone or shutting down", controller_, node,
-        topic->name, *index);
+    partition_changes_.expect(cluster.is_live(node) && !cluster.brokers.at(node).shutting_down, "isr_member_gone",
+                              {topic->name, *index},
+                              "controller {} adds broker {} to the ISR of {}-{}, but that broker is gone or shutting down",
+                              controller_, node, topic->name, *index);
   }
-  checks_.partition_changes->require(
-      after->leader == before.leader || after->leader == no_node || cluster.is_online(after->leader, key),
-      "controller {} elects broker {} for {}-{}, but that replica is offline or shutting down", controller_, after->leader,
-      topic->name, *index);
+  partition_changes_.expect(after->leader == before.leader || after->leader == no_node || cluster.is_online(after->leader, key),
+                            "offline_leader_elected", {topic->name, *index},
+                            "controller {} elects broker {} for {}-{}, but that replica is offline or shutting down",
+                            controller_, after->leader, topic->name, *index);
   // A leader learns of a change that it did not request only through a new leader epoch.
-  checks_.controller_decisions->require(
-      after->leader_epoch > before.leader_epoch || was_requested(topic->id, *index, *after),
+  controller_decisions_.expect(
+      after->leader_epoch > before.leader_epoch || was_requested(topic->id, *index, *after), "unrequested_change",
+      {topic->name, *index},
       "controller {} changes {}-{} without a new leader epoch, and without a current request from its leader", controller_,
       topic->name, *index);
 }
@@ -104,10 +105,9 @@ void ZnodeControllerObserver::check_response(const zookeeper::Cluster& cluster, 
     const auto& request = entry.mapped();
     const std::int64_t epoch = znode_broker_epoch(cluster, request.broker_id);
     // A restarted broker can request a controlled shutdown before the controller has read its new znode.
-    checks_.controller_decisions->require(
-        epoch >= 0 && request.broker_epoch >= epoch,
-        "controller {} accepted {} from broker {} with broker epoch {}, but that broker has epoch {}", controller_, api,
-        request.broker_id, request.broker_epoch, epoch);
+    controller_decisions_.expect(epoch >= 0 && request.broker_epoch >= epoch, "request_epoch", {.server = controller_},
+                                 "controller {} accepted {} from broker {} with broker epoch {}, but that broker has epoch {}",
+                                 controller_, api, request.broker_id, request.broker_epoch, epoch);
   };
   if (const auto* response = std::get_if<protocol::AlterPartitionResponse>(&answer.response)) check_epochs(cluster, *response);
   check_epoch(term_.isr_requests.extract(answer.tag), "AlterPartition");
@@ -126,8 +126,9 @@ void ZnodeControllerObserver::check_epochs(const zookeeper::Cluster& cluster,
           cluster.find(zookeeper::PartitionRef{topic->number, PartitionIndex{result.partition_index}});
       if (result.error_code != 0 || partition == nullptr || !partition->state) continue;
       const zookeeper::LeaderAndIsr& state = *partition->state;
-      checks_.controller_decisions->require(
+      controller_decisions_.expect(
           LeaderEpoch{result.leader_epoch} == state.leader_epoch && result.partition_epoch == state.partition_epoch,
+          "response_epochs", {.server = controller_},
           "controller {} responds with leader epoch {} and partition epoch {} for {}-{}, which has {} and {}", controller_,
           result.leader_epoch, result.partition_epoch, topic->name, result.partition_index, state.leader_epoch,
           state.partition_epoch);
@@ -139,38 +140,39 @@ void ZnodeControllerObserver::check_control_requests(const zookeeper::Effects& e
   if (!effects.phases.empty()) term_.epoch = effects.phases.back().epoch;
   for (const zookeeper::ControlRequest& request : effects.controls) {
     const std::int32_t epoch = std::visit([](const auto& body) { return body.controller_epoch; }, *request.body);
-    checks_.server_messages->require(epoch == term_.epoch.value(),
-                                     "controller {} of epoch {} sends broker {} a request with epoch {}", controller_,
-                                     term_.epoch, request.broker, epoch);
+    server_messages_.expect(epoch == term_.epoch.value(), "controller_epoch", {.server = controller_},
+                            "controller {} of epoch {} sends broker {} a request with epoch {}", controller_, term_.epoch,
+                            request.broker, epoch);
   }
 }
 
 void ZnodeControllerObserver::check_idle(const zookeeper::Cluster& cluster) {
   for (const std::string& path : std::exchange(term_.unread_paths, {})) {
-    checks_.controller_decisions->require(false, "controller {} is idle, but has not read the changed children of {}",
-                                          controller_, path);
+    controller_decisions_.expect(false, "unread_children", {.server = controller_},
+                                 "controller {} is idle, but has not read the changed children of {}", controller_, path);
   }
   BrokerStates brokers;
   for (const auto& [id, broker] : cluster.brokers) brokers.emplace_back(id, broker.epoch, broker.offline.size());
   if (brokers == term_.brokers) return;
   term_.brokers = std::move(brokers);
-  Invariant& check = *checks_.partition_changes;
   const auto has_state = [](zookeeper::PartitionRef, const zookeeper::Partition& partition) {
     return partition.state.has_value();
   };
   for (const zookeeper::PartitionRef key : cluster.partitions_where(has_state)) {
     const zookeeper::LeaderAndIsr& state = *cluster.find(key)->state;
     const std::string& topic = cluster.find(key.topic)->name;
-    check.require(state.leader == no_node || cluster.is_reachable(state.leader, key),
-                  "controller {} is idle, but broker {} leads {}-{} with an offline replica", controller_, state.leader, topic,
-                  key.partition);
+    partition_changes_.expect(state.leader == no_node || cluster.is_reachable(state.leader, key), "idle_offline_leader",
+                              {topic, key.partition.value()},
+                              "controller {} is idle, but broker {} leads {}-{} with an offline replica", controller_,
+                              state.leader, topic, key.partition);
     for (const NodeId node : state.in_sync) {
-      check.require(state.leader != no_node || !cluster.is_online(node, key),
-                    "controller {} is idle, but {}-{} has no leader and broker {} could lead", controller_, topic,
-                    key.partition, node);
-      check.require(state.in_sync.size() == 1 || cluster.is_live(node),
-                    "controller {} is idle, but broker {} is gone and remains in the ISR of {}-{}", controller_, node, topic,
-                    key.partition);
+      partition_changes_.expect(
+          state.leader != no_node || !cluster.is_online(node, key), "idle_no_leader", {topic, key.partition.value()},
+          "controller {} is idle, but {}-{} has no leader and broker {} could lead", controller_, topic, key.partition, node);
+      partition_changes_.expect(state.in_sync.size() == 1 || cluster.is_live(node), "idle_isr_member_gone",
+                                {topic, key.partition.value()},
+                                "controller {} is idle, but broker {} is gone and remains in the ISR of {}-{}", controller_,
+                                node, topic, key.partition);
     }
   }
 }

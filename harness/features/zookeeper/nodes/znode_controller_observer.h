@@ -10,14 +10,15 @@
 #include <utility>
 #include <vector>
 
-#include "harness/targets/sim/observers/invariant_checks.h"
+#include "harness/features/quorum/nodes/quorum_invariants.h"
+#include "harness/features/replication/nodes/replication_invariants.h"
 #include "zookeeper/controller/controller_observer.h"
 
 namespace squall::scenarios {
 
 class ZnodeControllerObserver final : public zookeeper::ControllerObserver {
  public:
-  ZnodeControllerObserver(const InvariantChecks& checks, NodeId controller, std::function<bool()> is_checked)
+  ZnodeControllerObserver(CheckList& checks, NodeId controller, std::function<bool()> is_checked)
       : checks_{checks}, controller_{controller}, is_checked_{std::move(is_checked)} {}
   virtual ~ZnodeControllerObserver() = default;
   ZnodeControllerObserver(const ZnodeControllerObserver&) = delete;
@@ -51,7 +52,10 @@ class ZnodeControllerObserver final : public zookeeper::ControllerObserver {
   void check_control_requests(const zookeeper::Effects& effects);
   void check_idle(const zookeeper::Cluster& cluster);
 
-  const InvariantChecks& checks_;
+  CheckList& checks_;
+  Check partition_changes_{checks_, partition_changes_valid_check};
+  Check controller_decisions_{checks_, controller_decisions_valid_check};
+  Check server_messages_{checks_, server_messages_valid_check};
   NodeId controller_;
   std::function<bool()> is_checked_;
   Term term_;

@@ -7,7 +7,7 @@
 
 namespace squall::scenarios {
 
-ClusterInvariants::ClusterInvariants(const InvariantChecks& checks, const InvariantScope& scope)
+ClusterInvariants::ClusterInvariants(CheckList& checks, const InvariantScope& scope)
     : cluster_{std::make_unique<ClusterState>(checks, scope)}, ensemble_{std::make_unique<EnsembleState>()} {}
 
 ClusterInvariants::~ClusterInvariants() = default;
@@ -20,11 +20,14 @@ ServerObserver& ClusterInvariants::add_server(sim::Node& machine, NodeId id) {
 }
 
 ZabObserver& ClusterInvariants::add_zookeeper(sim::Node& machine) {
-  return *zookeepers_.emplace_back(std::make_unique<ZabObserver>(*cluster_, *ensemble_, machine));
+  return *zookeepers_.emplace_back(std::make_unique<ZabObserver>(*cluster_, cluster_->znodes, *ensemble_, machine));
 }
 
 TierInspector& ClusterInvariants::watch_store(sim::ObjectStore& store) {
-  cluster_->tiers = std::make_shared<TierMonitor>(*cluster_, store, [this](const auto& visit) {
+  ClusterState* const state = cluster_.get();
+  const TieredCluster monitors{state->scope, state->metadata, std::bind_front(&ClusterState::is_checked, state),
+                               std::bind_front(&ClusterState::find, state), std::bind_front(&ClusterState::monitor, state)};
+  cluster_->tiers = std::make_shared<TierMonitor>(state->checks, monitors, store, [this](const auto& visit) {
     for (const auto& server : servers_) {
       if (server != nullptr) server->for_each_tiered_leader(visit);
     }

@@ -17,17 +17,17 @@ class ObjectStore;
 
 namespace squall::scenarios {
 
+class CheckList;
 class ClusterState;
 class ServerObserver;
 class TierInspector;
 class ZabObserver;
 struct EnsembleState;
-struct InvariantChecks;
 struct InvariantScope;
 
 class ClusterInvariants {
  public:
-  ClusterInvariants(const InvariantChecks& checks, const InvariantScope& scope);
+  ClusterInvariants(CheckList& checks, const InvariantScope& scope);
   ~ClusterInvariants();
   ClusterInvariants(const ClusterInvariants&) = delete;
   ClusterInvariants& operator=(const ClusterInvariants&) = delete;

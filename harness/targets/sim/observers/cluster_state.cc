@@ -4,14 +4,14 @@
 
 namespace squall::scenarios {
 
-ClusterState::ClusterState(const InvariantChecks& the_checks, InvariantScope the_scope)
-    : checks{the_checks},
-      scope{std::move(the_scope)},
-      metadata{checks, unclean,
-               [this](raft::PartitionKey key, std::string_view topic, const raft::PartitionImage& state, bool is_unclean) {
-                 znodes.ignore_partitions();
-                 partition_committed(key, topic, state, is_unclean);
-               }},
+ClusterState::ClusterState(CheckList& the_checks, InvariantScope the_scope)
+    : MetadataTracker{
+          the_checks, std::move(the_scope),
+          [this](raft::PartitionKey key, std::string_view topic, const raft::PartitionImage& state, bool is_unclean) {
+            znodes.ignore_partitions();
+            partition_committed(key, topic, state, is_unclean);
+          },
+          [this] { update_rules(); }},
       znodes{checks, unclean, std::bind_front(&ClusterState::partition_committed, this)} {
   update_rules();
 }
@@ -53,9 +53,9 @@ void ClusterState::partition_committed(raft::PartitionKey key, std::string_view 
 
 void ClusterState::producer_ids_received(NodeId broker, std::int64_t first, std::int64_t count) {
   const auto next = producer_ids_.lower_bound(first + count);
-  checks.ids->require(next == producer_ids_.begin() || std::prev(next)->second <= first,
-                      "broker {} received the producer ids from {} to {}, which overlap an earlier block", broker, first,
-                      first + count - 1);
+  Check{checks, ids_unique_check}.expect(
+      next == producer_ids_.begin() || std::prev(next)->second <= first, "producer_ids_overlap", {.server = broker},
+      "broker {} received the producer ids from {} to {}, which overlap an earlier block", broker, first, first + count - 1);
   producer_ids_[first] = first + count;
 }
 

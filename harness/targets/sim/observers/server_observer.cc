@@ -50,6 +50,10 @@ bool ServerObserver::is_checked() const {
   return broker_ != nullptr && machine_.state() == sim::NodeState::running && cluster_.is_checked();
 }
 
+Subject ServerObserver::subject(const broker::Partition& partition) const {
+  return {.topic = partition.name().topic, .partition = partition.name().partition.value(), .server = id_};
+}
+
 bool ServerObserver::are_directories_checked() const { return is_checked() && !cluster_.scope.has_unlocated_damage(id_); }
 
 void ServerObserver::process_started(const broker::Broker& broker) {
@@ -209,8 +213,9 @@ void ServerObserver::renaming(const std::string& from, const std::string& to) {
   if (ends) return cleaner_.swap_ends(replica.files.disk(), path, std::string_view{from}.substr(path.size() + 1));
   note_cleanup_policy(replica);
   const auto times = cluster_.scope.compaction_times(replica.partition.name().topic);
-  cluster_.checks.compaction->require(replica.monitor.is_compacted() || !times,
-                                      "{} compacts {}, whose cleanup.policy is delete", machine_.name(), path);
+  check(compaction_valid_check)
+      .expect(replica.monitor.is_compacted() || !times, "policy_is_delete", subject(replica.partition),
+              "{} compacts {}, whose cleanup.policy is delete", machine_.name(), path);
   replica.monitor.set_compacted();
   const bool is_timed = times && !cluster_.scope.steps_clocks;
   const std::int64_t now_ms = to_ms(machine_.clock().wall(machine_.simulation().now()));
@@ -324,9 +329,10 @@ void ServerObserver::log_moved(const runtime::ProductEvent& event) {
   note_cleanup_policy(replica);
   const LogShape copy = replica.files.load(log.local_log_start_offset(), log.log_end_offset());
   if (!is_checked()) return;
-  cluster_.checks.durability->require(copy.end == log.log_end_offset(),
-                                      "{} moved {}, which ends at {}, but {} has consecutive batches up to {}", machine_.name(),
-                                      original, log.log_end_offset(), log.path(), copy.end);
+  check(durability_claims_true_check)
+      .expect(copy.end == log.log_end_offset(), "moved_copy_short", subject(replica.partition),
+              "{} moved {}, which ends at {}, but {} has consecutive batches up to {}", machine_.name(), original,
+              log.log_end_offset(), log.path(), copy.end);
   claims_.flushed(replica.files, log.log_end_offset(), "its move");
   claims_.removed(machine_.disk(original), original);
 }
@@ -385,7 +391,8 @@ void ServerObserver::appended(Replica& replica, Offset end) {
                                 .flush_ms = written.config().flush_ms,
                                 .recovery_point = written.recovery_point(),
                                 .end = end,
-                                .now = machine_.simulation().now()});
+                                .now = machine_.simulation().now(),
+                                .server = id_});
   const std::size_t runs = monitor.log(id_).runs.size();
   for (const BatchHeader& batch : replica.files.extend(end)) {
     std::vector<std::uint64_t> records;
@@ -406,9 +413,10 @@ void ServerObserver::appended(Replica& replica, Offset end) {
     }
   }
   const LogShape& log = monitor.log(id_);
-  cluster_.checks.divergence->require(log.end == end,
-                                      "{} appended to {} up to {}, but its files have consecutive batches up to {}",
-                                      machine_.name(), replica.files.path(), end, log.end);
+  check(logs_never_diverge_check)
+      .expect(log.end == end, "append_not_stored", subject(replica.partition),
+              "{} appended to {} up to {}, but its files have consecutive batches up to {}", machine_.name(),
+              replica.files.path(), end, log.end);
   if (log.runs.size() == runs) return;
   claims_.epoch_written(replica.files, log.runs.back().epoch);
   check_epoch_cache(replica);
@@ -433,9 +441,10 @@ void ServerObserver::note_committed(Replica& replica, Offset end) {
 // A broker publishes an image after its replicas have applied it.
 void ServerObserver::check_metadata(Replica& replica) {
   const broker::PartitionEpoch epoch = replica.partition.core().partition_epoch();
-  Invariant& check = *cluster_.checks.metadata_state;
-  check.require(epoch >= replica.partition_epoch, "the partition epoch of {} on {} went back from {} to {}",
-                replica.files.path(), machine_.name(), replica.partition_epoch, epoch);
+  const Check epochs = check(metadata_state_committed_check);
+  epochs.expect(epoch >= replica.partition_epoch, "partition_epoch_decreased", subject(replica.partition),
+                "the partition epoch of {} on {} went back from {} to {}", replica.files.path(), machine_.name(),
+                replica.partition_epoch, epoch);
   replica.partition_epoch = epoch;
   const auto image = broker_->image();
   const log::TopicPartition& name = replica.partition.name();
@@ -443,7 +452,7 @@ void ServerObserver::check_metadata(Replica& replica) {
   replica.image_end = image->end_offset;
   const raft::PartitionImage* published = image->find(partition_key_of(replica.partition));
   if (published == nullptr || broker_->partition(name.topic, name.partition.value()) != &replica.partition) return;
-  check.require(epoch.value() >= published->partition_epoch,
+  epochs.expect(epoch.value() >= published->partition_epoch, "behind_own_image", subject(replica.partition),
                 "{} acts on partition epoch {} of {}, but its metadata image has partition epoch {}", machine_.name(), epoch,
                 replica.files.path(), published->partition_epoch);
 }
@@ -463,9 +472,10 @@ void ServerObserver::role_applied(const broker::Partition& partition) {
     }
     replica = &track(partition, log.log_end_offset());
     const Offset stored = replica->monitor.log(id_).end;
-    cluster_.checks.durability->require(stored == log.log_end_offset(),
-                                        "{} recovered {} up to {}, but its files have consecutive batches up to {}",
-                                        machine_.name(), log.path(), log.log_end_offset(), stored);
+    check(durability_claims_true_check)
+        .expect(stored == log.log_end_offset(), "recovered_not_stored", subject(partition),
+                "{} recovered {} up to {}, but its files have consecutive batches up to {}", machine_.name(), log.path(),
+                log.log_end_offset(), stored);
     claims_.flushed(replica->files, log.recovery_point(), "its recovery point");
     replica->monitor.flushed(id_, replica->files.stored_below(log.recovery_point()));
     check_producers(*replica);
@@ -503,17 +513,18 @@ void ServerObserver::fetch_counted(const broker::Partition& partition, const bro
   if (!cluster_.rules().checks_broker_epochs || (fetch.broker_epoch < 0 && cluster_.metadata.has_unregistered_broker())) return;
   const raft::BrokerImage* follower = broker_->image()->brokers.get(fetch.replica);
   const std::int64_t known = follower == nullptr ? 0 : follower->epoch;
-  cluster_.checks.server_messages->require(fetch.broker_epoch >= known,
-                                           "{} counted a fetch of broker {} with broker epoch {}, but knows of epoch {}",
-                                           machine_.name(), fetch.replica, fetch.broker_epoch, known);
+  check(server_messages_valid_check)
+      .expect(fetch.broker_epoch >= known, "fetch_broker_epoch", subject(partition),
+              "{} counted a fetch of broker {} with broker epoch {}, but knows of epoch {}", machine_.name(), fetch.replica,
+              fetch.broker_epoch, known);
 }
 
 void ServerObserver::acknowledging(const broker::Partition& partition, LeaderEpoch epoch, Offset end) {
   Replica* replica = find(partition);
   if (replica == nullptr) return;
-  if (cluster_.checks.isr->require(partition.core().leader() != nullptr,
-                                   "{} acknowledges an append to {}, which it does not lead", machine_.name(),
-                                   replica->files.path())) {
+  if (check(isr_has_committed_check)
+          .expect(partition.core().leader() != nullptr, "acknowledged_by_follower", subject(partition),
+                  "{} acknowledges an append to {}, which it does not lead", machine_.name(), replica->files.path())) {
     replica->monitor.acknowledging(leader_view_of(id_, partition), partition.high_watermark(), epoch, end);
     note_committed(*replica, end);
   }
@@ -558,10 +569,11 @@ void ServerObserver::producer_ids_received(std::int64_t first, std::int64_t coun
 
 void ServerObserver::control_request_accepted(std::int32_t controller_epoch, std::int64_t broker_epoch) {
   if (!is_checked()) return;
-  Invariant& check = *cluster_.checks.stale_controller;
-  check.require(controller_epoch >= controller_epoch_, "{} accepted a request of controller epoch {} after one of epoch {}",
-                machine_.name(), controller_epoch, controller_epoch_);
-  check.require(broker_epoch > previous_broker_epoch_,
+  const Check epochs = check(stale_controller_rejected_check);
+  epochs.expect(controller_epoch >= controller_epoch_, "stale_controller_epoch", {.server = id_},
+                "{} accepted a request of controller epoch {} after one of epoch {}", machine_.name(), controller_epoch,
+                controller_epoch_);
+  epochs.expect(broker_epoch > previous_broker_epoch_, "stale_broker_epoch", {.server = id_},
                 "{} accepted a request for broker epoch {}, which does not belong to this incarnation", machine_.name(),
                 broker_epoch);
   controller_epoch_ = std::max(controller_epoch_, controller_epoch);

@@ -18,7 +18,9 @@
 #include "harness/features/quorum/nodes/quorum_observer.h"
 #include "harness/features/storage/nodes/flush_timer_monitor.h"
 #include "harness/features/storage/nodes/retention_rules.h"
+#include "harness/features/storage/nodes/storage_claims.h"
 #include "harness/features/zookeeper/nodes/znode_controller_observer.h"
+#include "harness/targets/sim/observers/cluster_state.h"
 
 namespace squall::broker {
 class Broker;
@@ -84,6 +86,8 @@ class ServerObserver final : public broker::NodeObserver {
   };
   enum class Resume : bool { no, if_repaired };
 
+  [[nodiscard]] Check check(const CheckInfo& info) const { return {cluster_.checks, info}; }
+  [[nodiscard]] Subject subject(const broker::Partition& partition) const;
   [[nodiscard]] bool is_checked() const;
   // Whether the files outside the logs are checked too.
   [[nodiscard]] bool are_directories_checked() const;
@@ -132,7 +136,7 @@ class ServerObserver final : public broker::NodeObserver {
   sim::Node& machine_;
   NodeId id_;
   QuorumObserver quorum_;
-  StorageClaims claims_{cluster_.checks, machine_.name()};
+  StorageClaims claims_{cluster_.checks, machine_.name(), id_};
   CleanerObserver cleaner_{cluster_.checks, machine_.name()};
   ZnodeControllerObserver znode_controller_{cluster_.checks, id_, [this] { return is_checked(); }};
   std::optional<LifecycleMonitor> lifecycle_;

@@ -22,10 +22,11 @@ void ServerObserver::check_epoch_cache(Replica& replica) {
     const Offset last = (i + 1 < log.runs.size() ? log.runs[i + 1].base : log.end) - 1;
     const LeaderEpoch epoch = log.runs[i].epoch;
     if (first > last || epoch == no_epoch) continue;
-    cluster_.checks.divergence->require(
-        cache.epoch_at(first) == epoch && cache.epoch_at(last) == epoch,
-        "{} has records of epoch {} from {} to {} in {}, but its leader-epoch cache has the epochs {} and {} there",
-        machine_.name(), epoch, first, last, replica.files.path(), cache.epoch_at(first), cache.epoch_at(last));
+    check(logs_never_diverge_check)
+        .expect(cache.epoch_at(first) == epoch && cache.epoch_at(last) == epoch, "epoch_cache_differs",
+                subject(replica.partition),
+                "{} has records of epoch {} from {} to {} in {}, but its leader-epoch cache has the epochs {} and {} there",
+                machine_.name(), epoch, first, last, replica.files.path(), cache.epoch_at(first), cache.epoch_at(last));
   }
 }
 
@@ -41,8 +42,8 @@ void ServerObserver::check_producers(const Replica& replica) const {
   if (cluster_.tiers != nullptr && log.log_start_offset() < start) {
     start = std::max(log.log_start_offset(), cluster_.tiers->add_remote_producers(tiered_view(replica), last));
   }
-  check_producer_state(*cluster_.checks.producer_state,
-                       {machine_.name(), log.path(), start, std::move(last), producers_may_expire(), is_compacted_away},
+  check_producer_state(check(producer_state_matches_log_check),
+                       {machine_.name(), log.path(), start, std::move(last), producers_may_expire(), is_compacted_away, id_},
                        log.producers());
 }
 
@@ -51,12 +52,14 @@ void ServerObserver::check_position(const Replica& replica) const {
   const auto position = partition.position();
   const LogShape& log = replica.monitor.log(id_);
   if (!position) return;
-  cluster_.checks.divergence->require(
-      position->tag.leader_epoch == partition.leader_epoch() && position->tag.fetch_offset == log.end &&
-          position->last_fetched_epoch >= log.whole().epoch,
-      "{} fetches {} in leader epoch {} from offset {} after epoch {}, but follows epoch {} and its log ends at {} in epoch {}",
-      machine_.name(), replica.files.path(), position->tag.leader_epoch, position->tag.fetch_offset,
-      position->last_fetched_epoch, partition.leader_epoch(), log.end, log.whole().epoch);
+  check(logs_never_diverge_check)
+      .expect(position->tag.leader_epoch == partition.leader_epoch() && position->tag.fetch_offset == log.end &&
+                  position->last_fetched_epoch >= log.whole().epoch,
+              "wrong_fetch_position", subject(replica.partition),
+              "{} fetches {} in leader epoch {} from offset {} after epoch {}, but follows epoch {} and its log ends at {} in "
+              "epoch {}",
+              machine_.name(), replica.files.path(), position->tag.leader_epoch, position->tag.fetch_offset,
+              position->last_fetched_epoch, partition.leader_epoch(), log.end, log.whole().epoch);
 }
 
 // The replica vouches for the records below `end`.

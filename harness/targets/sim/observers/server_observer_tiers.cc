@@ -49,13 +49,15 @@ void ServerObserver::check_remote_part(const Replica& replica, Offset start_max)
   if (cluster_.tiers == nullptr) return;
   // As a leader, such a replica would hide the records that it has forgotten.
   start_max = std::max(start_max, cluster_.tiers->disabled_end(tiered_view(replica).key));
-  cluster_.checks.tiered_deletes->require(!log.config().remote_storage || shape.start <= start_max,
-                                          "{} starts {} at offset {}, but no log start has moved beyond {}", machine_.name(),
-                                          log.path(), shape.start, start_max);
+  check(tiered_deletes_safe_check)
+      .expect(!log.config().remote_storage || shape.start <= start_max, "start_too_high", subject(replica.partition),
+              "{} starts {} at offset {}, but no log start has moved beyond {}", machine_.name(), log.path(), shape.start,
+              start_max);
   if (local_start <= shape.start) return;
-  cluster_.checks.tiered_copies->require(!shape.runs.empty() && shape.runs.front().base <= shape.start,
-                                         "{} has {} from offset {}, but its leader-epoch cache has no epoch there",
-                                         machine_.name(), log.path(), shape.start);
+  check(tiered_copies_identical_check)
+      .expect(!shape.runs.empty() && shape.runs.front().base <= shape.start, "remote_epoch_missing", subject(replica.partition),
+              "{} has {} from offset {}, but its leader-epoch cache has no epoch there", machine_.name(), log.path(),
+              shape.start);
   cluster_.tiers->relies_on_store(tiered_view(replica), shape.start, local_start, TierMonitor::Reliance::lacks);
 }
 
@@ -71,7 +73,7 @@ void ServerObserver::local_start_moved(Replica& replica, Offset start) {
     log::LogConfig local = log.config();
     local.retention_ms = local.local_retention_ms;
     local.retention_bytes = local.local_retention_bytes;
-    check_expiry(*cluster_.checks.tiered_deletes, replica.files, local, start_move(replica, from, start));
+    check_expiry(check(tiered_deletes_safe_check), replica.files, local, start_move(replica, from, start));
   }
   replica.files.start_at(start);
   replica.monitor.local_start_moved(id_, start);
@@ -83,7 +85,8 @@ LogStartMove ServerObserver::start_move(const Replica& replica, Offset from, Off
           .from = from,
           .to = to,
           .high_watermark = replica.partition.log().high_watermark(),
-          .now_ms = cluster_.scope.steps_clocks ? std::nullopt : std::optional{now_ms}};
+          .now_ms = cluster_.scope.steps_clocks ? std::nullopt : std::optional{now_ms},
+          .server = id_};
 }
 
 // A follower also takes over the log start of its leader. While segments are uploaded, it has no other reason to move it.
@@ -99,9 +102,10 @@ void ServerObserver::check_retention(const Replica& replica, Offset start) const
   }
   if (partition.core().leader() == nullptr) {
     if (!config.remote_storage || config.remote_copy_disabled) return;
-    cluster_.checks.tiered_deletes->require(false,
-                                            "{} follows {} and moves its log start to {}, but no leader has moved it beyond {}",
-                                            machine_.name(), replica.files.path(), start, replica.monitor.log_start_max());
+    check(tiered_deletes_safe_check)
+        .expect(false, "follower_moved_start", subject(replica.partition),
+                "{} follows {} and moves its log start to {}, but no leader has moved it beyond {}", machine_.name(),
+                replica.files.path(), start, replica.monitor.log_start_max());
     return;
   }
   const auto requested = cluster_.scope.deletable_below(partition.name().topic, partition.name().partition.value());
@@ -118,7 +122,7 @@ void ServerObserver::check_retention(const Replica& replica, Offset start) const
     cleaned = replica.files;
     cleaned->load(from, start);
   }
-  check_expiry(*cluster_.checks.isr, cleaned ? *cleaned : replica.files, config, start_move(replica, from, start));
+  check_expiry(check(isr_has_committed_check), cleaned ? *cleaned : replica.files, config, start_move(replica, from, start));
 }
 
 void ServerObserver::for_each_tiered_leader(const std::function<void(const TieredReplica&)>& visit) {

@@ -1,0 +1,53 @@
+// Owns the engine's parts for one cluster. Only the phases and the top class of each feature see it; that class hands each of
+// its own parts the few collaborators that it uses.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "harness/engine/cluster.h"
+#include "harness/engine/faults/fault_scheduler.h"
+#include "harness/engine/hooks.h"
+#include "harness/engine/quiet_watch.h"
+#include "harness/engine/run_driver.h"
+#include "harness/engine/supervisor.h"
+#include "harness/model/cluster_model.h"
+#include "harness/verdict/check_list.h"
+
+namespace squall::scenarios {
+
+class ClusterRun {
+ public:
+  // All references must outlive the run.
+  ClusterRun(Target& target, const Scenario& scenario, Plan plan, RunState& state);
+
+  // Call once, when the features have registered their hooks.
+  void attach();
+  // Call after each step of the driver.
+  void sample();
+  [[nodiscard]] bool stopped() const { return driver.stopped(); }
+
+  Cluster cluster;
+  CheckList checks{[this] { return cluster.now(); }};
+  ClusterModel model{cluster.plan, checks};
+  RunDriver driver;
+  Hooks hooks{[this] { return stopped(); }};
+  Supervisor supervisor{cluster, model, checks};
+  FaultScheduler faults{cluster, model, checks};
+  bool is_set_up = false;
+  bool under_faults = false;
+
+  // Optional; set them before `attach`.
+  std::function<broker::GroupObserver*(NodeIndex)> observe_groups;  // for each new process of a broker
+  std::function<void(NodeIndex)> on_disk_filled;
+
+ private:
+  void on_event(const runtime::ProductEvent& event);
+  void update_model(const runtime::ProductEvent& event);
+  void update_partition(const runtime::ProductEvent& event);
+
+  RunState& state_;
+  QuietWatch quiet_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,208 @@
+#include "harness/engine/phases.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "harness/engine/engine_checks.h"
+
+namespace squall::scenarios {
+namespace {
+
+// A topic that is created before all brokers serve is placed on those that happened to be first.
+void await_brokers(const Cluster& cluster, runtime::World& world, Instant deadline) {
+  constexpr Duration interval = std::chrono::milliseconds{50};
+  const auto leaves_one_out = [&](const TopicPlan& topic) { return topic.replication < cluster.plan.broker_count(); };
+  // Any other topic is rejected until all are there.
+  if (!cluster.plan.outside_clients && std::ranges::none_of(cluster.plan.topics, leaves_one_out)) return;
+  const auto is_missing = [](const ServerNode& one) { return one.is_current_broker() && !one.serving; };
+  while (std::ranges::any_of(cluster.servers, is_missing) && world.now() < deadline) world.sleep_until(world.now() + interval);
+  world.sleep_until(world.now() + interval);  // until the others know of the last
+}
+
+// A polled view lags, and a fault at the very start must find its target.
+void await_polled_view(const Cluster& cluster, runtime::World& world, Instant deadline) {
+  const auto is_known = [&](const TopicPlan& topic) { return cluster.view().partition(topic.name, 0).has_value(); };
+  const auto is_complete = [&] {
+    return (!cluster.plan.has_brokers() || cluster.has_active_controller()) &&
+           (cluster.ensemble.empty() || cluster.ensemble_leader() != nullptr) &&
+           std::ranges::all_of(cluster.plan.topics, is_known);
+  };
+  while (!is_complete() && world.now() < deadline) world.sleep_until(world.now() + std::chrono::milliseconds{20});
+}
+
+std::expected<void, LanguageError> set_up_cluster(ClusterRun& run) {
+  const Cluster& cluster = run.cluster;
+  if (auto built = run.supervisor.build_cluster(); !built) return built;
+  bool created = false;
+  std::string why = "no server responded";
+  run.driver.run_control_task("set-up", set_up_limit(cluster.plan), [&](runtime::World& world, Instant deadline) {
+    await_brokers(cluster, world, deadline);
+    created = run.hooks.set_up(world, deadline, why);
+    if (created && cluster.inspector == nullptr) await_polled_view(cluster, world, deadline);
+  });
+  if (!created && !run.stopped()) run.hooks.reject({cluster.scenario.file, {}, "", "the cluster never came up: " + why});
+  for (const RunStage stage : {RunStage::preload, RunStage::connect, RunStage::track}) run.hooks.run(stage);
+  if (const auto& error = run.hooks.error()) return std::unexpected(*error);
+  return {};
+}
+
+void start_clients(ClusterRun& run) {
+  for (const auto& one : run.cluster.clients) {
+    const auto main = [&run, &client = *one](runtime::World& world) {
+      ++client.incarnations;
+      run.hooks.main_of(run.cluster.plan.workloads[client.workload])(client, world);
+      client.finished = true;
+    };
+    run.cluster.target.start_client(one->node, "client", main, nullptr);
+  }
+}
+
+void check_event_count(ClusterRun& run, const EventExpectation& expected, std::int64_t count) {
+  const std::string_view event = runtime::to_string(expected.event);
+  Check{run.checks, expected_events_check}.expect(count <= expected.most, "too_many", {.item = event},
+                                                  "{} happened {} times before the heal, but at most {} is expected", event,
+                                                  count, expected.most);
+  if (count >= expected.least) return;
+  run.hooks.add_unmet_requirement(
+      fmt::format("{} happened {} times before the heal, but at least {} is expected", event, count, expected.least));
+}
+
+void stop_readers(ClusterRun& run) {
+  Cluster& cluster = run.cluster;
+  const auto still_reads = [&](const auto& client) {
+    const WorkloadKind kind = cluster.plan.workloads[client->workload].kind;
+    return !client->finished && (kind == WorkloadKind::consume || kind == WorkloadKind::transactions);
+  };
+  cluster.stopping = true;
+  run.driver.run_until("workloads end", cluster.now() + stop_limit,
+                       [&] { return std::ranges::none_of(cluster.clients, still_reads); });
+  if (run.stopped()) return;
+  for (const auto& client : cluster.clients) run.supervisor.check_exit(client->node, client->finished);
+}
+
+// Requests a controlled shutdown of the servers that `selected` accepts, and waits for it.
+template <class Server, class Selected>
+void stop_servers(ClusterRun& run, std::vector<Server>& servers, const Selected& selected) {
+  Target& target = run.cluster.target;
+  std::vector<NodeIndex> nodes;
+  for (Server& server : servers) {
+    if (run.stopped() || !selected(server)) continue;
+    server.wanted = false;
+    target.request_stop(nodes.emplace_back(server.node));
+  }
+  const auto runs = [&](NodeIndex node) { return target.has_process(node); };
+  run.driver.run_until("stopping", target.now() + stop_limit, [&] { return std::ranges::none_of(nodes, runs); });
+  if (run.stopped()) return;
+  for (const NodeIndex node : nodes) run.supervisor.check_exit(node, !runs(node));
+}
+
+// Brokers stop first, because a controlled shutdown needs the controllers or ZooKeeper.
+void stop_cluster(ClusterRun& run) {
+  Cluster& cluster = run.cluster;
+  cluster.target.request_stop(cluster.control);
+  stop_servers(run, cluster.servers, [](const ServerNode& server) { return server.plan->is_broker; });
+  stop_servers(run, cluster.servers, [](const ServerNode& server) { return !server.plan->is_broker; });
+  stop_servers(run, cluster.ensemble, [](const EnsembleNode&) { return true; });
+}
+
+}  // namespace
+
+void RunPhases::for_each(const std::function<void(ClusterRun&)>& action) {
+  for (ClusterRun* run : clusters_) {
+    if (!run->stopped()) action(*run);
+  }
+}
+
+void RunPhases::run_stages(std::initializer_list<RunStage> stages) {
+  for (const RunStage stage : stages) for_each([stage](ClusterRun& run) { run.hooks.run(stage); });
+}
+
+void RunPhases::announce(std::string phase) {
+  if (!first_.stopped()) first_.cluster.timeline.add(first_.cluster.now(), EntryKind::phase, std::move(phase));
+}
+
+std::expected<void, LanguageError> RunPhases::set_up() {
+  std::expected<void, LanguageError> result;
+  for_each([&](ClusterRun& run) {
+    if (result) result = set_up_cluster(run);
+  });
+  return result;
+}
+
+void RunPhases::run_under_faults(const std::function<void()>& advance) {
+  const Cluster& cluster = first_.cluster;
+  run_stages({RunStage::start});
+  for_each([](ClusterRun& run) {
+    start_clients(run);
+    run.faults.start();
+    run.hooks.run(RunStage::started);
+    run.under_faults = true;
+  });
+  if (first_.stopped()) return;
+  auto before = cluster.timeline.counts();
+  if (advance) {
+    advance();
+  } else {
+    first_.driver.run_until("running the workloads", cluster.begun + cluster.scenario.run.duration, nullptr);
+  }
+  for (ClusterRun* run : clusters_) run->under_faults = false;
+  if (first_.stopped()) return;
+  run_stages({RunStage::load_ended});
+  auto after = cluster.timeline.counts();
+  for (const EventExpectation& expected : cluster.scenario.expect.events) {
+    check_event_count(first_, expected, static_cast<std::int64_t>(after[expected.event] - before[expected.event]));
+  }
+}
+
+void RunPhases::heal_and_finish_steps() {
+  for_each([](ClusterRun& run) { run.faults.heal(); });
+  run_stages({RunStage::heal});
+  for_each([](ClusterRun& run) {
+    OperatorSteps& steps = run.faults.steps();
+    run.driver.run_until("operator steps", run.cluster.now() + steps.time_limit(),
+                         [&] { return steps.idle() || steps.are_suspended(); });
+    run.hooks.run(RunStage::steps_ended);
+    if (run.stopped()) return;
+    for (std::string& problem : steps.conclude()) run.hooks.add_unmet_requirement(std::move(problem));
+  });
+}
+
+void RunPhases::recover() {
+  using enum RunStage;
+  if (first_.cluster.plan.core_first) {
+    heal_and_finish_steps();
+    scenario_faults_ = first_.cluster.target.fault_statistics().injected();
+    run_stages({isolate});
+  }
+  announce("all faults are healed");
+  heal_and_finish_steps();
+  for_each([](ClusterRun& run) {
+    run.hooks.run(before_recovery);
+    run.cluster.healed = !run.stopped();
+    for (const RunStage stage : {healed, probe}) run.hooks.run(stage);
+    if (!run.cluster.plan.has_brokers()) return;
+    for (const RunStage stage : {RunStage::recover, repair, stabilise, recovered}) run.hooks.run(stage);
+  });
+}
+
+void RunPhases::end_workloads() {
+  run_stages({RunStage::clients_recover});
+  for_each([](ClusterRun& run) { run.cluster.sending = false; });
+  run_stages({RunStage::writers_stop, RunStage::drain});
+  for_each(stop_readers);
+  run_stages({RunStage::clients_ended});
+}
+
+void RunPhases::verify_and_stop() {
+  run_stages({RunStage::settle});
+  announce("the final read of all data starts");
+  run_stages({RunStage::final_read, RunStage::after_final_read, RunStage::compare});
+  announce("all processes are stopped");
+  for_each([](ClusterRun& run) { run.model.quiet.close(); });
+  run_stages({RunStage::stop});
+  for_each(stop_cluster);
+  run_stages({RunStage::finish});
+}
+
+}  // namespace squall::scenarios

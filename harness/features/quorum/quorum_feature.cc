@@ -1,0 +1,57 @@
+#include "harness/features/quorum/quorum_feature.h"
+
+#include <algorithm>
+
+#include "broker/config/config.h"
+#include "harness/engine/cluster_run.h"
+#include "harness/engine/engine_checks.h"
+#include "harness/features/quorum/quorum_watch.h"
+#include "harness/targets/node_inspector.h"
+
+namespace squall::scenarios {
+namespace {
+
+// The time after which a controller without followers has stepped down.
+Duration step_down_time(const Cluster& cluster) {
+  Duration election{};
+  for (const ServerNode& server : cluster.servers) {
+    election = std::max(election, server.config->milliseconds("controller.quorum.fetch.timeout.ms") +
+                                      server.config->milliseconds("controller.quorum.election.timeout.ms"));
+  }
+  return 2 * election;
+}
+
+void settle_voters(const Cluster& cluster, CheckList& checks, RunDriver& driver) {
+  const auto agreed = [&] {
+    const std::vector<VoterView> voters = cluster.view().voters();
+    return cluster.voter_changes == 0 && !voters.empty() && std::ranges::all_of(cluster.servers, [&](const ServerNode& server) {
+             const ServerInspector* process = cluster.inspect(server);
+             return process == nullptr || process->voters() == voters;
+           });
+  };
+  if (driver.run_until("voters settle", cluster.now() + stop_limit, agreed) || driver.stopped()) return;
+  const Check check{checks, voters_agree_check};
+  if (cluster.voter_changes > 0) return check.fail("change_pending", {}, "a voter change did not complete after the heal");
+  check.fail("disagreement", {}, "the nodes disagree on the set of voters");
+}
+
+}  // namespace
+
+QuorumFeature::QuorumFeature(ClusterRun& run)
+    : durable_{run.checks},
+      linearizable_{run.checks},
+      watch_{std::make_shared<QuorumWatch>(run.cluster, run.model.atlas, durable_)} {
+  Cluster& cluster = run.cluster;
+  if (!cluster.plan.has_brokers()) return;
+  cluster.lacks_partitions = [this](const auto& announced) { return durable_.lacks_partitions(announced); };
+  run.hooks.on_event([this](const runtime::ProductEvent& event) { watch_->event(event); });
+  run.hooks.on(RunStage::healed, [this, &cluster] { linearizable_.judge_refusals(cluster.now() + step_down_time(cluster)); });
+  if (cluster.plan.dynamic_voters)
+    run.hooks.on(RunStage::compare, [&run] { settle_voters(run.cluster, run.checks, run.driver); }, Turn::early);
+  if (cluster.inspector == nullptr) return;
+  run.hooks.on_sample([this] { watch_->note_high_watermarks(); });
+  run.hooks.on(RunStage::healed, [this] { watch_->healed(); });
+  run.hooks.on(RunStage::compare, [this, &run] { watch_->compare(run.driver); }, Turn::late);
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,36 @@
+// The clients that write and read tagged records: those of the workloads, and the run's own.
+#pragma once
+
+#include <functional>
+#include <span>
+#include <string>
+
+#include "harness/engine/cluster.h"
+#include "harness/features/records/history/history_checks.h"
+#include "harness/model/cluster_model.h"
+
+namespace squall::scenarios {
+
+class ImpactMeter;
+class MetadataDurable;
+
+void run_producer(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, ClientNode& client,
+                  runtime::World& world);
+void run_consumer(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, ClientNode& client,
+                  runtime::World& world);
+// A reader with a large backlog gets a new time limit after this many records, about 1 MB for each second of the limit.
+[[nodiscard]] std::int64_t steady_progress_records(const Plan& plan);
+
+// Retries until `deadline`. If it returns false, `why` has the last error.
+[[nodiscard]] bool create_declared_topics(const Cluster& cluster, MetadataDurable& metadata, runtime::World& world,
+                                          Instant deadline, std::string& why);
+using OnProbed = std::function<void(const PartitionHistory&, bool worked)>;
+// Writes to and reads from each partition until it works, or `deadline`.
+void probe_partitions(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime::World& world,
+                      std::span<const PartitionId> partitions, Instant deadline, const OnProbed& tell);
+// Reads every partition from its log start to its log end.
+void sweep_partitions(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, runtime::World& world,
+                      Instant deadline);
+void list_declared_topics(const Cluster& cluster, MetadataDurable& metadata, runtime::World& world, Instant deadline);
+
+}  // namespace squall::scenarios

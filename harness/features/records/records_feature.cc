@@ -1,0 +1,248 @@
+#include "harness/features/records/records_feature.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "harness/engine/cluster_run.h"
+#include "harness/features/records/existing_data.h"
+#include "harness/features/records/record_clients.h"
+#include "harness/verdict/impact/meter.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr Duration replication_wait = std::chrono::seconds{1};
+constexpr Duration longest_awaited_interval = std::chrono::seconds{10};  // a slower producer is not waited for
+
+AvailabilityBounds availability_bounds(const ExpectSpec& expect) {
+  const auto bound = [](const std::optional<Value>& value) {
+    return value ? std::optional<Duration>{Duration{value->least()}} : std::nullopt;
+  };
+  return {bound(expect.available_after_heal), bound(expect.produce_latency_max), bound(expect.unavailable_max),
+          bound(expect.controller_failover)};
+}
+
+// A partition that cannot be repaired may accept no write. A producer then exits only when its last records have expired.
+Duration producer_stop_limit(const Cluster& cluster, const ClusterModel& model) {
+  Duration expiry{};
+  if (!model.atlas.lost_partitions().empty()) {
+    for (const WorkloadPlan& workload : cluster.plan.workloads) {
+      // A transactional writer flushes, ends its transaction, and initialises a new producer. Each call can time out.
+      const std::int64_t calls = workload.table && workload.table->is_transactional() ? 3 : 1;
+      expiry = std::max(expiry, calls * workload.delivery_timeout);
+    }
+  }
+  return stop_limit + expiry;
+}
+
+// Allows a millisecond for each record.
+Duration time_to_read_logs(const Cluster& cluster, const ClusterModel& model) {
+  constexpr std::int64_t month_ms = std::int64_t{30} * 86'400'000;
+  std::int64_t records = 0;
+  for (const PartitionId id : model.partitions) records += std::min(model.history.partition(id).end(), month_ms);
+  return std::chrono::milliseconds{std::min(records, month_ms / cluster.plan.scale) * cluster.plan.scale};
+}
+
+}  // namespace
+
+std::int64_t steady_progress_records(const Plan& plan) {
+  std::int64_t record_bytes = 1'000;
+  for (const WorkloadPlan& workload : plan.workloads) record_bytes = std::max(record_bytes, workload.record_size_max);
+  return std::max<std::int64_t>(1, stop_limit / std::chrono::seconds{1} * 1'000'000 / record_bytes / plan.scale);
+}
+
+RecordsFeature::RecordsFeature(ClusterRun& run, ImpactMeter& impact, MetadataDurable& metadata)
+    : run_{run},
+      cluster_{run.cluster},
+      model_{run.model},
+      impact_{impact},
+      metadata_{metadata},
+      checks_{run.checks, model_.history, model_.tally, availability_bounds(cluster_.scenario.expect)} {
+  Hooks& hooks = run.hooks;
+  hooks.on_sample([this] { sample(); }, Turn::early);
+  hooks.on(RunStage::healed, [this] { checks_.availability().healed(cluster_.now()); });
+  hooks.on(RunStage::writers_stop, [this] { await_writers(); });
+  if (!cluster_.plan.has_brokers()) return;
+  hooks.add_workload(
+      [](const WorkloadPlan& one) { return one.kind == WorkloadKind::produce; },
+      [this](ClientNode& client, runtime::World& world) { run_producer(cluster_, model_, checks_, impact_, client, world); });
+  hooks.add_workload(
+      [](const WorkloadPlan& one) { return one.kind == WorkloadKind::consume && !one.group; },
+      [this](ClientNode& client, runtime::World& world) { run_consumer(cluster_, model_, checks_, impact_, client, world); });
+  hooks.on_set_up([this](runtime::World& world, Instant deadline, std::string& why) {
+    return create_declared_topics(cluster_, metadata_, world, deadline, why);
+  });
+  hooks.on(RunStage::preload, [this] {
+    if (const auto loaded = preload_topics(run_, impact_); !loaded) run_.hooks.reject(loaded.error());
+  });
+  hooks.on(RunStage::track, [this] { track_partitions(); }, Turn::early);
+  if (cluster_.inspector == nullptr) hooks.on(RunStage::start, [this] { warm_up(); }, Turn::early);
+  hooks.on(RunStage::probe, [this] { write_to_partitions(); });
+  hooks.on(RunStage::clients_recover, [this] { await_producers(); });
+  hooks.on(RunStage::drain, [this] { drain_consumers(); });
+  hooks.on(RunStage::final_read, [this] { final_read(); }, Turn::late);
+  hooks.on(RunStage::finish, [this] { checks_.finish(cluster_.now()); });
+}
+
+void RecordsFeature::track_partitions() {
+  History& history = model_.history;
+  const bool looks_up_times = std::ranges::count(cluster_.plan.workloads, WorkloadKind::admin, &WorkloadPlan::kind) > 0;
+  for (const TopicPlan& topic : cluster_.plan.topics) {
+    for (std::int32_t index = 0; index < topic.partitions; ++index) {
+      const PartitionId id = model_.track(topic.name, index);
+      if (cluster_.plan.may_be_compacted(topic.name) && cluster_.plan.has_keyed_producers(topic.name))
+        history.partition(id).allow_compaction();
+      if (!looks_up_times) history.partition(id).forget_timestamps();
+      if (!cluster_.plan.is_outside_topic(topic.name)) model_.partitions.push_back(id);
+    }
+  }
+}
+
+// A real broker creates a topic's logs after it has responded, and a JVM loads its classes during the first requests. Without
+// a first write and read on each leader, every run would begin with an outage.
+void RecordsFeature::warm_up() {
+  std::map<std::pair<std::string, NodeId>, PartitionId> last_by_leader;
+  for (const PartitionId id : model_.partitions) {
+    const PartitionHistory& history = model_.history.partition(id);
+    if (cluster_.plan.is_table(history.topic())) continue;  // the table checks do not know its partitions yet
+    const auto partition = cluster_.view().partition(history.topic(), history.partition());
+    if (partition) last_by_leader[{history.topic(), partition->leader}] = id;
+  }
+  std::vector<PartitionId> partitions;
+  for (const auto& [leader, id] : last_by_leader) partitions.push_back(id);
+  if (partitions.empty()) return;
+  run_.driver.run_control_task(
+      "set-up", set_up_limit(cluster_.plan) / 2, [this, partitions](runtime::World& world, Instant deadline) {
+        probe_partitions(cluster_, model_, checks_, world, partitions, deadline, [](const PartitionHistory&, bool) {});
+      });
+}
+
+void RecordsFeature::sample() {
+  if (!run_.is_set_up || !cluster_.plan.is_cluster()) return;
+  StaysAvailable& availability = checks_.availability();
+  availability.possible(cluster_.could_serve(), cluster_.now());
+  if (run_.under_faults)
+    availability.controlled(cluster_.has_active_controller(), cluster_.controllers_suffice(), cluster_.now());
+}
+
+void RecordsFeature::write_to_partitions() {
+  // These faults may destroy the only copy of the metadata log.
+  const bool topics_at_risk = std::ranges::any_of(cluster_.plan.faults, [](const FaultSpec& fault) {
+    return fault.kind == FaultKind::wipe || fault.kind == FaultKind::bit_rot || fault.kind == FaultKind::phantom_write ||
+           fault.kind == FaultKind::misdirected_write || fault.kind == FaultKind::lose_file;
+  });
+  const auto task = [this, topics_at_risk](runtime::World& world, Instant deadline) {
+    std::string why;
+    // Re-create lost topics, as an operator would.
+    if (topics_at_risk && !create_declared_topics(cluster_, metadata_, world, deadline, why)) return;
+    std::vector<PartitionId> partitions = model_.partitions;
+    const std::size_t lost = model_.atlas.lost_partitions().size();
+    std::erase_if(partitions, [&](PartitionId id) { return model_.atlas.lost_partitions().contains(id); });
+    probe_partitions(
+        cluster_, model_, checks_, world, partitions, deadline, [this, lost](const PartitionHistory& partition, bool worked) {
+          // A partition that was lost meanwhile may have used up the time.
+          if (!worked && model_.atlas.lost_partitions().size() > lost) return;
+          StaysAvailable& availability = checks_.availability();
+          worked ? availability.works(partition, cluster_.now()) : availability.never_worked(partition, cluster_.now());
+        });
+  };
+  run_.driver.run_control_task("after the heal", cluster_.scenario.run.heal, task);
+  if (!run_.stopped()) cluster_.timeline.add(cluster_.now(), EntryKind::phase, "every partition is writable and readable");
+}
+
+// Waits until no client is `pending`. A client that still is at the time limit violates `stays_available`,
+// unless `may_continue` starts the limit again.
+void RecordsFeature::wait_for_clients(std::string_view phase, std::string_view problem,
+                                      const std::function<bool(const ClientNode&)>& pending,
+                                      const std::function<bool()>& may_continue) {
+  if (!model_.atlas.lost_partitions().empty()) return;
+  Instant limit = cluster_.now() + stop_limit;
+  const auto any = [&] { return std::ranges::any_of(cluster_.clients, [&](const auto& client) { return pending(*client); }); };
+  while (!run_.stopped() && cluster_.now() < limit && any()) {
+    run_.driver.run_until(phase, std::min(limit, cluster_.now() + RunDriver::step), nullptr);
+    if (cluster_.now() >= limit && may_continue && may_continue()) limit = cluster_.now() + stop_limit;
+  }
+  for (const auto& client : cluster_.clients) {
+    if (!run_.stopped() && pending(*client))
+      checks_.availability().stands_still(client->name, problem, cluster_.now(), {.node = client->name});
+  }
+}
+
+// New clients have written to every partition since the heal. The producers that experienced the faults must recover too.
+void RecordsFeature::await_producers() {
+  wait_for_clients("producers recover", "none of its records is acknowledged", [&](const ClientNode& client) {
+    const WorkloadPlan& plan = cluster_.plan.workloads[client.workload];
+    const bool sends =
+        (plan.kind == WorkloadKind::produce || plan.table) && !client.finished && cluster_.now() >= cluster_.begun + plan.start;
+    return sends && Duration{plan.interval_ns} <= longest_awaited_interval && !client.goes_on;
+  });
+}
+
+void RecordsFeature::await_writers() {
+  const auto finished = [&](WorkloadKind kind) {
+    return std::ranges::all_of(cluster_.clients, [&](const auto& client) {
+      return cluster_.plan.workloads[client->workload].kind != kind || client->finished;
+    });
+  };
+  // A producer with a backlog gets more time for as long as its records are acknowledged.
+  for (bool progressed = true; progressed;) {
+    const std::uint64_t acknowledged = model_.tally.records_acked;
+    run_.driver.run_until("workloads end", cluster_.now() + producer_stop_limit(cluster_, model_), [&] {
+      return finished(WorkloadKind::produce) && finished(WorkloadKind::admin) && finished(WorkloadKind::znodes) &&
+             finished(WorkloadKind::table);
+    });
+    if (run_.stopped() || (finished(WorkloadKind::produce) && finished(WorkloadKind::table))) break;
+    cluster_.settle_clients();
+    progressed = model_.tally.records_acked > acknowledged;
+  }
+  if (!run_.stopped()) impact_.producers_finished();
+  if (!run_.stopped()) await_replication();
+}
+
+// With acks=0 or 1 the last records are not committed yet, and the final read must not count them as lost.
+void RecordsFeature::await_replication() {
+  const auto is_weak = [](const WorkloadPlan& one) { return one.kind == WorkloadKind::produce && one.acks != "all"; };
+  if (std::ranges::none_of(cluster_.plan.workloads, is_weak)) return;
+  const Instant limit = cluster_.now() + settle_limit;
+  do {
+    run_.driver.run_until("replicating", cluster_.now() + replication_wait, nullptr);
+  } while (!run_.stopped() && cluster_.now() < limit && !impact_.all_committed());
+}
+
+// For consumers that are not in a group. A backlog in a slow object store can take a download for each batch, so with a store
+// the time limit starts again if every consumer that is still behind has advanced.
+void RecordsFeature::drain_consumers() {
+  const auto backlog = [](const ClientNode& client) -> std::int64_t { return client.behind ? client.behind() : 0; };
+  std::map<const ClientNode*, std::int64_t> before;
+  const std::int64_t required = cluster_.plan.store ? 1 : steady_progress_records(cluster_.plan);
+  const auto all_advanced = [&] {
+    bool advanced = true;
+    for (const auto& client : cluster_.clients) {
+      const std::int64_t left = backlog(*client);
+      const std::int64_t earlier = std::exchange(before[&*client], left);
+      if (left > 0 && earlier - left < required) advanced = false;
+    }
+    return advanced;
+  };
+  for (const auto& client : cluster_.clients) before[&*client] = backlog(*client);
+  wait_for_clients(
+      "consumers catch up", "it does not read the remaining records",
+      [&](const ClientNode& client) { return backlog(client) > 0; }, all_advanced);
+}
+
+void RecordsFeature::final_read() {
+  verify_preloaded_files(cluster_, model_.history, impact_);
+  // With a slow store and small blocks, each batch takes several round trips. A read that stalls still ends early.
+  const Duration limit =
+      (cluster_.scenario.store ? 20 * final_read_limit : final_read_limit) + time_to_read_logs(cluster_, model_);
+  const bool finished = run_.driver.run_control_task("final read", limit, [this](runtime::World& world, Instant deadline) {
+    sweep_partitions(cluster_, model_, checks_, impact_, world, deadline);
+    list_declared_topics(cluster_, metadata_, world, deadline);
+  });
+  if (!finished && !run_.stopped() && !model_.partitions.empty()) {
+    checks_.availability().never_worked(model_.history.partition(model_.partitions.front()), cluster_.now());
+  }
+}
+
+}  // namespace squall::scenarios

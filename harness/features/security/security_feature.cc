@@ -1,0 +1,149 @@
+#include "harness/features/security/security_feature.h"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <functional>
+
+#include "client/admin.h"
+#include "harness/engine/cluster_run.h"
+#include "harness/engine/credentials.h"
+#include "harness/engine/operator/running_step.h"
+#include "harness/features/api/history/service_checks.h"
+#include "harness/scenario/plan/security.h"
+
+namespace squall::scenarios {
+namespace {
+
+std::vector<client::Acl> grants_for(const WorkloadPlan& workload) {
+  using protocol::AclOperation;
+  using protocol::AclResource;
+  std::vector<client::Acl> acls;
+  const auto grant = [&](AclOperation operation, AclResource resource, const std::string& name) {
+    acls.push_back({.resource = resource, .name = name, .principal = "User:" + workload.user, .operation = operation});
+  };
+  if (workload.kind != WorkloadKind::consume) grant(AclOperation::write, AclResource::topic, workload.topic);
+  if (workload.kind != WorkloadKind::produce) grant(AclOperation::read, AclResource::topic, workload.topic);
+  for (const std::string& topic : workload.more_topics) grant(AclOperation::read, AclResource::topic, topic);
+  if (workload.group) grant(AclOperation::read, AclResource::group, workload.group->name);
+  if (workload.is_transactional()) grant(AclOperation::write, AclResource::transactional_id, "*");
+  if (workload.transactions.is_pipeline()) {
+    grant(AclOperation::read, AclResource::topic, workload.transactions.input);
+    grant(AclOperation::read, AclResource::group, workload.transactions.group.name);
+  }
+  return acls;
+}
+
+// Each request can be repeated without harm.
+bool create_user(client::Admin& admin, const SecuritySpec& security, const WorkloadPlan& workload, Instant deadline) {
+  const auto granted = admin.create_acls(grants_for(workload), deadline);
+  if (!granted || !std::ranges::all_of(*granted, &client::Outcome::done)) return false;
+  for (const auto& [key, value] : workload.quota) {
+    const auto set = admin.alter_quota({{"user", workload.user}}, key, static_cast<double>(value.least()), deadline);
+    if (!set || !set->done()) return false;
+  }
+  if (!security.uses_scram()) return true;
+  const auto connection = admin.cluster().controller_connection(deadline);
+  if (!connection) return false;
+  const auto changed = (*connection)->call(scram_change(security, workload.user, first_password_of(workload.user)), deadline);
+  return changed && changed->results.size() == 1 && changed->results.front().error_code == 0;
+}
+
+// Gives the users of workloads their passwords, quotas, and the least permissions that their workloads need.
+bool create_users(Cluster& cluster, runtime::World& world, Instant deadline, std::string& why) {
+  if (!cluster.plan.security) return true;
+  const SecuritySpec& security = *cluster.plan.security;
+  constexpr Duration attempt = std::chrono::seconds{5};
+  const auto waits = [&] {
+    world.sleep_until(world.now() + std::chrono::milliseconds{20});
+    return world.now() < deadline;
+  };
+  why = "the users of the workloads could not be created";
+  client::Admin admin{world, cluster.cluster_options("control", attempt)};
+  for (const WorkloadPlan& workload : cluster.plan.workloads) {
+    while (!workload.user.empty() && !create_user(admin, security, workload, world.now() + attempt)) {
+      if (!waits()) return false;
+    }
+  }
+  admin.close();
+  // A broker that has not heard of a user would reject it, and clients do not retry that.
+  const auto is_missing = [](const ServerNode& one) { return one.is_current_broker() && !one.serving; };
+  for (std::optional<Offset> end;
+       !end || !cluster.brokers_have_heard(*end) || std::ranges::any_of(cluster.servers, is_missing);) {
+    if (!waits()) return false;
+    if (!end) end = cluster.metadata_written();
+  }
+  return true;
+}
+
+// Any other fault may keep a server from reading its key store in time, or move a clock.
+bool expiry_is_certain(const RunningStep& step) {
+  return step.cluster.plan.clock_skew == Duration{} &&
+         std::ranges::all_of(step.cluster.plan.faults, [&](const FaultSpec& fault) {
+           using enum FaultKind;
+           return &fault == &step.spec || fault.kind == reset || fault.kind == reconnect_storm || fault.kind == crash ||
+                  fault.kind == restart || fault.kind == kill_client;
+         });
+}
+
+bool accepts_connection(RunningStep& step, const ServerNode& broker) {
+  Cluster& cluster = step.cluster;
+  return client::Connection::open(cluster.control_world(), cluster.target.endpoint(broker.node, ListenerKind::client),
+                                  cluster.cluster_options("operator", std::chrono::seconds{1}).connection)
+      .has_value();
+}
+
+// The servers' processes copy the expiry into their key stores.
+StepResult run_expire_certificate(const Check& granted, RunningStep& step, std::span<const NodeIndex> targets,
+                                  Duration expired_for) {
+  Cluster& cluster = step.cluster;
+  std::vector<std::string> names;
+  for (const NodeIndex node : targets) names.push_back(cluster.servers.at(node).name);
+  if (names.empty()) return std::unexpected("`node` selects no server");
+  step.begin(fmt::format("let the certificate of {} expire", fmt::join(names, ", ")), names.front());
+
+  // A server does not load a certificate that has already expired.
+  const Instant expiry = cluster.now() + certificate_warning_time;
+  for (const NodeIndex node : targets) {
+    ServerNode& server = cluster.servers[node];
+    ++server.certificate_steps;
+    if (!server.certificate_expires) server.certificate_expires = expiry;
+  }
+  step.sleep(certificate_warning_time + std::chrono::milliseconds{10});
+  step.note("the certificate has expired");
+  const Instant renewal = expiry + expired_for;
+  for (const NodeIndex node : targets) {
+    const ServerNode& server = cluster.servers[node];
+    if (!server.is_current_broker() || !expiry_is_certain(step)) continue;
+    const bool accepted = accepts_connection(step, server);
+    granted.expect(!accepted || server.certificate_expires != expiry, "expired_certificate", {.server = server.plan->id},
+                   [&] { return fmt::format("{} accepted a new connection after its certificate had expired", server.name); });
+  }
+  step.sleep(std::max(renewal - cluster.now(), Duration{}));
+
+  step.note("renewing the certificate");
+  for (const NodeIndex node : targets) {
+    if (--cluster.servers[node].certificate_steps == 0) cluster.servers[node].certificate_expires.reset();
+  }
+  step.sleep(2 * key_store_check_interval);
+  for (const NodeIndex node : targets) {
+    const ServerNode& server = cluster.servers[node];
+    while (server.is_current_broker() && server.serving && server.certificate_steps == 0 && !accepts_connection(step, server)) {
+      step.wait(server.name + " to use its new certificate");
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+SecurityFeature::SecurityFeature(ClusterRun& run) {
+  run.hooks.on_set_up(std::bind_front(create_users, std::ref(run.cluster)), Turn::late);
+  const auto expire = [&run](RunningStep& step, std::span<const NodeIndex> targets, Random& random) {
+    return run_expire_certificate({run.checks, nothing_without_grant_check}, step, targets,
+                                  Duration{step.spec.value("for").draw(random)});
+  };
+  run.faults.steps().add_procedure(FaultKind::expire_certificate, expire);
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,35 @@
+// What the harness knows about one cluster from its clients and its faults.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/partition_map.h"
+#include "harness/model/atlas.h"
+#include "harness/model/history.h"
+#include "harness/model/quiet_periods.h"
+#include "harness/model/tally.h"
+
+namespace squall::scenarios {
+
+struct ClusterModel {
+  ClusterModel(const Plan& plan, CheckList& checks) : atlas{plan, history, checks} {}
+
+  // The atlas follows the partition's elections and damage from now on.
+  PartitionId track(std::string_view topic, std::int32_t index) {
+    const PartitionId id = history.partition_id(topic, index);
+    tracked.set(std::string{topic}, PartitionIndex{index}, id);
+    return id;
+  }
+
+  History history;
+  Tally tally;
+  Atlas atlas;
+  QuietPeriods quiet;
+  std::vector<PartitionId> partitions;  // of the declared topics
+  PartitionMap<std::string, std::optional<PartitionId>> tracked;
+  ClientId next_client = 0;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,37 @@
+// The features of one cluster. Each registers its hooks in its constructor, and may use the features above it.
+#pragma once
+
+#include "harness/engine/cluster_run.h"
+#include "harness/features/api/api_feature.h"
+#include "harness/features/compaction/compaction_feature.h"
+#include "harness/features/groups/groups_feature.h"
+#include "harness/features/quorum/quorum_feature.h"
+#include "harness/features/records/records_feature.h"
+#include "harness/features/replication/replication_feature.h"
+#include "harness/features/security/security_feature.h"
+#include "harness/features/storage/storage_feature.h"
+#include "harness/features/tiered/tiered_feature.h"
+#include "harness/features/transactions/transactions_feature.h"
+#include "harness/features/zookeeper/zookeeper_feature.h"
+
+namespace squall::scenarios {
+
+struct Features {
+  Features(ClusterRun& its_run, ImpactMeter& its_impact) : run{its_run}, impact{its_impact} {}
+
+  ClusterRun& run;
+  ImpactMeter& impact;
+  QuorumFeature quorum{run};
+  RecordsFeature records{run, impact, quorum.durable()};
+  ZooKeeperFeature zookeeper{run, impact, records.checks().availability()};
+  TransactionsFeature transactions{run, impact, records.checks()};
+  GroupsFeature groups{run, impact, records.checks(), transactions.checks()};
+  CompactionFeature compaction{run, impact, records.checks()};
+  ReplicationFeature replication{run, impact, records.checks(), groups.watch()};
+  StorageFeature storage{run, transactions.checks()};
+  TieredFeature tiered{run};
+  SecurityFeature security{run};
+  ApiFeature api{run, impact, {run.checks, records.checks(), quorum.durable(), quorum.linearizable()}};
+};
+
+}  // namespace squall::scenarios

@@ -1,9 +1,12 @@
 #include "harness/model/atlas.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <vector>
 
 #include "base/config_text.h"
+#include "harness/model/atlas_waivers.h"
 #include "protocol/internal_topics.h"
 
 namespace squall::scenarios {
@@ -97,9 +100,13 @@ bool Atlas::another_is_clean(PartitionId id, const PartitionView& partition, Nod
   return std::ranges::any_of(partition.in_sync, is_clean) || std::ranges::any_of(partition.eligible, is_clean);
 }
 
-void Atlas::excuse(PartitionId id, std::int64_t floor, std::string_view reason, Instant until) {
-  if (floor != INT64_MAX) waived_[reason].insert(id);
-  history_.partition(id).excuse(floor, until);
+WaiverCause Atlas::cause(NodeId server, std::string_view what, Instant at) const {
+  return {at, fmt::format("{} {}", std::ranges::find(plan_.servers, server, &ServerPlan::id)->name, what)};
+}
+
+void Atlas::excuse(PartitionId id, std::int64_t floor, const WaiverRule& rule, WaiverCause why, Instant until) {
+  if (floor == INT64_MAX) return;
+  history_.permit_loss(checks_.waivers(), rule, id, {floor}, std::move(why), until);
   // Other records may take the offsets from here on, so what a harmed replica kept above them no longer counts.
   for (auto at = unclean_.lower_bound({id, no_node}); at != unclean_.end() && at->first.first == id; ++at) {
     at->second.floor = std::min(at->second.floor, floor);
@@ -132,7 +139,7 @@ bool Atlas::may_serve_lost_records(PartitionId id) const {
 
 void Atlas::waive_corrupt(PartitionId id) {
   damaged_.insert(id);
-  excuse(id, 0, "a fault corrupted the disk of a replica");
+  excuse(id, 0, corrupt_disk_served_waiver, {checks_.now(), "a fault corrupted a disk"});
 }
 
 void Atlas::lose_metadata_with(NodeId server) {
@@ -144,7 +151,7 @@ void Atlas::lose_metadata_with(NodeId server) {
   // With its metadata a topic may be gone, and be made anew.
   for (PartitionId id = 0; id < history_.size(); ++id) {
     damaged_.insert(id);
-    excuse(id, 0, "the metadata was wiped or corrupted, so the topic may be gone");
+    excuse(id, 0, topic_lost_waiver, cause(server, "lost its metadata, which left no intact majority", checks_.now()));
   }
 }
 
@@ -173,7 +180,8 @@ void Atlas::waive_late_leader(PartitionId id, LeaderEpoch epoch) {
   const auto lossy = lossy_epochs_.find(id);
   if (epoch == no_epoch || lossy == lossy_epochs_.end() || lossy->second <= epoch) return;
   unclean_elections_.insert(id);
-  excuse(id, history_.partition(id).excused_from(), "a leader started its epoch after an election that lost records");
+  excuse(id, history_.partition(id).excused_from(), late_leader_waiver,
+         {checks_.now(), fmt::format("leader epoch {} started after epoch {}", epoch, lossy->second)});
 }
 
 void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean, const std::function<std::int64_t()>& high_watermark,
@@ -193,7 +201,7 @@ void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean, cons
     // What the leader knows to be committed it has, unless an earlier loss has replaced those records.
     const std::int64_t floor = std::min({high_watermark ? high_watermark() : 0, history.end(), history.excused_from()});
     history.excuse_deletions(0);
-    return excuse(id, floor, "an unclean leader election may lose any earlier record");
+    return excuse(id, floor, unclean_election_waiver, cause(leader, "was elected outside the ISR", now));
   }
   const auto harmed = unclean_.find({id, leader});
   if (harmed == unclean_.end()) return;
@@ -208,7 +216,7 @@ void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean, cons
   // `look` ends the waiver once no replica serves the lost records.
   const bool is_contested = may_serve_lost_records(id);
   if (is_contested) unclean_elections_.insert(id);
-  excuse(id, floor, "the elected leader may have lost data, and no intact replica was in sync",
+  excuse(id, floor, lossy_leader_waiver, cause(leader, "was elected before it had caught up with what it lost", now),
          is_contested ? end_of_time : now);
 }
 
@@ -255,7 +263,7 @@ void Atlas::waive_unseen_unclean_elections() {
   for (PartitionId id = 0; id < history_.size(); ++id) {
     if (!may_have_unseen_unclean_election(id) || !unclean_elections_.insert(id).second) continue;
     history_.partition(id).excuse_deletions(0);
-    excuse(id, 0, "an unclean leader election may lose any earlier record");
+    excuse(id, 0, unclean_election_waiver, {checks_.now(), "a replica left the ISR, and polling may miss its election"});
   }
 }
 
@@ -277,11 +285,10 @@ void Atlas::look(Instant now) {
            std::ranges::find(partition->in_sync, replica.second) != partition->in_sync.end();
   });
   std::erase_if(unclean_elections_, [&](PartitionId id) {
-    PartitionHistory& history = history_.partition(id);
     if (may_serve_lost_records(id) || may_have_unseen_unclean_election(id) || unseen_lossy_elections_.contains(id))
       return false;
     const auto waits = [&](const auto& one) { return one.second.contains(id); };
-    if (!damaged_.contains(id) && std::ranges::none_of(excused_until_, waits)) history.end_excuse(now);
+    if (!damaged_.contains(id) && std::ranges::none_of(excused_until_, waits)) history_.end_loss(id, now);
     return true;
   });
 }
@@ -357,11 +364,16 @@ void Atlas::harm_replica(PartitionId id, NodeId server, Harm harm, const Survivo
   at->second.served.reset();
   if (partition && !damaged_.contains(id) && another_is_clean(id, *partition, server, now)) return;
   history.excuse_deletions(promise);
+  const bool had_failed_sync = failed_syncs_.contains(server);
   excuse(id, electable ? std::max(promise, kept_by_electable(id, *partition, server)) : promise,
-         gone ? "the last intact replica was wiped or corrupted"
-         : failed_syncs_.contains(server)
-             ? "the last in-sync replica lost power or failed a sync; only flushed records are guaranteed"
-             : "the last in-sync replica lost power; only flushed records are guaranteed");
+         gone              ? last_copy_destroyed_waiver
+         : had_failed_sync ? last_copy_failed_sync_waiver
+                           : last_copy_lost_power_waiver,
+         cause(server,
+               harm == Harm::stored ? "was wiped"
+               : had_failed_sync    ? "lost unsynced writes"
+                                    : "lost power",
+               now));
   if (damaged_.contains(id)) return;
   // Whoever of them returns first may lead, and what it has is what counts from then on.
   const std::vector<NodeId> waited_for = partition ? partition->in_sync : std::vector<NodeId>{server};
@@ -403,10 +415,9 @@ void Atlas::recovered(NodeId server, Instant now) {
   // Damage to what is stored comes to light at any time later.
   for (const PartitionId id : waiting->second) {
     if (damaged_.contains(id)) continue;
-    PartitionHistory& history = history_.partition(id);
     // A deposed leader still serves the lost records. `look` ends the waiver once it has stepped down.
     if (has_deposed_leader(id)) unclean_elections_.insert(id);
-    if (!unclean_elections_.contains(id)) history.end_excuse(now);
+    if (!unclean_elections_.contains(id)) history_.end_loss(id, now);
   }
   excused_until_.erase(waiting);
 }

@@ -173,8 +173,6 @@ class Atlas {
   [[nodiscard]] int wipes(NodeId server) const { return static_cast<int>(wipes_.count(server)); }
   [[nodiscard]] bool controller_wiped() const { return controller_wiped_; }
   [[nodiscard]] bool controller_corrupted() const { return controller_corrupted_; }
-  // The partitions whose loss was permitted at some time, by reason.
-  [[nodiscard]] const std::map<std::string_view, std::set<PartitionId>>& waived() const { return waived_; }
   // Servers that may have lost metadata which they had replayed.
   [[nodiscard]] const std::set<NodeId>& forgetful_servers() const { return forgetful_servers_; }
 
@@ -237,8 +235,9 @@ class Atlas {
   void lose_metadata_with(NodeId server);
   void forget_metadata_of(NodeId server);
   void waive_corrupt(PartitionId id);
-  // `reason` is a literal.
-  void excuse(PartitionId id, std::int64_t floor, std::string_view reason, Instant until = end_of_time);
+  void excuse(PartitionId id, std::int64_t floor, const WaiverRule& rule, WaiverCause why, Instant until = end_of_time);
+  // `what` follows the server's name.
+  [[nodiscard]] WaiverCause cause(NodeId server, std::string_view what, Instant at) const;
 
   const Plan& plan_;
   History& history_;
@@ -282,7 +281,6 @@ class Atlas {
   std::multiset<NodeId> wipes_;
   std::set<NodeId> failed_syncs_;
   std::set<NodeId> forgetful_servers_;
-  std::map<std::string_view, std::set<PartitionId>> waived_;
 };
 
 }  // namespace squall::scenarios

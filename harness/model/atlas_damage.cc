@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "harness/model/atlas.h"
+#include "harness/model/atlas_waivers.h"
 #include "log/topic_partition.h"
 #include "raft/metadata/metadata_topic.h"
 
@@ -186,7 +187,8 @@ bool Atlas::may_have_corruption_in_removed_file() const {
 void Atlas::give_up_repair(const DamagedLog& log, std::string_view reason) {
   beyond_repair_.insert(log.damage.log);
   lost_partitions_.insert(*log.partition);
-  if (damaged_.insert(*log.partition).second) excuse(*log.partition, 0, reason);
+  if (damaged_.insert(*log.partition).second)
+    excuse(*log.partition, 0, no_intact_replica_waiver, {checks_.now(), std::string{reason}});
 }
 
 void Atlas::damaged_replica_leads(PartitionId id, NodeId leader, bool unclean, Instant now) {

@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "harness/model/atlas.h"
+#include "harness/model/atlas_waivers.h"
 
 namespace squall::scenarios {
 
@@ -28,7 +29,8 @@ void Atlas::waive_unseen_lossy_elections(const HealthTest& is_healthy) {
       if (unseen_lossy_elections_.insert(id).second) {
         unclean_elections_.insert(id);
         history_.partition(id).excuse_deletions(0);
-        excuse(id, 0, "a wiped replica could be elected, because no intact in-sync replica was available");
+        excuse(id, 0, wiped_replica_electable_waiver,
+               {checks_.now(), "a replica was wiped, and the other in-sync replicas became unavailable"});
       }
     } else if (partition->in_sync.size() == partition->replicas.size() &&
                std::ranges::all_of(partition->replicas, is_healthy)) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "harness/features/groups/history/group_checks.h"
+#include "harness/model/atlas_waivers.h"
 #include "tests/harness/fake_view.h"
 
 namespace squall::scenarios {
@@ -398,8 +399,8 @@ TEST_F(AtlasTest, PowerCutThatDropsNothingWaivesNothing) {
 
 TEST_F(AtlasTest, LaterWaiverDoesNotReachDownToAnEarlierOne) {
   PartitionHistory& partition = histories.partition(id);
-  partition.excuse(2, at_second(3));
-  partition.excuse(8, at_second(9));
+  histories.permit_loss(checks.waivers(), lossy_leader_waiver, id, {2}, {.event = "an election"}, at_second(3));
+  histories.permit_loss(checks.waivers(), lossy_leader_waiver, id, {8}, {.event = "an election"}, at_second(9));
   EXPECT_TRUE(partition.excused(at_second(2), 5));
   EXPECT_FALSE(partition.excused(at_second(4), 5));
   EXPECT_TRUE(partition.excused(at_second(4), 8));

@@ -29,7 +29,7 @@ ClusterRun::ClusterRun(Target& target, const Scenario& scenario, Plan plan, RunS
   hooks.on(RunStage::start, [this] {
     cluster.begun = cluster.now();
     is_set_up = true;
-    cluster.timeline.add(cluster.now(), EntryKind::phase, "the workloads start");
+    cluster.timeline.add(cluster.now(), EntryKind::phase, "the workloads start").code = EntryCode::workloads_start;
   });
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "harness/engine/engine_checks.h"
+#include "harness/verdict/phase_names.h"
 
 namespace squall::scenarios {
 namespace {
@@ -36,7 +37,7 @@ std::expected<void, LanguageError> set_up_cluster(ClusterRun& run) {
   if (auto built = run.supervisor.build_cluster(); !built) return built;
   bool created = false;
   std::string why = "no server responded";
-  run.driver.run_control_task("set-up", set_up_limit(cluster.plan), [&](runtime::World& world, Instant deadline) {
+  run.driver.run_control_task(set_up_phase, set_up_limit(cluster.plan), [&](runtime::World& world, Instant deadline) {
     await_brokers(cluster, world, deadline);
     created = run.hooks.set_up(world, deadline, why);
     if (created && cluster.inspector == nullptr) await_polled_view(cluster, world, deadline);
@@ -75,7 +76,7 @@ void stop_readers(ClusterRun& run) {
     return !client->finished && (kind == WorkloadKind::consume || kind == WorkloadKind::transactions);
   };
   cluster.stopping = true;
-  run.driver.run_until("workloads end", cluster.now() + stop_limit,
+  run.driver.run_until(workloads_end_phase, cluster.now() + stop_limit,
                        [&] { return std::ranges::none_of(cluster.clients, still_reads); });
   if (run.stopped()) return;
   for (const auto& client : cluster.clients) run.supervisor.check_exit(client->node, client->finished);
@@ -92,7 +93,7 @@ void stop_servers(ClusterRun& run, std::vector<Server>& servers, const Selected&
     target.request_stop(nodes.emplace_back(server.node));
   }
   const auto runs = [&](NodeIndex node) { return target.has_process(node); };
-  run.driver.run_until("stopping", target.now() + stop_limit, [&] { return std::ranges::none_of(nodes, runs); });
+  run.driver.run_until(stopping_phase, target.now() + stop_limit, [&] { return std::ranges::none_of(nodes, runs); });
   if (run.stopped()) return;
   for (const NodeIndex node : nodes) run.supervisor.check_exit(node, !runs(node));
 }
@@ -144,7 +145,7 @@ void RunPhases::run_under_faults(const std::function<void()>& advance) {
   if (advance) {
     advance();
   } else {
-    first_.driver.run_until("running the workloads", cluster.begun + cluster.scenario.run.duration, nullptr);
+    first_.driver.run_until(load_phase, cluster.begun + cluster.scenario.run.duration, nullptr);
   }
   for (ClusterRun* run : clusters_) run->under_faults = false;
   if (first_.stopped()) return;
@@ -175,7 +176,8 @@ void RunPhases::recover() {
     scenario_faults_ = first_.cluster.target.fault_statistics().injected();
     run_stages({isolate});
   }
-  announce("all faults are healed");
+  if (!first_.stopped())
+    first_.cluster.timeline.add(first_.cluster.now(), EntryKind::phase, "all faults are healed").code = EntryCode::healed;
   heal_and_finish_steps();
   for_each([](ClusterRun& run) {
     run.hooks.run(before_recovery);

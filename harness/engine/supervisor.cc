@@ -120,12 +120,14 @@ void Supervisor::start_failed(NodeIndex node, const std::string& reason, bool co
     server->dir_failed = true;
     server->metadata_damaged = corrupt_metadata;
   }
-  cluster_.timeline.add(cluster_.now(), EntryKind::event, "failed to start: " + reason, cluster_.node_names[node]);
+  cluster_.timeline.add(cluster_.now(), EntryKind::event, "failed to start: " + reason, cluster_.node_names[node]).code =
+      EntryCode::start_failed;
 }
 
 void Supervisor::fatal_error(NodeIndex node, const std::string& reason) {
   if (const ServerNode* server = cluster_.server_at(node)) model_.atlas.flushes_stopped(server->plan->id, cluster_.now());
-  cluster_.timeline.add(cluster_.now(), EntryKind::event, "fatal error: " + reason, cluster_.node_names[node]);
+  cluster_.timeline.add(cluster_.now(), EntryKind::event, "fatal error: " + reason, cluster_.node_names[node]).code =
+      EntryCode::fatal_error;
 }
 
 void Supervisor::exited(NodeIndex node) {

@@ -112,8 +112,7 @@ void OutsideNodes::inherit_faults(NodeIndex placeholder, NodeIndex node) {
     AppliedFault copy = run_.target.fault_injector()->inject_on_link(spec, fault->from == placeholder ? node : fault->from,
                                                                      fault->to == placeholder ? node : fault->to, random);
     statistics.name_after(before, fault_info(spec.kind).name);
-    run_.timeline.add(run_.now(), EntryKind::fault, fmt::format("{}: {}", spec.name, copy.description), {}, copy.lasts,
-                      copy.id);
+    run_.timeline.add_fault(run_.now(), spec.name, copy.description, copy.lasts, copy.id);
     if (copy.undo || copy.cancel) fault->undo.push_back(copy.undo ? copy.undo : copy.cancel);
   }
 }

@@ -147,15 +147,15 @@ void ServeSession::note_unmatched_client_ids() {
   }
 }
 
-// A fault may have several timeline entries: one per firing, node and link. Each starts with its name.
+// A fault may have several timeline entries: one per firing, node and link.
 std::string ServeSession::idle_faults_text(const RunResult& result) const {
   std::map<std::string, bool> had_effect;
   for (const auto& unmatched : unmatched_client_ids_) had_effect[unmatched.first] = false;
   for (const TimelineEntry& entry : result.timeline) {
     if (entry.kind != EntryKind::fault) continue;
     const bool is_counted = entry.fault != 0 && entry.fault <= result.faults.size();
-    bool& known = had_effect[entry.text.substr(0, entry.text.find(": "))];
-    known = known || (is_counted ? result.faults[entry.fault - 1].effects > 0 : !entry.text.ends_with(": no matching target"));
+    bool& known = had_effect[entry.fault_name];
+    known = known || (is_counted ? result.faults[entry.fault - 1].effects > 0 : entry.code != EntryCode::no_target);
   }
   std::erase_if(had_effect, [](const auto& fault) { return fault.second; });
   std::string text;

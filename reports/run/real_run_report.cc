@@ -42,9 +42,7 @@ std::string real_target_text(const RunResult& result, bool brief) {
   ignored.insert(ignored.end(), real.ignored_settings.begin(), real.ignored_settings.end());
   text += wrapped_target_row("ignored", ignored);
   // No check knows whether a fault explains such an exit, so even the brief report shows it.
-  const auto is_exit = [](const TimelineEntry& entry) {
-    return entry.kind == EntryKind::event && entry.text.starts_with("fatal error: ");
-  };
+  const auto is_exit = [](const TimelineEntry& entry) { return entry.code == EntryCode::fatal_error; };
   if (const auto exit = std::ranges::find_if(result.timeline, is_exit); exit != result.timeline.end()) {
     text +=
         fmt::format("  server exits   {} not caused by the harness; the first at {} on {}: {}\n",

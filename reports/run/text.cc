@@ -117,7 +117,9 @@ std::string stretch_text(Stretch stretch, std::uint64_t room, const RunResult& r
 
 // A fault on many nodes or links gets one line.
 std::vector<TimelineEntry> with_merged_targets(Stretch entries) {
-  const auto name = [](const TimelineEntry& one) { return std::string_view{one.text}.substr(0, one.text.find(": ")); };
+  const auto name = [](const TimelineEntry& one) {
+    return std::string_view{one.fault_name.empty() ? one.text : one.fault_name};
+  };
   std::vector<TimelineEntry> merged;
   while (!entries.empty()) {
     const TimelineEntry& first = entries.front();

@@ -346,17 +346,20 @@ kill_client = { node = "client(second)" }
   EXPECT_EQ(shrunk.workloads[1].name, "second");
 }
 
-TEST(Shrink, SameFailureOfAChecksThatDemandsManyThingsIsTheSameDemand) {
-  Failure slow;
-  slow.check = "stays_available";
-  slow.what = "orders-3 took a write and showed it only 14.2s after the heal";
-  Failure other = slow;
-  other.what = "orders-0 took a write and showed it only 11s after the heal";
-  EXPECT_TRUE(same_failure(slow, other));
-  other.what = "there was no active controller for 7s";
-  EXPECT_FALSE(same_failure(slow, other));
-  other.check = "recovers";
-  EXPECT_FALSE(same_failure(slow, other));
+TEST(Shrink, TheSameFailureHasTheSameCheckAndCodeInAnyWords) {
+  Failure one;
+  one.check = "stays_available";
+  one.code = "slow";
+  Failure other = one;
+  other.what = other.item = "another";
+  EXPECT_TRUE(same_failure(one, other));
+  one.check = "expected_events";
+  EXPECT_FALSE(same_failure(one, other));
+  other.check = one.check;
+  EXPECT_FALSE(same_failure(one, other)) << "another event";
+  other = one;
+  other.code = "no_controller";
+  EXPECT_FALSE(same_failure(one, other));
 }
 
 }  // namespace

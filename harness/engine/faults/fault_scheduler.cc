@@ -87,13 +87,12 @@ bool FaultScheduler::fire(std::size_t index, EventNode event_node) {
   const std::size_t injected = cluster_.target.fault_statistics().injected();
   const Injected strikes = inject(spec, armed.random);
   cluster_.target.fault_statistics().name_after(injected, fault_info(spec.kind).name);
-  if (strikes.empty()) cluster_.timeline.add(cluster_.now(), EntryKind::fault, spec.name + ": no matching target");
+  if (strikes.empty()) cluster_.timeline.add_fault(cluster_.now(), spec.name, "no matching target").code = EntryCode::no_target;
   Duration longest{};
   for (const AppliedFault& one : strikes) {
     longest = std::max(longest, one.lasts);
     model_.quiet.fault(spec.kind, cluster_.now(), one.lasts);
-    cluster_.timeline.add(cluster_.now(), EntryKind::fault, fmt::format("{}: {}", spec.name, one.description), {}, one.lasts,
-                          one.id);
+    cluster_.timeline.add_fault(cluster_.now(), spec.name, one.description, one.lasts, one.id);
     note_active(index, one);
   }
   firing_.lasts = longest;

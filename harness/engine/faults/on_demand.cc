@@ -89,9 +89,8 @@ std::expected<Addition, std::string> FaultScheduler::add(FaultSpec spec) {
   Addition addition{.state = fire(index) ? Addition::State::injected : Addition::State::no_target};
   addition.firing = firing_;
   for (const TimelineEntry& entry : std::span{cluster_.timeline.entries()}.subspan(first_entry)) {
-    const std::string prefix = added.name + ": ";
     if (entry.kind != EntryKind::fault) continue;
-    addition.descriptions.push_back(entry.text.substr(entry.text.starts_with(prefix) ? prefix.size() : 0));
+    addition.descriptions.push_back(entry.text.substr(entry.fault_name.empty() ? 0 : entry.fault_name.size() + 2));
   }
   return addition;
 }

@@ -30,7 +30,7 @@ client::Admin& RunningStep::admin() {
 void RunningStep::begin(std::string description, const std::string& target) {
   description_ = std::move(description);
   fault_ = cluster.record_effective_fault(fault_info(spec.kind).name, target);
-  cluster.timeline.add(cluster.now(), EntryKind::fault, fmt::format("{}: {}", spec.name, description_), {}, {}, fault_);
+  cluster.timeline.add_fault(cluster.now(), spec.name, description_, {}, fault_);
   entry_ = cluster.timeline.entries().size() - 1;
 }
 
@@ -45,7 +45,7 @@ void RunningStep::end(const StepResult& result) {
         cluster.now(), EntryKind::heal,
         fmt::format("{}: done after {}: {}", spec.name, show(cluster.timeline.entries()[entry_].lasts), description_));
   } else {
-    cluster.timeline.add(cluster.now(), EntryKind::fault, fmt::format("{}: rejected: {}", spec.name, result.error()));
+    cluster.timeline.add_fault(cluster.now(), spec.name, "rejected: " + result.error());
   }
   if (admin_) admin_->close();
 }

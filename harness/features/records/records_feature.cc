@@ -8,6 +8,7 @@
 #include "harness/features/records/existing_data.h"
 #include "harness/features/records/record_clients.h"
 #include "harness/verdict/impact/meter.h"
+#include "harness/verdict/phase_names.h"
 
 namespace squall::scenarios {
 namespace {
@@ -113,7 +114,7 @@ void RecordsFeature::warm_up() {
   for (const auto& [leader, id] : last_by_leader) partitions.push_back(id);
   if (partitions.empty()) return;
   run_.driver.run_control_task(
-      "set-up", set_up_limit(cluster_.plan) / 2, [this, partitions](runtime::World& world, Instant deadline) {
+      set_up_phase, set_up_limit(cluster_.plan) / 2, [this, partitions](runtime::World& world, Instant deadline) {
         probe_partitions(cluster_, model_, checks_, world, partitions, deadline, [](const PartitionHistory&, bool) {});
       });
 }
@@ -188,7 +189,7 @@ void RecordsFeature::await_writers() {
   // A producer with a backlog gets more time for as long as its records are acknowledged.
   for (bool progressed = true; progressed;) {
     const std::uint64_t acknowledged = model_.tally.records_acked;
-    run_.driver.run_until("workloads end", cluster_.now() + producer_stop_limit(cluster_, model_), [&] {
+    run_.driver.run_until(workloads_end_phase, cluster_.now() + producer_stop_limit(cluster_, model_), [&] {
       return finished(WorkloadKind::produce) && finished(WorkloadKind::admin) && finished(WorkloadKind::znodes) &&
              finished(WorkloadKind::table);
     });

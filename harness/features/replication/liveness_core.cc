@@ -32,8 +32,10 @@ std::optional<LivenessCore> LivenessCore::cut_out(Cluster& cluster, ClusterModel
   const auto [outsider, id] = spare[random.below(spare.size())];
   cluster.target.fault_injector()->isolate(outsider);
   model.quiet.fault(FaultKind::partition, cluster.now(), Duration{});
-  cluster.timeline.add(cluster.now(), EntryKind::phase,
-                       fmt::format("the core is healed, and {} is isolated from it", cluster.node_names[outsider]));
+  cluster.timeline
+      .add(cluster.now(), EntryKind::phase,
+           fmt::format("the core is healed, and {} is isolated from it", cluster.node_names[outsider]))
+      .code = EntryCode::core_isolated;
   return LivenessCore{cluster, model, outsider, id};
 }
 

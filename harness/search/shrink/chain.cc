@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <map>
 #include <optional>
 #include <set>
@@ -14,6 +13,7 @@
 #include "harness/runner/runner.h"
 #include "harness/search/shrink/chain_subject.h"
 #include "harness/search/shrink/chain_text.h"
+#include "harness/verdict/catalogue.h"
 #include "harness/verdict/impact/explain.h"
 #include "runtime/events.h"
 
@@ -32,30 +32,6 @@ struct RatedStep {
   std::size_t sequence = 0;  // orders the steps of one instant
 };
 
-// The numbers that follow the word "offset", and those that follow `also`.
-std::vector<std::int64_t> offsets_in(std::string_view message, std::string_view also = "offsets ") {
-  std::vector<std::int64_t> offsets;
-  for (const std::string_view word : {std::string_view{"offset "}, also}) {
-    for (std::size_t at = message.find(word); at != std::string_view::npos; at = message.find(word, at + 1)) {
-      const std::string_view rest = message.substr(at + word.size());
-      std::int64_t offset = 0;
-      if (std::from_chars(rest.data(), rest.data() + rest.size(), offset).ec == std::errc{}) offsets.push_back(offset);
-    }
-  }
-  return offsets;
-}
-
-// The last committed offset, if the message has "committed up to N". N is exclusive.
-std::optional<std::int64_t> last_committed_in(std::string_view message) {
-  constexpr std::string_view words = "committed up to ";
-  const std::size_t at = message.find(words);
-  if (at == std::string_view::npos) return std::nullopt;
-  const std::string_view rest = message.substr(at + words.size());
-  std::int64_t end = 0;
-  (void)std::from_chars(rest.data(), rest.data() + rest.size(), end);
-  return end > 0 ? std::optional{end - 1} : std::nullopt;
-}
-
 // The offset after the last record of a record event.
 std::int64_t end_offset_of(const ChainEvent& event) {
   if (event.name == EventName::records_appended) return event.number("last") + 1;
@@ -64,14 +40,17 @@ std::int64_t end_offset_of(const ChainEvent& event) {
 
 class EventChainBuilder {
  public:
-  EventChainBuilder(const RunResult& result, const ChainEvents& events, const Plan& plan)
-      : result_{result}, violation_{result.findings.front()}, events_{events.all()}, faults_{injected_faults(result.timeline)} {
-    const auto check = std::ranges::find(result.checks, violation_.check, &CheckResult::name);
-    const std::string hints = fmt::format("{} {}", violation_.check, check == result.checks.end() ? "" : check->property);
-    subject_ = find_subject(violation_.what, hints, events, plan);
-    std::erase_if(faults_, [](const InjectedFault& fault) { return fault.texts.front().ends_with("no matching target"); });
+  EventChainBuilder(const RunResult& result, const ChainEvents& events, ChainSubject subject)
+      : result_{result},
+        violation_{result.findings.front()},
+        events_{events.all()},
+        faults_{injected_faults(result.timeline)},
+        subject_{std::move(subject)} {
     for (const TimelineEntry& entry : result.timeline) {
-      if (entry.kind == EntryKind::phase && entry.text == "the workloads start") begun_ = entry.at;
+      if (entry.code == EntryCode::workloads_start) begun_ = entry.at;
+      if (entry.code != EntryCode::no_target) continue;
+      std::erase_if(faults_,
+                    [&](const InjectedFault& fault) { return fault.at == entry.at && fault.name == entry.fault_name; });
     }
     if (!faults_.empty()) begun_ = faults_.front().at;
     key_times_.push_back(violation_.at);
@@ -120,13 +99,24 @@ class EventChainBuilder {
     return lost;
   }
 
-  // Follows the first two offsets that the violation names, such as both copies of a duplicate, or else the last committed
-  // one, or a lost one.
+  // The ends of the subject's offset range, where it has them.
+  [[nodiscard]] std::vector<std::int64_t> subject_offsets() const {
+    const auto [from, to] = violation_.subject.offsets;
+    std::vector<std::int64_t> offsets;
+    if (from >= 0) offsets.push_back(from);
+    if (to != INT64_MAX) offsets.push_back(to - 1);
+    return offsets;
+  }
+
+  // Follows the subject's offsets, or else a lost one, or for a replica the last committed one.
   void add_history_of_records() {
-    std::vector<std::int64_t> offsets = offsets_in(violation_.what);
-    offsets.resize(std::min<std::size_t>(offsets.size(), 2));
-    if (const auto last = last_committed_in(violation_.what); last && offsets.empty()) offsets.push_back(*last);
+    std::vector<std::int64_t> offsets = subject_offsets();
     if (const auto lost = lost_offset(); lost && offsets.empty()) offsets.push_back(*lost);
+    std::int64_t committed = 0;
+    for (const ChainEvent& event : events_) {
+      if (event.name == EventName::high_watermark_moved) committed = std::max(committed, end_offset_of(event));
+    }
+    if (offsets.empty() && committed > 0 && violation_.subject.server != no_node) offsets.push_back(committed - 1);
     std::set<std::size_t> history;
     for (const std::int64_t offset : offsets) history.merge(history_of(offset));
     for (const std::size_t index : history) add(index, Relevance::essential);
@@ -148,9 +138,9 @@ class EventChainBuilder {
     return history;
   }
 
-  // The last commit of each generation, and the first commit of each offset that the violation names.
+  // The last commit of each generation, and the first commit of the subject's offsets.
   void add_commits() {
-    std::vector<std::int64_t> named = offsets_in(violation_.what, "committed ");
+    std::vector<std::int64_t> named = subject_offsets();
     std::map<std::int64_t, std::size_t> last_of_generation;
     for (std::size_t index = 0; index < events_.size(); ++index) {
       const ChainEvent& event = events_[index];
@@ -163,10 +153,8 @@ class EventChainBuilder {
         last_of_generation[event.number("generation")] = index;
       }
     }
-    const bool about_commits = violation_.what.contains("commit") || violation_.what.contains("offset");
-    for (const auto& [generation, index] : last_of_generation) {
-      if (about_commits) add(index, Relevance::important);
-    }
+    const Relevance relevance = subject_.partition.empty() ? Relevance::context : Relevance::important;
+    for (const auto& [generation, index] : last_of_generation) add(index, relevance);
   }
 
   // Before the first fault, the chain shows only the resulting state: leaders, the coordinator and the assignment.
@@ -196,7 +184,7 @@ class EventChainBuilder {
   [[nodiscard]] bool is_in_journal(const ChainEvent& event) const {
     const auto at = [](const Journal::Entry& entry) { return entry.step.at; };
     return std::ranges::any_of(std::ranges::equal_range(result_.journal, event.at, {}, at), [&](const Journal::Entry& entry) {
-      return entry.step.node == event.node && is_isr_of_subject(entry) && entry.step.text.contains('[');
+      return entry.step.node == event.node && is_isr_of_subject(entry);
     });
   }
 
@@ -205,7 +193,7 @@ class EventChainBuilder {
     for (const Journal::Entry& entry : result_.journal) {
       const ExplanationStep& step = entry.step;
       if (step.at < begun_) continue;
-      if (is_isr_of_subject(entry) && step.text.contains('[')) {
+      if (is_isr_of_subject(entry)) {
         const bool is_group = subject_.kind == ChainSubject::Kind::group;
         steps_.push_back({{step.at, "isr", step.node, fmt::format("sees that the {}", step.text)},
                           is_group ? Relevance::context : Relevance::important,
@@ -221,15 +209,15 @@ class EventChainBuilder {
     bool healed = false;
     for (const TimelineEntry& entry : result_.timeline) {
       if (entry.at <= begun_ || std::ranges::count(faults_, entry.at, &InjectedFault::at) > 0) continue;
-      const bool gave_up = entry.text.starts_with("fatal error") || entry.text.starts_with("failed to start");
+      const bool gave_up = entry.code == EntryCode::fatal_error || entry.code == EntryCode::start_failed;
       if (entry.kind == EntryKind::phase) {
         // Before the heal, a phase is a step of a migration.
-        const bool heals = entry.text == "all faults are healed";
+        const bool heals = entry.code == EntryCode::healed;
         const bool matters = heals || (!healed && subject_.kind == ChainSubject::Kind::quorum);
         healed = healed || heals;
         if (heals && faults_.empty()) continue;
         steps_.push_back({{entry.at, "phase", {}, entry.text}, matters ? Relevance::important : Relevance::context, 0});
-      } else if (entry.kind == EntryKind::event && gave_up && subject_.nodes.contains(entry.node)) {
+      } else if (gave_up && subject_.nodes.contains(entry.node)) {
         steps_.push_back({{entry.at, "node", entry.node, "reports: " + entry.text}, Relevance::important, 0});
       }
     }
@@ -300,8 +288,11 @@ class EventChainBuilder {
 
 }  // namespace
 
-Chain build_chain(const RunResult& result, const ChainEvents& events, const Plan& plan) {
-  return EventChainBuilder{result, events, plan}.build();
+Chain build_chain(const RunResult& result, const ChainEvents& events, const Plan& plan, std::string_view assertion_file) {
+  const Finding& violation = result.findings.front();
+  const CheckInfo* const check = find_check(violation.check);
+  const std::string_view file = assertion_file.empty() && check != nullptr ? check->file : assertion_file;
+  return EventChainBuilder{result, events, find_subject(violation, file, events, plan)}.build();
 }
 
 }  // namespace squall::scenarios

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/time.h"
@@ -27,6 +28,8 @@ struct Chain {
 };
 
 // Explains the first violation of `result`, which must have one. `events` are of the same run.
-[[nodiscard]] Chain build_chain(const RunResult& result, const ChainEvents& events, const Plan& plan);
+// `assertion_file` is the source file of the assertion that failed, if one did.
+[[nodiscard]] Chain build_chain(const RunResult& result, const ChainEvents& events, const Plan& plan,
+                                std::string_view assertion_file = {});
 
 }  // namespace squall::scenarios

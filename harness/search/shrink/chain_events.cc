@@ -66,7 +66,7 @@ bool names_word(std::string_view text, std::string_view name) {
 void ChainEvents::add(const runtime::ProductEvent& event) {
   if (is_routine_event(event.name)) return;
   ChainEvent kept{event.at, std::string{event.node_name}, event.name, partition_of_event(event), {}};
-  if (is_record_event(event.name) && !names_word(violation_, kept.partition)) return;
+  if (is_record_event(event.name) && kept.partition != partition_) return;
   for (const runtime::EventField& field : event.fields) {
     kept.fields.emplace_back(field.key, std::visit([](auto value) { return fmt::format("{}", value); }, field.value));
   }

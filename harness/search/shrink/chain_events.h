@@ -32,8 +32,8 @@ struct ChainEvent {
 
 class ChainEvents {
  public:
-  // `violation` is the message that the run will fail with. Record events are kept only for the partitions that it names.
-  explicit ChainEvents(std::string violation) : violation_{std::move(violation)} {}
+  // Record events are kept only for `partition`, which the run will fail on.
+  explicit ChainEvents(std::string partition) : partition_{std::move(partition)} {}
 
   void add(const runtime::ProductEvent& event);
   [[nodiscard]] const std::deque<ChainEvent>& all() const { return events_; }
@@ -41,7 +41,7 @@ class ChainEvents {
  private:
   static constexpr std::size_t events_max = 400'000;  // the oldest are dropped
 
-  std::string violation_;
+  std::string partition_;
   std::deque<ChainEvent> events_;
 };
 

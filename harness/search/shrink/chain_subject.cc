@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
-#include <initializer_list>
 
 #include "harness/scenario/plan/plan.h"
 #include "runtime/events.h"
@@ -15,17 +13,12 @@ namespace {
 using SubjectKind = ChainSubject::Kind;
 constexpr std::string_view metadata_partition = "__cluster_metadata/0";
 
-// For a violation that names no partition, group or topic. The message of an assertion has the path of its source file.
-SubjectKind kind_by_keywords(std::string text, const Plan& plan) {
-  std::ranges::transform(text, text.begin(), [](unsigned char letter) { return static_cast<char>(std::tolower(letter)); });
-  const auto has = [&](std::initializer_list<std::string_view> words) {
-    return std::ranges::any_of(words, [&](std::string_view word) { return text.contains(word); });
-  };
-  if (has({"zookeeper/controller/", "zk_mode/", "migration"})) return SubjectKind::quorum;
-  if (plan.ensemble > 0 && has({"zookeeper", "znode", "ensemble", "zxid", "zab"})) return SubjectKind::ensemble;
-  if (has({"group", "coordinator"})) return SubjectKind::group;
-  if (has({"quorum", "metadata", "raft/", "voter", "controller", "fenced", "registered"})) return SubjectKind::quorum;
-  return SubjectKind::cluster;
+SubjectKind kind_of_source(std::string_view file) {
+  for (const std::string_view part : {"controller/", "zk_mode/", "migration", "quorum/", "raft/", "metadata/"}) {
+    if (file.contains(part)) return SubjectKind::quorum;
+  }
+  if (file.contains("zookeeper/")) return SubjectKind::ensemble;
+  return file.contains("groups/") ? SubjectKind::group : SubjectKind::cluster;
 }
 
 std::string storage_of_group(std::string_view group, const Plan& plan) {
@@ -40,30 +33,6 @@ std::set<std::string, std::less<>> topics_of_group(std::string_view group, const
     topics.insert(workload.more_topics.begin(), workload.more_topics.end());
   }
   return topics;
-}
-
-void find_named_things(std::string_view message, const ChainEvents& events, ChainSubject& subject) {
-  for (const ChainEvent& event : events.all()) {
-    if (subject.partition.empty() && event.partition != metadata_partition && names_word(message, event.partition)) {
-      subject.partition = event.partition;
-    }
-    if (is_record_event(event.name)) continue;
-    const std::string_view group = event.text("group");
-    const std::string_view topic = event.text("topic");
-    std::string with_space = event.node;  // "broker 2"
-    std::ranges::replace(with_space, '-', ' ');
-    if (names_word(message, event.node) || names_word(message, with_space)) subject.named_nodes.insert(event.node);
-    if (subject.kind == SubjectKind::group) continue;
-    if (!group.empty() &&
-        (message.contains(fmt::format("\"{}\"", group)) || names_word(message, fmt::format("group {}", group)))) {
-      subject.kind = SubjectKind::group;
-      subject.name = group;
-    } else if (!topic.empty() && names_word(message, fmt::format("topic {}", topic))) {
-      subject.kind = SubjectKind::topic;
-      subject.name = topic;
-    }
-  }
-  if (subject.kind != SubjectKind::group && !subject.partition.empty()) subject.kind = SubjectKind::partition;
 }
 
 Relevance relevance_to_partition(const ChainEvent& event) {
@@ -157,13 +126,29 @@ Relevance relevance_to_subject(const ChainEvent& event, const ChainSubject& subj
 
 }  // namespace
 
-ChainSubject find_subject(std::string_view message, std::string_view hints, const ChainEvents& events, const Plan& plan) {
+std::string partition_name_of(const StoredSubject& subject) {
+  return subject.partition < 0 ? "" : fmt::format("{}/{}", subject.topic, subject.partition);
+}
+
+ChainSubject find_subject(const Finding& violation, std::string_view file, const ChainEvents& events, const Plan& plan) {
+  const StoredSubject& about = violation.subject;
   ChainSubject subject;
-  find_named_things(message, events, subject);
-  if (subject.kind == SubjectKind::cluster) subject.kind = kind_by_keywords(std::string{message}, plan);
-  if (subject.kind == SubjectKind::cluster) subject.kind = kind_by_keywords(std::string{hints}, plan);
+  subject.name = about.group.empty() ? about.topic : about.group;
+  subject.partition = partition_name_of(about);
+  // These checks are about the controller, though their files are not.
+  const bool of_controller = violation.check == "migration_ends" || violation.check == "stale_controller_rejected" ||
+                             violation.check == "voters_agree";
+  subject.kind = !about.group.empty()                                       ? SubjectKind::group
+                 : of_controller || subject.partition == metadata_partition ? SubjectKind::quorum
+                 : about.partition >= 0                                     ? SubjectKind::partition
+                 : !about.topic.empty()                                     ? SubjectKind::topic
+                                                                            : kind_of_source(file);
+  if (!about.node.empty()) subject.named_nodes.insert(about.node);
+  for (const ServerPlan& server : plan.servers) {
+    if (server.id == about.server && violation.cluster.empty()) subject.named_nodes.insert(server.name);
+  }
   // A group check may name only the partition that stores the group.
-  if (subject.kind == SubjectKind::partition && subject.partition.starts_with(offsets_topic) && hints.contains("group")) {
+  if (subject.kind == SubjectKind::partition && kind_of_source(file) == SubjectKind::group) {
     for (const WorkloadPlan& workload : plan.workloads) {
       if (!workload.group || storage_of_group(workload.group->name, plan) != subject.partition) continue;
       subject.kind = SubjectKind::group;

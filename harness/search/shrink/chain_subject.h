@@ -1,6 +1,4 @@
 // Finds the subject of a violation, and rates how much each event says about it.
-//
-// The subject comes from the words of the violation and not from a list of checks, so a new check needs no change here.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +8,7 @@
 #include <string_view>
 
 #include "harness/search/shrink/chain_events.h"
+#include "harness/verdict/finding.h"
 
 namespace squall::scenarios {
 
@@ -29,8 +28,11 @@ struct ChainSubject {
   std::set<std::string> nodes;                // those, and the nodes that have events of the subject
 };
 
-// `message` is the violation. `hints` are searched for keywords if it names nothing: the check's name and guarantee.
-[[nodiscard]] ChainSubject find_subject(std::string_view message, std::string_view hints, const ChainEvents& events,
+// Such as `orders/0`. Empty if the subject is no partition.
+[[nodiscard]] std::string partition_name_of(const StoredSubject& subject);
+
+// If the violation is about no partition, group or topic, the folder of `file`, the source of its check or assertion, decides.
+[[nodiscard]] ChainSubject find_subject(const Finding& violation, std::string_view file, const ChainEvents& events,
                                         const Plan& plan);
 
 // Record events and commits are rated `none`: only the few that concern the violation's offset matter.

@@ -12,7 +12,10 @@ namespace squall::scenarios {
 
 struct Failure {
   std::uint64_t seed = 0;
-  std::string check;  // of the first finding
+  std::string check;      // of the first finding
+  std::string code;       // of an assertion, its file and line
+  std::string item;       // `Subject::item`
+  std::string partition;  // of the subject, as `orders/0`; may be empty
   std::string what;
   Duration at{};         // since the run began
   Duration under_way{};  // since the workloads began; 0 if they had not
@@ -21,8 +24,9 @@ struct Failure {
   bool forked = false;                      // the run switched seeds (--explore), so its seed alone does not repeat it
 };
 
-// Whether both broke the same check; if it is one that demands many things, the same of them: asserts, expected events, and
-// bounds of availability are told apart by their sentence without its names and numbers.
-[[nodiscard]] bool same_failure(const Failure& one, const Failure& other);
+// Whether both broke the same rule of the same check. Each expected event is a rule of its own.
+[[nodiscard]] inline bool same_failure(const Failure& one, const Failure& other) {
+  return one.check == other.check && one.code == other.code && (one.check != "expected_events" || one.item == other.item);
+}
 
 }  // namespace squall::scenarios

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "harness/verdict/phase_names.h"
+
 namespace squall::scenarios {
 namespace {
 
@@ -16,9 +18,9 @@ void Scraper::add_endpoint(std::string instance, std::unique_ptr<ScrapeEndpoint>
 }
 
 void Scraper::advance(const Progress& progress) {
-  has_ended_ =
-      has_ended_ || progress.phase == "workloads end" || progress.phase == "stopping" || recording_.samples.overflowed();
-  if (has_ended_ || progress.phase == "set-up") return;
+  has_ended_ = has_ended_ || progress.phase == workloads_end_phase || progress.phase == stopping_phase ||
+               recording_.samples.overflowed();
+  if (has_ended_ || progress.phase == set_up_phase) return;
   if (!next_round_) next_round_ = progress.at;
   const bool is_due = progress.at >= *next_round_;
   collect_results(is_due || progress.at - round_start_ >= scrape_timeout(recording_.interval));

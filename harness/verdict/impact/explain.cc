@@ -193,9 +193,8 @@ std::string InjectedFault::text() const {
 std::vector<InjectedFault> injected_faults(std::span<const TimelineEntry> timeline) {
   std::vector<InjectedFault> faults;
   for (const TimelineEntry& entry : timeline) {
-    const bool isolates_from_core = entry.kind == EntryKind::phase && entry.text.starts_with("the core is healed");
-    if (entry.kind != EntryKind::fault && !isolates_from_core) continue;
-    const std::string name = entry.text.substr(0, entry.text.find(": "));
+    if (entry.kind != EntryKind::fault && entry.code != EntryCode::core_isolated) continue;
+    const std::string& name = entry.fault_name.empty() ? entry.text : entry.fault_name;
     if (faults.empty() || faults.back().at != entry.at || faults.back().name != name)
       faults.push_back({entry.at, {}, name, {}, entry.fault});
     faults.back().lasts = std::max(faults.back().lasts, entry.lasts);

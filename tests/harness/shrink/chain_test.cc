@@ -7,6 +7,7 @@
 #include "harness/runner/runner.h"
 #include "harness/scenario/plan/plan.h"
 #include "harness/search/shrink/chain_events.h"
+#include "harness/search/shrink/chain_subject.h"
 #include "harness/search/shrink/chain_text.h"
 #include "runtime/events.h"
 
@@ -19,7 +20,7 @@ using enum runtime::EventName;
 // Each call happens a millisecond after the one before it.
 class MadeUpRun {
  public:
-  explicit MadeUpRun(std::string violation) : violation_{std::move(violation)}, events_{violation_} {
+  explicit MadeUpRun(StoredSubject subject = {}) : subject_{std::move(subject)}, events_{partition_name_of(subject_)} {
     plan_.servers.push_back({NodeId{1}, "broker-1"});
     plan_.ensemble = 3;
     plan_.config = {{"offsets.topic.num.partitions", "1"}};
@@ -29,7 +30,10 @@ class MadeUpRun {
     events_.add({tick(), 0, node, name, {fields.begin(), fields.size()}});
   }
   void fault(std::string text) { result_.timeline.push_back({tick(), EntryKind::fault, std::move(text), {}, {}}); }
-  void heal() { result_.timeline.push_back({tick(), EntryKind::phase, "all faults are healed", {}, {}}); }
+  void heal() {
+    result_.timeline.push_back({tick(), EntryKind::phase, "all faults are healed", {}, {}});
+    result_.timeline.back().code = EntryCode::healed;
+  }
 
   void group(const std::string& name, const std::string& topic) {
     WorkloadPlan& workload = plan_.workloads.emplace_back();
@@ -38,9 +42,9 @@ class MadeUpRun {
     workload.group->name = name;
   }
 
-  Chain chain() {
-    result_.findings = {{"a_new_check", violation_, tick()}};
-    return build_chain(result_, events_, plan_);
+  Chain chain(std::string_view check = "a_new_check", std::string_view assertion_file = {}) {
+    result_.findings = {{check, "group \"other\" and offset 4 of other/2", tick(), "code", subject_}};
+    return build_chain(result_, events_, plan_, assertion_file);
   }
   std::vector<std::string> lines() {
     std::vector<std::string> lines;
@@ -51,7 +55,7 @@ class MadeUpRun {
  private:
   Instant tick() { return now_ += std::chrono::milliseconds{1}; }
 
-  std::string violation_;
+  StoredSubject subject_;
   ChainEvents events_;
   RunResult result_;
   Plan plan_;
@@ -60,7 +64,7 @@ class MadeUpRun {
 
 TEST(EventChain, MentionsTheHealOnlyAfterAFault) {
   for (const bool has_fault : {false, true}) {
-    MadeUpRun run{"orders/1 has no leader"};
+    MadeUpRun run{StoredSubject{.topic = "orders", .partition = 1}};
     if (has_fault) run.fault("crash#1: broker-1 crashed");
     run.heal();
     EXPECT_EQ(std::ranges::count(run.lines(), "all faults are healed"), has_fault ? 1 : 0);
@@ -68,7 +72,7 @@ TEST(EventChain, MentionsTheHealOnlyAfterAFault) {
 }
 
 TEST(EventChain, FollowsALostRecordAndLeavesOutOtherPartitionsRecordsAndNodes) {
-  MadeUpRun run{"record 3 of client 1 (offset 7 of orders/1) was acknowledged and is missing"};
+  MadeUpRun run{StoredSubject{.topic = "orders", .partition = 1, .offsets = {7, 8}}};
   run.event("broker-1", leader_elected, {{"partition", "orders-1"sv}, {"epoch", 0}, {"log_end", 0}});
   run.event("broker-3", leader_elected, {{"partition", "orders-11"sv}, {"epoch", 0}, {"log_end", 0}});
   run.event("client-1", records_acknowledged, {{"topic", "orders"sv}, {"partition", 1}, {"offset", 0}, {"records", 6}});
@@ -85,11 +89,11 @@ TEST(EventChain, FollowsALostRecordAndLeavesOutOtherPartitionsRecordsAndNodes) {
                                    "client-1 gets the acknowledgement for offsets 6-8",
                                    "broker-2 becomes leader in epoch 1 by an unclean election; its log ends at offset 6",
                                    "broker-1 truncates its log to offset 6; its high watermark was 9",
-                                   testing::StartsWith("a_new_check fails: record 3")));
+                                   testing::StartsWith("a_new_check fails: ")));
 }
 
-TEST(EventChain, FollowsBothCopiesOfADuplicate) {
-  MadeUpRun run{"record 3 of client 1 (offset 5 of orders/0) is also at offset 3"};
+TEST(EventChain, FollowsBothEndsOfAnOffsetRange) {
+  MadeUpRun run{StoredSubject{.topic = "orders", .partition = 0, .offsets = {3, 6}}};
   for (const std::int64_t offset : {3, 4, 5}) {
     run.event("broker-1", records_appended, {{"partition", "orders-0"sv}, {"first", offset}, {"last", offset}});
   }
@@ -97,7 +101,7 @@ TEST(EventChain, FollowsBothCopiesOfADuplicate) {
 }
 
 TEST(EventChain, FollowsTheLastCommittedRecordOfABrokenInvariant) {
-  MadeUpRun run{"broker 3 truncates orders-0 to 1, but it is committed up to 2"};
+  MadeUpRun run{StoredSubject{.topic = "orders", .partition = 0, .server = NodeId{3}}};
   for (const std::int64_t offset : {0, 1, 2}) {
     run.event("broker-1", records_appended, {{"partition", "orders-0"sv}, {"first", offset}, {"last", offset}});
     run.event("broker-1", high_watermark_moved, {{"partition", "orders-0"sv}, {"offset", offset}});
@@ -107,14 +111,14 @@ TEST(EventChain, FollowsTheLastCommittedRecordOfABrokenInvariant) {
 }
 
 TEST(EventChain, NamesThePartitionThatStoresAGroup) {
-  MadeUpRun run{"group \"billing\" has not settled"};
+  MadeUpRun run{StoredSubject{.group = "billing"}};
   run.event("broker-1", leader_elected, {{"partition", "__consumer_offsets-0"sv}, {"epoch", 0}, {"log_end", 0}});
   run.event("broker-1", group_stable, {{"group", "billing"sv}, {"generation", 1}, {"members", 1}});
   EXPECT_THAT(run.lines(), testing::Contains(testing::StartsWith("broker-1 becomes leader of __consumer_offsets/0 in")));
 }
 
 TEST(EventChain, FollowsAGroupAcrossCoordinators) {
-  MadeUpRun run{"group \"billing\" finds offset 2 committed for orders/0, but had committed 5"};
+  MadeUpRun run{StoredSubject{.topic = "orders", .partition = 0, .offsets = {2, 6}, .group = "billing"}};
   run.event("broker-1", coordinator_loaded, {{"partition", "__consumer_offsets-0"sv}});
   run.fault("crash#1: broker-1 killed");
   for (const std::int64_t offset : {1, 2, 3, 5}) {
@@ -134,7 +138,7 @@ TEST(EventChain, FollowsAGroupAcrossCoordinators) {
 }
 
 TEST(EventChain, ShowsPartitionsAddedToTheTopicsOfAGroup) {
-  MadeUpRun run{"group \"billing\" has not settled"};
+  MadeUpRun run{StoredSubject{.group = "billing"}};
   run.group("billing", "orders");
   run.event("broker-1", group_stable, {{"group", "billing"sv}, {"generation", 1}, {"members", 1}});
   run.event("broker-1", partitions_added, {{"topic", "other"sv}, {"partitions", 2}});
@@ -143,14 +147,14 @@ TEST(EventChain, ShowsPartitionsAddedToTheTopicsOfAGroup) {
 }
 
 TEST(EventChain, FindsTheSubjectOfAViolationThatNamesNone) {
-  EXPECT_EQ(MadeUpRun{"controller-1 truncated its metadata log to 5"}.chain().subject, "quorum");
-  EXPECT_EQ(MadeUpRun{"a vote is durable (../raft/quorum/vote.cc:12)"}.chain().subject, "quorum");
-  EXPECT_EQ(MadeUpRun{"two writes have the zxid 0x100000002"}.chain().subject, "ensemble");
-  EXPECT_EQ(MadeUpRun{"broker-1 did not exit after a stop request"}.chain().subject, "cluster");
+  EXPECT_EQ(MadeUpRun{}.chain("votes_valid").subject, "quorum");
+  EXPECT_EQ(MadeUpRun{}.chain("nothing_asserts", "../raft/quorum/vote.cc:12").subject, "quorum");
+  EXPECT_EQ(MadeUpRun{}.chain("zab_commit_durable").subject, "ensemble");
+  EXPECT_EQ(MadeUpRun{}.chain("nothing_leaks").subject, "cluster");
 }
 
 TEST(EventChain, StaysShortInABusyRun) {
-  MadeUpRun run{"the replicas of orders/0 differ"};
+  MadeUpRun run{StoredSubject{.topic = "orders", .partition = 0}};
   for (std::int64_t epoch = 1; epoch <= 100; ++epoch) {
     run.fault("pause#1: broker-1 paused");
     run.event(epoch % 2 == 0 ? "broker-1" : "broker-2", leader_elected, {{"partition", "orders-0"sv}, {"epoch", epoch}});

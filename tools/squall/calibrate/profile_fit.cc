@@ -12,6 +12,7 @@
 #include "tools/squall/calibrate/cost_fit.h"
 #include "tools/squall/compare/client_grid.h"
 #include "tools/squall/compare/compare_setup.h"
+#include "tools/squall/compare/compare_timeouts.h"
 
 namespace squall::tools {
 namespace {
@@ -45,11 +46,11 @@ std::expected<Grid, std::string> grid_of_rows(const Measurements& measurements, 
     grid.seeds.last = std::max<std::uint64_t>(grid.seeds.last, row.outage_s.size());
   // A timeout may be for a mode whose runs all failed.
   std::erase_if(arguments.timeouts, [&](const std::string& timeout) {
-    CompareArguments alone;
-    alone.timeouts = {timeout};
-    Grid copy = grid;
-    const auto setup = set_up_comparison(alone, copy.seeds, copy.points);
-    return !setup && setup.error().contains("no effect");
+    Timeouts parsed;
+    return parse_timeout(timeout, parsed) && std::ranges::all_of(grid.points, [&](const scenarios::GridPoint& point) {
+             const auto used = effective_timeouts(point, grid.seeds.first);
+             return used && !used->contains(parsed.begin()->first);
+           });
   });
   if (auto setup = set_up_comparison(arguments, grid.seeds, grid.points); !setup) return std::unexpected(setup.error());
   return grid;

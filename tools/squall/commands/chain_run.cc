@@ -40,13 +40,14 @@ Chain receive_chain(const std::string& output) {
 
 int record_chain(const scenarios::Scenario& scenario, const scenarios::Failure& failure) {
   const scenarios::Plan plan = scenarios::make_plan(scenario, failure.seed);
-  scenarios::ChainEvents events{failure.what};
+  scenarios::ChainEvents events{failure.partition};
   scenarios::RunOptions options;
   options.seed = failure.seed;
   options.ends_process = true;
   options.on_event = [&](const runtime::ProductEvent& event) { events.add(event); };
   options.on_assert = [&](std::function<RunResult(const std::string&)> end) {
-    watch_asserts([&, end = std::move(end)](const std::string& what) { send_chain(build_chain(end(what), events, plan)); });
+    watch_asserts(
+        [&, end = std::move(end)](const std::string& what) { send_chain(build_chain(end(what), events, plan, failure.code)); });
   };
   const auto result = scenarios::run_scenario(scenario, options);
   if (!result || result->findings.empty()) return exit_held;

@@ -11,6 +11,8 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "harness/runner/run_scenario.h"
+#include "harness/search/shrink/chain_subject.h"
+#include "harness/verdict/phase_names.h"
 #include "tools/squall/host/exit_codes.h"
 
 namespace squall::tools {
@@ -39,15 +41,17 @@ void say_firings_without_effect(const std::vector<sim::FaultEntry>& ledger) {
   }
 }
 
-void say_failed(std::string_view check, Instant at, const std::string& what) {
-  const Duration under_way = told.begun == Instant{} ? Duration{} : at - told.begun;
-  fmt::print("failed {} {} {} {}\n", check, at.time_since_epoch().count(), under_way.count(), printable(what));
+void say_failed(const scenarios::Finding& finding) {
+  const Duration under_way = told.begun == Instant{} ? Duration{} : finding.at - told.begun;
+  fmt::print("failed {} {} {}\n{}\n{}\n{}\n{}\n", finding.check, finding.at.time_since_epoch().count(), under_way.count(),
+             finding.code, printable(finding.subject.item), partition_name_of(finding.subject), printable(finding.what));
 }
 
 void say_assert(std::string_view what, std::string_view file, int line) {
   if (told.simulation != nullptr) {
     say_firings_without_effect(told.simulation->ledger().entries());
-    say_failed("nothing_asserts", told.simulation->now(), fmt::format("{} ({}:{})", what, file, line));
+    const std::string place = fmt::format("{}:{}", file, line);
+    say_failed({"nothing_asserts", fmt::format("{} ({})", what, place), told.simulation->now(), place});
   }
   std::fflush(stdout);
   std::_Exit(exit_failed);
@@ -76,7 +80,7 @@ int run_trial(const scenarios::Scenario& scenario, std::uint64_t seed, const std
   options.until = until;
   options.ready = [](sim::Simulation& simulation) { told.simulation = &simulation; };
   options.progress = [&](const scenarios::Progress& progress) {
-    if (progress.phase == "running the workloads") told.begun = progress.until - scenario.run.duration;
+    if (progress.phase == scenarios::load_phase) told.begun = progress.until - scenario.run.duration;
   };
   options.on_fault = [](const Firing& firing) {
     told.ledger_sizes.push_back(told.simulation->ledger().injected());
@@ -85,9 +89,8 @@ int run_trial(const scenarios::Scenario& scenario, std::uint64_t seed, const std
   };
   const auto result = scenarios::run_scenario(scenario, options);
   if (!result || result->findings.empty()) return exit_held;
-  const scenarios::Finding& first = result->findings.front();
   say_firings_without_effect(result->faults);
-  say_failed(first.check, first.at, first.what);
+  say_failed(result->findings.front());
   return exit_failed;
 }
 
@@ -117,7 +120,7 @@ std::optional<Failure> read_trial(const std::string& said, std::uint64_t seed) {
       words >> failure.without_effect.emplace_back();
     } else if (kind == "failed") {
       words >> failure.check >> at >> length;
-      std::getline(words >> std::ws, failure.what);
+      for (std::string* text : {&failure.code, &failure.item, &failure.partition, &failure.what}) std::getline(lines, *text);
       failure.at = Duration{at};
       failure.under_way = Duration{length};
       return failure;

@@ -74,8 +74,7 @@ void ClusterRun::update_model(const runtime::ProductEvent& event) {
       return model.atlas.compacted(event.text("partition").value_or(""), Offset{event.number("to").value_or(0)});
     case leader_elected:
     case log_damaged:
-    case log_start_moved:
-    case log_truncated: return update_partition(event);
+    case log_start_moved: return update_partition(event);
     default: return;
   }
 }
@@ -89,7 +88,6 @@ void ClusterRun::update_partition(const runtime::ProductEvent& event) {
   PartitionHistory& history = model.history.partition(*id);
   const std::int64_t offset = event.number("offset").value_or(0);
   if (event.name == log_damaged) return model.atlas.reports_damage(*id, server.plan->id);
-  if (event.name == log_truncated) return history.note_truncation(offset);
   // Only a deletion that the scenario permits may explain anything.
   if (event.name == log_start_moved)
     return history.note_log_start(cluster.plan.has_retention(history.topic()) ? offset

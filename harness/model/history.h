@@ -1,7 +1,8 @@
 // What the clients of a run know: which records they sent, which were acknowledged at which offset, which were read where.
 // The checks compare each new observation with it before it is added.
 //
-// Consecutive records of one sender are stored as one range. All times are the simulation's own.
+// `RecordHistory` has every record by its sender. The slots are an index by offset of the records that the log must hold: a
+// lost tail leaves that index, because other records may take its offsets. All times are the simulation's own.
 #pragma once
 
 #include <algorithm>
@@ -22,16 +23,17 @@
 #include "base/time.h"
 #include "harness/model/compacted_keys.h"
 #include "harness/model/preloaded_records.h"
+#include "harness/model/sent_records.h"
 #include "harness/verdict/waiver_ledger.h"
 
 namespace squall::scenarios {
 
 using PartitionId = std::uint32_t;  // index in the history
-using ClientId = std::uint16_t;
 
 // The checks that a rule for `History::permit_loss` waives.
 inline constexpr std::string_view record_loss_checks =
-    "acknowledged_survive reads_stable no_duplicates offsets_dense offsets_for_times positions_kept watermarks_monotonic";
+    "acknowledged_survive reads_stable no_duplicates offsets_dense offsets_for_times positions_kept watermarks_monotonic "
+    "order_kept timestamps_kept/moved_preload responses_valid/sequence_lost responses_valid/corrupt_batch";
 
 struct Slot {
   static constexpr std::uint8_t acknowledged = 1;
@@ -58,30 +60,22 @@ class PartitionHistory {
   }
 
   // ---- what was sent ----
+  [[nodiscard]] RecordHistory& records() { return records_; }
+  [[nodiscard]] const RecordHistory& records() const { return records_; }
   // The next sequence of `client` here; the record counts as sent, with that timestamp (-1: not told).
   std::uint64_t next_sequence(ClientId client, std::int64_t timestamp_ms = -1);
   [[nodiscard]] std::uint64_t sent(ClientId client) const {
-    const Sender* from = find_sender(client);
-    return from == nullptr ? 0 : static_cast<std::uint64_t>(from->sent);
-  }
-  // Where the record was first read or acknowledged, or -1.
-  [[nodiscard]] std::int64_t seen_at(ClientId client, std::uint64_t sequence) const {
-    const auto index = static_cast<std::int64_t>(sequence);
-    const Distance seen = find_sender(client)->seen_at.at(index);
-    return seen == Distance{} ? -1 : index + seen.to_offset;
+    const SentRecords* from = records_.find(client);
+    return from == nullptr ? 0 : static_cast<std::uint64_t>(from->count);
   }
   // The timestamp that its producer gave it; -1: not told.
   [[nodiscard]] std::int64_t timestamp_ms(ClientId client, std::uint64_t sequence) const {
     const auto index = static_cast<std::int64_t>(sequence);
-    return is_preloader(client) ? preload_.timestamp_ms(index) : find_sender(client)->sent_ms.at(index).ms;
+    return is_preloader(client) ? preload_.timestamp_ms(index) : records_.find(client)->timestamps.at(index).ms;
   }
   // Saves their memory in a run that looks up no offset by time.
   void forget_timestamps() { keeps_timestamps_ = false; }
-  void set_idempotent(ClientId client);
-  [[nodiscard]] bool is_idempotent(ClientId client) const {
-    const Sender* from = find_sender(client);
-    return from != nullptr && from->idempotent;
-  }
+  void set_idempotent(ClientId client) { records_.sender(client).is_ordered = true; }
 
   // ---- what stands where ----
   // Transaction markers take offsets at which a consumer gets no record.
@@ -111,7 +105,7 @@ class PartitionHistory {
     return std::min({origins_.run_end(offset), acknowledged_.run_end(offset), read_.run_end(offset), swept_.run_end(offset)});
   }
   [[nodiscard]] std::int64_t end() const { return end_; }
-  // Notes `count` records with consecutive offsets and sequences.
+  // Indexes `count` guaranteed records with consecutive offsets and sequences.
   void note(std::int64_t offset, ClientId client, std::uint64_t sequence, std::uint8_t flag, std::int64_t count = 1);
   // Batches acknowledged at `at` end before `end_offset`.
   void note_acknowledged_until(Instant at, std::int64_t end_offset) { acknowledgements_.emplace_back(at, end_offset); }
@@ -130,9 +124,11 @@ class PartitionHistory {
   void note_preload(const PreloadedRecords& records, Instant at);
   [[nodiscard]] const PreloadedRecords& preload() const { return preload_; }
   [[nodiscard]] bool is_preloader(ClientId client) const { return client == preload_client && preload_.batches > 0; }
-  // After the heal, the leader's log starts at `from` and has the preloaded batches up to `to`.
+  // After the heal, the leader's log has the preloaded batches in [from, to).
   void note_verified_preload(std::int64_t from, std::int64_t to);
-  [[nodiscard]] std::int64_t verified_preload_end() const { return verified_preload_end_; }
+  [[nodiscard]] std::int64_t first_unverified(std::int64_t offset) const {
+    return swept_.at(offset) ? swept_.run_end(offset) : offset;
+  }
 
   // ---- what may have been deleted on purpose ----
   // Records below may be gone. Retention by time or size: anything may.
@@ -141,9 +137,8 @@ class PartitionHistory {
   // Some replica has moved its log start. A later leader may have a lower one.
   void note_log_start(std::int64_t offset) { highest_log_start_ = std::max(highest_log_start_, offset); }
   [[nodiscard]] std::int64_t highest_log_start() const { return highest_log_start_; }
-  // A follower's log now ends at `end`. At or below a leader's log start, it has started again there without producer state.
-  void note_truncation(std::int64_t end);
-  // A replica may not know the producers of the records below this offset.
+  // A leader may not know the producers of the records below this offset, because its log once restarted there.
+  void note_unknown_producers(std::int64_t end) { producers_unknown_below_ = std::max(producers_unknown_below_, end); }
   [[nodiscard]] std::int64_t producers_unknown_below() const { return producers_unknown_below_; }
   // An acknowledged DeleteRecords: the records below `below` are gone for good, unless a later loss is permitted.
   struct Deletion {
@@ -169,87 +164,45 @@ class PartitionHistory {
   }
 
   // ---- what a fault may have cost ----
-  // Records at `floor` and above may be lost, and what was asked for before `until` says nothing of them.
-  void excuse(std::int64_t floor, Instant until);
-  // The fault is over at `now`: what is asked for from now on is held to account again.
-  void end_excuse(Instant now);
   // The ledger's records of `History::permit_loss`, oldest first.
   [[nodiscard]] const std::vector<WaiverRecord*>& losses() const { return losses_; }
-  // Each excuse covers only its own records and its own time.
+  // The start of the lowest tail that may be lost for a request that began at `begun`; INT64_MAX if there is none.
+  [[nodiscard]] std::int64_t lost_from(Instant begun) const;
   [[nodiscard]] bool excused(Instant begun, std::int64_t offset) const {
-    return offset >= floor_ &&
-           std::ranges::any_of(excuses_, [&](const Excuse& one) { return begun < one.until && offset >= one.floor; });
+    return std::ranges::any_of(losses_, [&](const WaiverRecord* loss) {
+      return begun < loss->until && loss->scope.offsets.from <= offset && offset < loss->scope.offsets.to;
+    });
   }
+  // The first offset at or after `offset` that no open waiver of a bounded range covers.
+  [[nodiscard]] std::int64_t first_readable(std::int64_t offset) const;
   // A DeleteRecords that reached above `floor` may be undone, even if the records there survive.
   void excuse_deletions(std::int64_t floor) { deletion_floor_ = std::min(deletion_floor_, floor); }
   // The lowest offset that a fault was ever excused for.
   [[nodiscard]] std::int64_t excused_from() const { return floor_; }
   // When the last waiver ended: `end_of_time` while one is active, and zero if there was none.
   [[nodiscard]] Instant excused_until() const;
-  // With its records a partition may have lost what it knew of their producers. A broker takes any first sequence of a producer
-  // that it does not know, so of what was under way by then a later batch may come before an earlier one that was refused.
-  [[nodiscard]] bool order_excused(ClientId client, std::uint64_t sequence) const {
-    const Sender* from = find_sender(client);
-    return from != nullptr && (sequence < from->unordered_below || from->unfenced.at(static_cast<std::int64_t>(sequence)));
-  }
-  // The client continues with a new producer id, and no broker fences the old one. Its records that have not been seen yet may
-  // be appended after later ones.
-  void note_unfenced_producer_id(ClientId client);
   // Whether a leader that was elected after `sent` may never have had the record at `offset`. A follower whose log ends at its
   // leader's log start does not get the producer state of the deleted records.
   [[nodiscard]] bool may_have_missed_deleted_record(Instant sent, std::int64_t offset) const {
     return offset < highest_log_start_ && !leaders_.empty() && leaders_.back().first > sent;
   }
-  // Raised by each excuse: what a reader remembers of the order is void.
-  [[nodiscard]] std::uint32_t generation() const { return generation_; }
-  [[nodiscard]] std::uint64_t excused_records() const { return excused_records_; }
+  // The acknowledged records that were guaranteed until the latest `permit_loss`.
+  [[nodiscard]] std::uint64_t take_excused_records() { return std::exchange(excused_records_, 0); }
 
  private:
   friend class History;
 
   // Offsets and sequences are stored as their difference, which is the same for consecutive records.
-  struct Distance {
-    std::int64_t to_offset = INT64_MIN;
-    bool operator==(const Distance&) const = default;
-  };
   struct Origin {
     std::int64_t to_sequence = 0;
     ClientId client = 0;
     bool operator==(const Origin&) const = default;
   };
-  struct Timestamp {
-    std::int64_t ms = -1;
-    bool operator==(const Timestamp&) const = default;
-  };
-  struct Sender {
-    ClientId client = 0;
-    std::int64_t sent = 0;
-    RunMap<Distance> seen_at{};  // by sequence, like the next two
-    RunMap<Timestamp> sent_ms{};
-    RunMap<bool> unfenced{};
-    std::uint64_t unordered_below = 0;  // sent before the last excuse was over
-    bool idempotent = false;
-  };
-  struct Excuse {
-    std::int64_t floor = 0;
-    Instant until{};
-  };
-  // Made at the first call.
-  Sender& sender(ClientId client);
-  // Null: it has sent nothing here. Else `found_` is its place. The checks ask several times for each record.
-  [[nodiscard]] const Sender* find_sender(ClientId client) const {
-    if (found_ < senders_.size() && senders_[found_].client == client) return &senders_[found_];
-    const auto at = std::ranges::lower_bound(senders_, client, {}, &Sender::client);
-    if (at == senders_.end() || at->client != client) return nullptr;
-    found_ = static_cast<std::size_t>(at - senders_.begin());
-    return &*at;
-  }
-  void excuse_order();
+  void release(SubjectRange offsets);
 
   std::string topic_;
   std::int32_t partition_;
-  std::vector<Sender> senders_;    // by client; of many partitions each has few
-  mutable std::size_t found_ = 0;  // among the senders: who was asked for last
+  RecordHistory records_;
   // By offset. Each flag has its own map, so that every change is near the end of one.
   RunMap<Origin> origins_;
   RunMap<bool> acknowledged_;
@@ -257,7 +210,6 @@ class PartitionHistory {
   RunMap<bool> swept_;
   std::int64_t end_ = 0;
   PreloadedRecords preload_;
-  std::int64_t verified_preload_end_ = 0;
   bool keeps_timestamps_ = true;
   std::vector<std::pair<Instant, std::int64_t>> acknowledgements_;  // unordered: a client may report late
   std::vector<std::pair<Instant, std::int32_t>> leaders_;           // by time
@@ -269,9 +221,7 @@ class PartitionHistory {
   std::int32_t leader_deletion_epoch_ = 0;
   std::int64_t floor_ = INT64_MAX;  // the lowest that was ever excused
   std::int64_t deletion_floor_ = INT64_MAX;
-  std::vector<Excuse> excuses_;
   std::vector<WaiverRecord*> losses_;
-  std::uint32_t generation_ = 0;
   bool has_gaps_ = false;
   std::unique_ptr<CompactedKeys> compacted_keys_;
   std::uint64_t excused_records_ = 0;

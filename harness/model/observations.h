@@ -51,15 +51,15 @@ struct ObservedRecord {
 // What one reader remembers between batches of one partition; void after a seek.
 struct ReadSession {
   std::int64_t position = -1;        // the next offset it must see; -1: any
-  std::int64_t high_watermark = -1;  // the highest it was told
+  std::int64_t high_watermark = -1;  // of the last response
   std::int64_t log_start = -1;
-  std::uint32_t generation = 0;
   Instant begun{};  // when the records before `position` were asked for
   struct Last {
     ClientId client;
     std::uint64_t sequence;
+    Instant begun;
   };
-  std::vector<Last> last;  // the highest sequence seen of each client
+  std::vector<Last> last;  // the last record of each client
 };
 
 struct ReadBatch {
@@ -82,7 +82,6 @@ struct TimeLookup {
   std::int64_t timestamp_ms = -1;
   std::int64_t start_before = 0;  // asked before it
   std::int64_t start_after = 0;   // asked after it: what lies below may have been deleted meanwhile
-  std::uint32_t generation = 0;   // of the partition's history when it was asked
   Instant begun{};
   Instant at{};
   bool create_time = true;                // the topic keeps the producer's timestamps
@@ -97,6 +96,7 @@ struct ThrownOut {
   std::int64_t log_start = -1;
   Instant begun{};  // when what it read last was asked for
   Instant at{};
+  std::string_view node{};
 };
 
 }  // namespace squall::scenarios

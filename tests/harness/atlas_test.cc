@@ -406,15 +406,6 @@ TEST_F(AtlasTest, LaterWaiverDoesNotReachDownToAnEarlierOne) {
   EXPECT_TRUE(partition.excused(at_second(4), 8));
 }
 
-TEST_F(AtlasTest, OnlyALogThatRestartsAtALogStartForgetsItsProducers) {
-  PartitionHistory& partition = histories.partition(id);
-  partition.note_log_start(4);
-  partition.note_truncation(6);
-  EXPECT_EQ(partition.producers_unknown_below(), 0);
-  partition.note_truncation(4);
-  EXPECT_EQ(partition.producers_unknown_below(), 4);
-}
-
 struct TimedAtlasTest : AtlasTest {
   TimedAtlasTest()
       : AtlasTest{"config = { \"flush.ms\" = 100 }\n", "config = { \"log.flush.scheduler.interval.ms\" = 100 }\n"} {}

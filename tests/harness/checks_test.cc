@@ -5,74 +5,17 @@
 #include <chrono>
 #include <set>
 
-#include "harness/features/records/history/history_checks.h"
 #include "harness/model/payload.h"
+#include "tests/harness/clients/record_fixture.h"
 
 namespace squall::scenarios {
 namespace {
 
 using std::chrono::seconds;
+using namespace record_fixture;
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
-
-Instant at(int second) { return Instant{seconds{second}}; }
-
-class ChecksTest : public testing::Test {
- protected:
-  ChecksTest() {
-    partition = all.partition_id("orders", 0);
-    history().set_idempotent(0);
-  }
-  PartitionHistory& history() { return all.partition(partition); }
-
-  void send(int count, ClientId client = 0) {
-    for (int one = 0; one < count; ++one) static_cast<void>(history().next_sequence(client));
-  }
-  void ack(std::uint64_t first, std::uint32_t count, std::int64_t base, int second = 1, ClientId client = 0) {
-    checks.acked({.partition = partition,
-                  .client = client,
-                  .first_sequence = first,
-                  .count = count,
-                  .base_offset = base,
-                  .sent = at(second),
-                  .at = at(second)});
-  }
-  ObservedRecord record(std::int64_t offset, std::uint64_t sequence, ClientId client = 0) const {
-    const RecordTag tag{.workload = 0, .client = client, .partition = partition, .sequence = sequence, .timestamp_ms = 5};
-    std::vector<std::uint8_t> payload(64);
-    write_payload(payload, tag);
-    ObservedRecord observed{.offset = offset, .timestamp_ms = 5, .tag = {}};
-    checks.identify(partition, payload, observed);
-    return observed;
-  }
-  void read(const std::vector<ObservedRecord>& records, ReadSession& session, int second = 2, bool sweep = false,
-            std::int64_t high_watermark = -1) {
-    checks.read({.partition = partition,
-                 .records = records,
-                 .session = &session,
-                 .begun = at(second),
-                 .at = at(second),
-                 .high_watermark = high_watermark,
-                 .sweep = sweep});
-  }
-  std::vector<std::string_view> broken() const {
-    std::vector<std::string_view> names;
-    for (const Finding& finding : list.findings()) names.push_back(finding.check);
-    return names;
-  }
-
-  CheckList list;
-  History all;
-  Tally tally;
-  HistoryChecks checks{list, all, tally,
-                       AvailabilityBounds{.after_heal = seconds{5},
-                                          .latency_max = seconds{2},
-                                          .unavailable_max = seconds{3},
-                                          .controller_failover = std::nullopt}};
-  PartitionId partition = 0;
-  ReadSession reader;
-};
 
 TEST_F(ChecksTest, AFaithfulRunBreaksNothingAndComparesMuch) {
   send(4);
@@ -106,15 +49,13 @@ class LookupTest : public ChecksTest, public testing::WithParamInterface<LookupR
  protected:
   void look_up() {
     const LookupRow& row = GetParam();
-    const auto generation = history().generation();
-    if (row.name == "AFaultMeanwhile") history().excuse(1, at(3));
+    if (row.name == "AFaultMeanwhile") lose({1}, at(3));
     checks.looked_up({.partition = partition,
                       .wanted_ms = row.wanted_ms,
                       .offset = row.offset,
                       .timestamp_ms = row.timestamp_ms,
                       .start_before = row.start_before,
                       .start_after = row.start_after,
-                      .generation = generation,
                       .begun = at(2),
                       .at = at(2),
                       .create_time = row.name != "TheBrokerStampsTheTime"});
@@ -222,39 +163,9 @@ TEST_F(ChecksTest, ARecordOfAnIdempotentProducerAtTwoOffsetsIsADuplicate) {
   EXPECT_THAT(broken(), ElementsAre("no_duplicates"));
 }
 
-TEST_F(ChecksTest, OtherProducersMayDuplicate) {
-  send(1, 1);
-  read({record(0, 0, 1)}, reader);
-  read({record(1, 0, 1)}, reader);
-  EXPECT_THAT(broken(), IsEmpty());
-}
-
 TEST_F(ChecksTest, AnEarlierRecordAfterALaterOneIsOutOfOrder) {
   send(2);
   read({record(0, 1), record(1, 0)}, reader);
-  EXPECT_THAT(broken(), ElementsAre("order_kept"));
-}
-
-TEST_F(ChecksTest, WithItsRecordsAPartitionMayLoseTheOrderOfWhatWasUnderWay) {
-  send(3);
-  all.partition(partition).excuse(0, Instant{});
-  send(2);
-  read({record(0, 1), record(1, 0), record(2, 2)}, reader);
-  EXPECT_THAT(broken(), IsEmpty());
-  read({record(3, 4), record(4, 3)}, reader);
-  EXPECT_THAT(broken(), ElementsAre("order_kept")) << "what was sent afterwards has its order";
-}
-
-TEST_F(ChecksTest, OnlyUnseenRecordsOfAnUnfencedProducerIdMayArriveLate) {
-  send(2);
-  read({record(0, 0)}, reader);
-  PartitionHistory& history = all.partition(partition);
-  history.note_unfenced_producer_id(0);
-  EXPECT_FALSE(history.order_excused(0, 0));
-  send(3);
-  read({record(1, 2), record(2, 1)}, reader);
-  EXPECT_THAT(broken(), IsEmpty());
-  read({record(3, 4), record(4, 3)}, reader);
   EXPECT_THAT(broken(), ElementsAre("order_kept"));
 }
 
@@ -286,7 +197,7 @@ TEST_F(ChecksTest, AnOutsideRecordMayLieBetweenAcknowledgedRecordsButNotReplaceO
 
 TEST_F(ChecksTest, WhateverADiskHasLostNobodyIsServedWrongBytes) {
   send(1);
-  history().excuse(0, end_of_time);
+  lose({0}, end_of_time);
   read({record(5, 0)}, reader);
   EXPECT_THAT(broken(), IsEmpty());
   ObservedRecord damaged = record(6, 0);
@@ -379,22 +290,12 @@ TEST_F(ChecksTest, BoundsOnTimeAreJudged) {
   EXPECT_THAT(broken(), ElementsAre("stays_available", "stays_available", "stays_available", "stays_available"));
 }
 
-TEST_F(ChecksTest, OnlyANewLeaderMayHaveMissedADeletedRecord) {
-  PartitionHistory& records = all.partition(all.partition_id("retained", 0));
-  records.note_log_start(5);
-  EXPECT_FALSE(records.may_have_missed_deleted_record(at(1), 4));
-  records.note_leader(at(2), 1);
-  EXPECT_TRUE(records.may_have_missed_deleted_record(at(1), 4));
-  EXPECT_FALSE(records.may_have_missed_deleted_record(at(1), 5));
-  EXPECT_FALSE(records.may_have_missed_deleted_record(at(3), 4));
-}
-
 TEST_F(ChecksTest, WhatAFaultMayDestroyIsExcusedAndNothingElse) {
   send(4);
   ack(0, 2, 0, 1);
   ack(2, 2, 2, 3);
-  history().excuse(history().acknowledged_until(at(2)), end_of_time);
-  history().end_excuse(at(5));
+  lose({history().acknowledged_until(at(2))}, end_of_time);
+  all.end_loss(partition, at(5));
   send(1);
   ack(4, 1, 2, 6);  // overwrites what was lost
   ReadSession sweep;
@@ -402,12 +303,13 @@ TEST_F(ChecksTest, WhatAFaultMayDestroyIsExcusedAndNothingElse) {
   checks.finish(at(8));
   EXPECT_THAT(broken(), IsEmpty());
   EXPECT_EQ(tally.records_excused, 2U);
+  EXPECT_EQ(list.counts(*find_check("acknowledged_survive")).anomalies, 2U);
 }
 
 TEST_F(ChecksTest, ReadThatReachesIntoAWaiverIsCheckedBelowIt) {
   send(4);
   ack(0, 2, 0);
-  history().excuse(1, end_of_time);
+  lose({1}, end_of_time);
   read({record(0, 0), record(1, 2)}, reader);
   EXPECT_THAT(broken(), IsEmpty());
   ReadSession other;
@@ -425,7 +327,7 @@ TEST_F(ChecksTest, DeletionThatAReplicaMissedHoldsUntilTheNextLeader) {
 
 TEST_F(ChecksTest, LossMayUndoOnlyAnEarlierDeletion) {
   history().note_deletion({5, at(1), at(1)});
-  history().excuse(0, at(2));
+  lose({0}, at(2));
   EXPECT_FALSE(history().deleted(at(3), 4));
   history().note_deletion({6, at(3), at(3)});
   EXPECT_TRUE(history().deleted(at(4), 4));
@@ -433,8 +335,8 @@ TEST_F(ChecksTest, LossMayUndoOnlyAnEarlierDeletion) {
 
 TEST_F(ChecksTest, WhatWasAskedForBeforeTheFaultEndedSaysNothing) {
   send(2);
-  history().excuse(0, end_of_time);
-  history().end_excuse(at(5));
+  lose({0}, end_of_time);
+  all.end_loss(partition, at(5));
   ack(0, 1, 0, 4);
   read({record(0, 1)}, reader, 6);
   EXPECT_THAT(broken(), IsEmpty());
@@ -454,7 +356,7 @@ TEST_F(ChecksTest, DeletionMayOvertakeAConsumerAndAFaultThatIsExcusedMayThrowItO
   read({record(0, 0), record(1, 1), record(2, 2)}, reader);
   checks.thrown_out({.partition = partition, .position = 3, .log_start = 4, .begun = at(1), .at = at(2)});
   checks.thrown_out({.partition = partition, .position = -1, .log_start = 0, .begun = at(1), .at = at(2)});
-  history().excuse(1, at(3));
+  lose({1}, at(3));
   checks.thrown_out({.partition = partition, .position = 3, .log_start = 0, .begun = at(1), .at = at(4)});
   EXPECT_THAT(broken(), IsEmpty());
 }

@@ -20,6 +20,7 @@ foreach name : [
   'group_replicas_differ',
   'key_store_during_shutdown',
   'last_batch_already_cleaned',
+  'follower_restarts_at_log_start',
   'late_listing',
   'late_response_during_truncation',
   'link_report_during_shutdown',

@@ -476,7 +476,6 @@ class AdminClient {
     if (history.end() == 0) return;
     TimeLookup lookup{.partition = *chosen,
                       .wanted_ms = time_to_look_up(history),
-                      .generation = history.generation(),
                       .begun = cluster_.now(),
                       .create_time = cluster_.plan.keeps_create_time(plan_.topic)};
     const client::TopicPartition partition{history.topic(), PartitionIndex{history.partition()}};

@@ -105,16 +105,11 @@ class TableClient final : public client::DeliveryListener {
 
   // Compaction keeps a producer's state, so only a permitted loss or retention explains it.
   void sequence_lost(PartitionIndex index, const client::Error& error) {
-    if (run_.model.quiet.had_injected_error(node_.node, error.code)) return;
+    if (run_.cluster.inspector == nullptr) return;  // `responses_valid` needs server events
+    if (run_.model.quiet.had_injected_error(node_.node, error.code)) run_.records.error_injected(node_.name, sequence_error);
     const auto at = static_cast<std::size_t>(index.value());
-    const PartitionHistory& history = run_.model.history.partition(partitions_[at]);
     const auto [sent, offset] = last_acknowledged_[at];
-    const bool is_permitted = history.excused(sent, INT64_MAX - 1) || history.may_have_missed_deleted_record(sent, offset) ||
-                              run_.cluster.inspector == nullptr;
-    Check{run_.records.list(), responses_valid_check}.expect(is_permitted, "sequence_lost", history.subject(), [&] {
-      return fmt::format("{} got {} from {} for the batch that follows its last acknowledged one, but no loss is permitted",
-                         node_.name, protocol::to_string(error.code), history.name());
-    });
+    run_.records.sequence_lost(partitions_[at], node_.name, protocol::to_string(error.code), sent, offset);
   }
 
   // Returns the write, and whether the producer accepted it.

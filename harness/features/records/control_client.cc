@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/sort.h"
 #include "client/admin.h"
 #include "client/consumer.h"
 #include "client/producer.h"
@@ -109,21 +110,27 @@ bool works(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime
   return false;
 }
 
-// Deletion on purpose: what lies below the log start may be gone if the topic has a retention. What DeleteRecords may take is
-// told by who asks for it.
+// Retention explains a log start only as far as a broker has reported a deletion. Admin clients report DeleteRecords
+// themselves.
 void allow_retention(const Cluster& cluster, PartitionHistory& history, Offset log_start) {
-  if (cluster.plan.has_retention(history.topic())) history.allow_deletion_below(log_start.value());
+  const std::int64_t reported = cluster.inspector == nullptr ? INT64_MAX : history.highest_log_start();
+  if (cluster.plan.has_retention(history.topic())) history.allow_deletion_below(std::min(log_start.value(), reported));
+}
+
+Duration stall_limit(const ClusterModel& model, PartitionId id) {
+  return model.atlas.lost_partitions().contains(id) ? lost_partition_limit : final_read_stall_max;
 }
 
 // Returns the offset from which it read everything up to `end`; nothing if it stalled, or the deadline came first.
 std::optional<Offset> sweep_one(const Cluster& cluster, ClusterModel& model, runtime::World& world, client::Consumer& consumer,
-                                Reader& reader, PartitionHistory& history, Offset end, Instant deadline) {
+                                Reader& reader, PartitionId id, Offset end, Instant deadline) {
+  PartitionHistory& history = model.history.partition(id);
   const client::TopicPartition partition = named(history);
   std::optional<Offset> from = consumer.position(partition);
   bool met_corruption = false;
   std::optional<Offset> furthest = from;
   Instant progressed_at = world.now();
-  while (world.now() < std::min(deadline, progressed_at + final_read_stall_max)) {
+  while (world.now() < std::min(deadline, progressed_at + stall_limit(model, id))) {
     const auto position = consumer.position(partition);
     if (position && *position >= end) return from;
     if (position > furthest) {
@@ -131,6 +138,10 @@ std::optional<Offset> sweep_one(const Cluster& cluster, ClusterModel& model, run
       progressed_at = world.now();
     }
     const auto polled = consumer.poll(std::min(deadline, world.now() + try_for));
+    const std::int64_t reached = consumer.position(partition).value_or(Offset{0}).value();
+    const auto skip_to = [&](std::int64_t offset) {
+      if (offset > reached && consumer.seek(partition, Offset{offset})) reader.moved(partition);
+    };
     if (polled) {
       // The final restore checks a table's own records.
       const bool is_table = cluster.plan.is_table(history.topic());
@@ -138,21 +149,20 @@ std::optional<Offset> sweep_one(const Cluster& cluster, ClusterModel& model, run
         return is_table && !is_preloaded_value(one.record.value.value_or(ByteView{}));
       };
       reader.observe({polled->begin(), std::ranges::find_if(*polled, is_table_write)});
-      const Offset verified{history.verified_preload_end()};
-      if (!polled->empty() && consumer.position(partition) < verified && consumer.seek(partition, verified))
-        reader.moved(partition);
+      skip_to(polled->empty() ? history.first_readable(reached) : history.first_unverified(reached));
       continue;
     }
     if (polled.error().failure == client::Failure::corrupt) {
       if (!std::exchange(met_corruption, true)) ++model.tally.corruption_detected;
       reader.met_corruption(partition);
       // The records after a corrupt batch are not lost. Unless a fault permits it, the checks report the skipped ones.
-      if (!consumer.seek(partition, *consumer.position(partition) + 1)) break;
-      reader.moved(partition);
+      skip_to(std::max(reached + 1, history.first_readable(reached)));
+      if (model.atlas.lost_partitions().contains(id))
+        furthest = consumer.position(partition);  // a corrupt log end may be far away
       continue;
     }
     if (polled.error().failure == client::Failure::out_of_range) {
-      const Instant stalled_at = std::min(deadline, progressed_at + final_read_stall_max);
+      const Instant stalled_at = std::min(deadline, progressed_at + stall_limit(model, id));
       static_cast<void>(consumer.seek_to(partition, client::OffsetSpec::earliest(), stalled_at));
       if (const auto start = consumer.position(partition)) allow_retention(cluster, history, *start);  // it goes on meanwhile
       from = consumer.position(partition);
@@ -166,7 +176,7 @@ std::optional<Offset> sweep_one(const Cluster& cluster, ClusterModel& model, run
 using Partitions = std::span<const PartitionId>;
 
 void probe(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime::World& world, Partitions share,
-           Instant deadline, const OnProbed& tell) {
+           Instant deadline, const OnProbed& tell, const std::set<PartitionId>* lost) {
   const ClientId id = model.next_client++;
   const Duration timeout = probe_timeout(cluster);
   client::ProducerOptions producing;
@@ -185,7 +195,7 @@ void probe(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime
     const std::array assigned{named(model.history.partition(partition))};
     consumer.assign(assigned);
     bool worked = false;
-    while (!worked && world.now() < deadline) {
+    while (!worked && world.now() < deadline && (lost == nullptr || !lost->contains(partition))) {
       worked =
           works(cluster, model, checks, world, producer, consumer, partition, id, std::min(deadline, world.now() + timeout));
       if (!worked) world.sleep_until(world.now() + rest);
@@ -207,19 +217,22 @@ void sweep(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactM
   client::Admin admin{world, cluster.cluster_options("sweep", try_for)};
   Reader reader{cluster, model, checks, impact, consumer, nullptr};
   for (const PartitionId id : share) {
-    if (model.atlas.lost_partitions().contains(id)) continue;  // it may be offline
     PartitionHistory& history = model.history.partition(id);
     if (cluster.plan.is_table(history.topic()) && history.preload().batches == 0) continue;  // it has a final restore instead
     const client::TopicPartition partition = named(history);
-    const auto step_deadline = [&] { return std::min(deadline, world.now() + final_read_stall_max); };
+    const auto step_deadline = [&] { return std::min(deadline, world.now() + stall_limit(model, id)); };
     const auto begin = admin.list_offset(partition, client::OffsetSpec::earliest(), step_deadline());
     const auto end = admin.list_offset(partition, client::OffsetSpec::latest(), step_deadline());
-    if (!begin || !end) continue;  // then everything in it counts as gone
-    allow_retention(cluster, history, begin->offset);
-    reader.watch(partition, id);
     consumer.assign(std::array{partition});
-    if (!consumer.seek(partition, begin->offset)) continue;
-    const auto from = sweep_one(cluster, model, world, consumer, reader, history, end->offset, deadline);
+    std::optional<Offset> from;
+    if (begin && end && consumer.seek(partition, begin->offset)) {
+      allow_retention(cluster, history, begin->offset);
+      reader.watch(partition, id);
+      from = sweep_one(cluster, model, world, consumer, reader, id, end->offset, deadline);
+    }
+    // In any other partition, the unread records count as lost.
+    if (!from && model.atlas.lost_partitions().contains(id))
+      checks.read_abandoned(id, consumer.position(partition).value_or(Offset{0}).value());
     if (const CompactedKeys* const keys = history.compacted_keys())
       impact.ledger_of(history.topic(), history.partition())->compacted(keys->replaced());
     if (from) impact.fully_read(id, from->value(), end->offset.value());
@@ -260,13 +273,17 @@ bool create_declared_topics(const Cluster& cluster, MetadataDurable& metadata, r
 }
 
 void probe_partitions(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime::World& world,
-                      std::span<const PartitionId> partitions, Instant deadline, const OnProbed& tell) {
-  share_out(partitions, world, "probe", [&](Partitions share) { probe(cluster, model, checks, world, share, deadline, tell); });
+                      std::span<const PartitionId> partitions, Instant deadline, const OnProbed& tell,
+                      const std::set<PartitionId>* lost) {
+  share_out(partitions, world, "probe",
+            [&](Partitions share) { probe(cluster, model, checks, world, share, deadline, tell, lost); });
 }
 
 void sweep_partitions(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, runtime::World& world,
                       Instant deadline) {
-  share_out(model.partitions, world, "sweep",
+  std::vector<PartitionId> partitions = model.partitions;
+  stable_sort_by(partitions, [&](PartitionId id) { return model.atlas.lost_partitions().contains(id); });
+  share_out(partitions, world, "sweep",
             [&](Partitions share) { sweep(cluster, model, checks, impact, world, share, deadline); });
 }
 

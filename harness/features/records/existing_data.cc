@@ -205,7 +205,7 @@ std::expected<void, LanguageError> preload_topics(ClusterRun& run, ImpactMeter& 
 }
 
 // The invariants of tiered storage have compared each remote copy with what was written, and guard its deletion.
-void verify_preloaded_files(const Cluster& cluster, History& history, ImpactMeter& impact) {
+void verify_preloaded_files(const Cluster& cluster, History& history) {
   if (std::ranges::none_of(cluster.plan.topics, &TopicPlan::is_preloaded)) return;
   const TierInspector* const tiers = cluster.inspector->tiers();
   visit_replicas(cluster, [&](const ServerNode& server, const ReplicaStatus& replica) {
@@ -220,8 +220,9 @@ void verify_preloaded_files(const Cluster& cluster, History& history, ImpactMete
     const bool starts_intact = !intact.empty() && intact.front().from <= local.value();
     const std::int64_t end = starts_intact ? intact.front().end : std::min(local.value(), records.end());
     partition.note_verified_preload(replica.log_start.value(), end);
-    RecordLedger* const ledger = impact.ledger_of(replica.topic, replica.partition);
-    if (ledger != nullptr) ledger->verified_preload(replica.log_start.value(), end);
+    for (const PreloadedRange& range : intact) {
+      if (range.from > end) partition.note_verified_preload(range.from, range.end);
+    }
   });
 }
 

@@ -1,5 +1,3 @@
-#include <fmt/format.h>
-
 #include <array>
 
 #include "base/assert.h"
@@ -7,7 +5,6 @@
 #include "client/producer.h"
 #include "harness/engine/client_settings.h"
 #include "harness/engine/client_versions.h"
-#include "harness/features/api/history/service_checks.h"
 #include "harness/features/records/producer_churn.h"
 #include "harness/features/records/record_clients.h"
 #include "harness/model/payload.h"
@@ -56,7 +53,6 @@ class ProducerClient final : public client::DeliveryListener {
       if (topic.name != plan_.topic) continue;
       for (std::int32_t index = 0; index < topic.partitions; ++index) {
         partitions_.push_back(model_.history.partition_id(topic.name, index));
-        if (effectively_idempotent()) model_.history.partition(partitions_.back()).set_idempotent(id_);
       }
     }
     payload_.resize(static_cast<std::size_t>(std::max<std::int64_t>(plan_.record_size_max, payload_bytes_min)));
@@ -199,18 +195,12 @@ class ProducerClient final : public client::DeliveryListener {
            std::ranges::none_of(cluster_.plan.topics, is_preloaded);
   }
 
-  // Only the permitted loss of the last acknowledged batch explains it, or its deletion before a change of leader.
   void sequence_lost(PartitionIndex index, const client::Error& error) {
-    if (model_.quiet.had_injected_error(node_.node, error.code)) return;
+    if (cluster_.inspector == nullptr) return;  // `responses_valid` needs server events
+    if (model_.quiet.had_injected_error(node_.node, error.code)) checks_.error_injected(node_.name, sequence_error);
     const auto at = static_cast<std::size_t>(index.value());
-    const PartitionHistory& history = model_.history.partition(partitions_[at]);
     const auto [sent, offset] = last_acknowledged_[at];
-    const bool permitted = history.excused(sent, INT64_MAX - 1) || history.may_have_missed_deleted_record(sent, offset) ||
-                           cluster_.inspector == nullptr;
-    Check{checks_.list(), responses_valid_check}.expect(permitted, "sequence_lost", history.subject(), [&] {
-      return fmt::format("{} got {} from {} for the batch that follows its last acknowledged one, but no loss is permitted",
-                         node_.name, protocol::to_string(error.code), history.name());
-    });
+    checks_.sequence_lost(partitions_[at], node_.name, protocol::to_string(error.code), sent, offset);
   }
 
   void note_key(const Outstanding& record, const client::Delivery& delivery) {
@@ -225,7 +215,7 @@ class ProducerClient final : public client::DeliveryListener {
   // No broker fences an earlier producer id, so its failed batch may be appended after the next producer's records.
   void may_arrive_late(PartitionId partition) {
     const std::pair batch{partition, cluster_.now()};
-    if (std::exchange(last_failed_, batch) != batch) model_.history.partition(partition).note_unfenced_producer_id(id_);
+    if (std::exchange(last_failed_, batch) != batch) checks_.producer_id_abandoned(partition, id_);
   }
 
   [[nodiscard]] bool over() const { return plan_.stop && cluster_.now() >= cluster_.begun + *plan_.stop; }
@@ -294,7 +284,12 @@ class ProducerClient final : public client::DeliveryListener {
       free_.pop_back();
     }
     ImpactMeter::Stream& stream = streams_[chosen];
-    if (stream.sender == nullptr) stream = impact_.open_stream(partition, id_, plan_);
+    if (stream.sender == nullptr) {
+      stream = impact_.open_stream(partition, id_, plan_);
+      const bool is_weak = plan_.acks == "0" || !survives_;
+      checks_.first_sent(partition,
+                         {id_, node_.name, is_weak ? std::string_view{plan_.acks} : "all", effectively_idempotent()});
+    }
     outstanding_[slot] = {partition, tag.sequence, cluster_.now(), stream, std::ssize(payload)};
     CompactedKeys* const keys = history.compacted_keys();
     if (keys != nullptr) {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "harness/features/api/history/service_checks.h"
 #include "harness/verdict/impact/meter.h"
 
 namespace squall::scenarios {
@@ -47,8 +46,8 @@ void Reader::moved(const client::TopicPartition& partition) {
 }
 
 void Reader::thrown_out(const client::TopicPartition& partition) {
-  if (!sweep_ && model_.quiet.had_injected_error(node_->node, protocol::ErrorCode::offset_out_of_range))
-    return moved(partition);
+  if (model_.quiet.had_injected_error(node_->node, protocol::ErrorCode::offset_out_of_range))
+    checks_.error_injected(node_->name, out_of_range_error);
   Watched& watched = watched_.at(partition);
   const auto start = consumer_.position(partition);
   if (start) impact_.saw_log_start(watched.id, start->value());
@@ -56,7 +55,8 @@ void Reader::thrown_out(const client::TopicPartition& partition) {
                       .position = watched.session.position,
                       .log_start = start ? start->value() : -1,
                       .begun = watched.session.begun,
-                      .at = cluster_.now()});
+                      .at = cluster_.now(),
+                      .node = node_->name});
   moved(partition);
 }
 
@@ -68,16 +68,15 @@ Offset Reader::first_offset(const client::TopicPartition& partition) const {
 
 std::uint64_t Reader::seen(const client::TopicPartition& partition) const { return watched_.at(partition).seen; }
 
-// A leader that truncates below its high watermark may overwrite records that it is still sending.
 void Reader::met_corruption(const client::TopicPartition& partition) {
   const Watched& watched = watched_.at(partition);
   const PartitionHistory& history = model_.history.partition(watched.id);
-  const bool explained = model_.atlas.was_damaged_anywhere(fmt::format("{}-{}", history.topic(), history.partition())) ||
-                         model_.atlas.controller_wiped() || model_.quiet.had_disk_errors() ||
-                         (!sweep_ && history.excused(watched.session.begun, INT64_MAX - 1));
-  Check{checks_.list(), responses_valid_check}.expect(explained, "corrupt_batch", history.subject(), [&] {
-    return fmt::format("a consumer received a corrupt batch of {}, but no fault has corrupted a disk", history.name());
-  });
+  std::string_view fault;
+  if (model_.quiet.had_disk_errors()) fault = "a disk returned errors";
+  if (model_.atlas.controller_wiped()) fault = "a controller was wiped";
+  if (model_.atlas.was_damaged_anywhere(fmt::format("{}-{}", history.topic(), history.partition())))
+    fault = "a fault damaged a replica";
+  checks_.met_corruption(watched.id, sweep_ ? cluster_.now() : watched.session.begun, fault);
 }
 
 void Reader::observe(std::span<const client::ConsumedRecord> records) {

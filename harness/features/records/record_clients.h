@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <span>
 #include <string>
 
@@ -14,6 +15,9 @@ namespace squall::scenarios {
 class ImpactMeter;
 class MetadataDurable;
 
+// How long the harness waits for a partition that cannot be repaired.
+inline constexpr Duration lost_partition_limit = std::chrono::seconds{5};
+
 void run_producer(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, ClientNode& client,
                   runtime::World& world);
 void run_consumer(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, ClientNode& client,
@@ -25,9 +29,10 @@ void run_consumer(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, 
 [[nodiscard]] bool create_declared_topics(const Cluster& cluster, MetadataDurable& metadata, runtime::World& world,
                                           Instant deadline, std::string& why);
 using OnProbed = std::function<void(const PartitionHistory&, bool worked)>;
-// Writes to and reads from each partition until it works, or `deadline`.
+// Writes to and reads from each partition until it works, is in `lost`, or `deadline` has come.
 void probe_partitions(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime::World& world,
-                      std::span<const PartitionId> partitions, Instant deadline, const OnProbed& tell);
+                      std::span<const PartitionId> partitions, Instant deadline, const OnProbed& tell,
+                      const std::set<PartitionId>* lost = nullptr);
 // Reads every partition from its log start to its log end.
 void sweep_partitions(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, runtime::World& world,
                       Instant deadline);

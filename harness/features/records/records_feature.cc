@@ -9,6 +9,8 @@
 #include "harness/features/records/record_clients.h"
 #include "harness/verdict/impact/meter.h"
 #include "harness/verdict/phase_names.h"
+#include "protocol/internal_topics.h"
+#include "runtime/events.h"
 
 namespace squall::scenarios {
 namespace {
@@ -71,6 +73,7 @@ RecordsFeature::RecordsFeature(ClusterRun& run, ImpactMeter& impact, MetadataDur
   hooks.add_workload(
       [](const WorkloadPlan& one) { return one.kind == WorkloadKind::consume && !one.group; },
       [this](ClientNode& client, runtime::World& world) { run_consumer(cluster_, model_, checks_, impact_, client, world); });
+  hooks.on_event([this](const runtime::ProductEvent& one) { event(one); });
   hooks.on_set_up([this](runtime::World& world, Instant deadline, std::string& why) {
     return create_declared_topics(cluster_, metadata_, world, deadline, why);
   });
@@ -127,29 +130,54 @@ void RecordsFeature::sample() {
     availability.controlled(cluster_.has_active_controller(), cluster_.controllers_suffice(), cluster_.now());
 }
 
+void RecordsFeature::event(const runtime::ProductEvent& event) {
+  const bool is_election = event.name == runtime::EventName::leader_elected;
+  if (!is_election && event.name != runtime::EventName::log_truncated) return;
+  const Subject log = log_subject(event.text("partition").value_or(""));
+  const ServerNode* const server = cluster_.server_at(event.node);
+  if (server == nullptr || log.partition < 0) return;
+  const std::optional<PartitionId> id = model_.tracked.get(std::string{log.topic}, PartitionIndex{log.partition});
+  if (!id) return;
+  is_election ? checks_.elected(*id, server->plan->id)
+              : checks_.log_truncated(*id, server->plan->id, event.number("offset").value_or(0));
+}
+
 void RecordsFeature::write_to_partitions() {
-  // These faults may destroy the only copy of the metadata log.
-  const bool topics_at_risk = std::ranges::any_of(cluster_.plan.faults, [](const FaultSpec& fault) {
-    return fault.kind == FaultKind::wipe || fault.kind == FaultKind::bit_rot || fault.kind == FaultKind::phantom_write ||
-           fault.kind == FaultKind::misdirected_write || fault.kind == FaultKind::lose_file;
-  });
-  const auto task = [this, topics_at_risk](runtime::World& world, Instant deadline) {
+  const auto task = [this](runtime::World& world, Instant deadline) {
+    const Atlas& atlas = model_.atlas;
     std::string why;
     // Re-create lost topics, as an operator would.
-    if (topics_at_risk && !create_declared_topics(cluster_, metadata_, world, deadline, why)) return;
-    std::vector<PartitionId> partitions = model_.partitions;
-    const std::size_t lost = model_.atlas.lost_partitions().size();
-    std::erase_if(partitions, [&](PartitionId id) { return model_.atlas.lost_partitions().contains(id); });
-    probe_partitions(
-        cluster_, model_, checks_, world, partitions, deadline, [this, lost](const PartitionHistory& partition, bool worked) {
-          // A partition that was lost meanwhile may have used up the time.
-          if (!worked && model_.atlas.lost_partitions().size() > lost) return;
-          StaysAvailable& availability = checks_.availability();
-          worked ? availability.works(partition, cluster_.now()) : availability.never_worked(partition, cluster_.now());
-        });
+    const bool may_lack_topics = atlas.metadata_destroyed() || atlas.may_lose_metadata() || atlas.are_znodes_lost();
+    if (may_lack_topics) static_cast<void>(create_declared_topics(cluster_, metadata_, world, deadline, why));
+    StaysAvailable& availability = checks_.availability();
+    const auto report = [&](const PartitionHistory& partition, bool worked) {
+      worked ? availability.works(partition, cluster_.now()) : availability.never_worked(partition, cluster_.now());
+    };
+    std::vector<PartitionId> deferred;  // they must not use up the time of the others
+    const auto report_or_defer = [&](const PartitionHistory& partition, bool worked) {
+      const PartitionId id = model_.history.partition_id(partition.topic(), partition.partition());
+      atlas.lost_partitions().contains(id) ? deferred.push_back(id) : report(partition, worked);
+    };
+    probe_partitions(cluster_, model_, checks_, world, model_.partitions, deadline, report_or_defer, &atlas.lost_partitions());
+    for (const PartitionId id : deferred) {
+      availability.may_be_offline(model_.history.partition(id));
+      probe_partitions(cluster_, model_, checks_, world, {&id, 1}, std::min(deadline, world.now() + lost_partition_limit),
+                       report);
+    }
   };
   run_.driver.run_control_task("after the heal", cluster_.scenario.run.heal, task);
   if (!run_.stopped()) cluster_.timeline.add(cluster_.now(), EntryKind::phase, "every partition is writable and readable");
+}
+
+// A partition that cannot be repaired and may block the client, or null.
+const PartitionHistory* RecordsFeature::lost_partition_of(const ClientNode& client) const {
+  const WorkloadPlan& workload = cluster_.plan.workloads[client.workload];
+  for (const PartitionId id : model_.atlas.lost_partitions()) {
+    const PartitionHistory& partition = model_.history.partition(id);
+    if (workload.uses(partition.topic()) || (workload.table && partition.topic() == protocol::transaction_state_topic_name))
+      return &partition;
+  }
+  return nullptr;
 }
 
 // Waits until no client is `pending`. A client that still is at the time limit violates `stays_available`,
@@ -157,16 +185,24 @@ void RecordsFeature::write_to_partitions() {
 void RecordsFeature::wait_for_clients(std::string_view phase, std::string_view problem,
                                       const std::function<bool(const ClientNode&)>& pending,
                                       const std::function<bool()>& may_continue) {
-  if (!model_.atlas.lost_partitions().empty()) return;
+  const Instant lost_limit = cluster_.now() + lost_partition_limit;
   Instant limit = cluster_.now() + stop_limit;
-  const auto any = [&] { return std::ranges::any_of(cluster_.clients, [&](const auto& client) { return pending(*client); }); };
+  const auto any = [&] {
+    return std::ranges::any_of(cluster_.clients, [&](const auto& client) {
+      return pending(*client) && (cluster_.now() < lost_limit || lost_partition_of(*client) == nullptr);
+    });
+  };
   while (!run_.stopped() && cluster_.now() < limit && any()) {
     run_.driver.run_until(phase, std::min(limit, cluster_.now() + RunDriver::step), nullptr);
     if (cluster_.now() >= limit && may_continue && may_continue()) limit = cluster_.now() + stop_limit;
   }
   for (const auto& client : cluster_.clients) {
-    if (!run_.stopped() && pending(*client))
-      checks_.availability().stands_still(client->name, problem, cluster_.now(), {.node = client->name});
+    if (run_.stopped() || !pending(*client)) continue;
+    const PartitionHistory* const lost = lost_partition_of(*client);
+    if (lost != nullptr) checks_.availability().may_be_offline(*lost);
+    Subject subject = lost == nullptr ? Subject{} : lost->subject();
+    subject.node = client->name;
+    checks_.availability().stands_still(client->name, problem, cluster_.now(), subject);
   }
 }
 
@@ -233,7 +269,7 @@ void RecordsFeature::drain_consumers() {
 }
 
 void RecordsFeature::final_read() {
-  verify_preloaded_files(cluster_, model_.history, impact_);
+  verify_preloaded_files(cluster_, model_.history);
   // With a slow store and small blocks, each batch takes several round trips. A read that stalls still ends early.
   const Duration limit =
       (cluster_.scenario.store ? 20 * final_read_limit : final_read_limit) + time_to_read_logs(cluster_, model_);

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "harness/features/records/history/history_checks.h"
+#include "runtime/product_event.h"
 
 namespace squall::scenarios {
 
@@ -25,6 +26,8 @@ class RecordsFeature {
   void track_partitions();
   void warm_up();
   void sample();
+  void event(const runtime::ProductEvent& event);
+  [[nodiscard]] const PartitionHistory* lost_partition_of(const ClientNode& client) const;
   void write_to_partitions();
   void wait_for_clients(std::string_view phase, std::string_view problem, const std::function<bool(const ClientNode&)>& pending,
                         const std::function<bool()>& may_continue = nullptr);

@@ -91,8 +91,7 @@ void TransactionInstance::report_epoch(bool by_end_txn) {
   const std::pair<std::int64_t, std::int32_t> epoch{producer_.producer_id().value(), producer_.producer_epoch().value()};
   // An exhausted epoch changes the producer id. Only verification then rejects a late Produce of the old protocol.
   if (epoch.first != reported_epoch_.first && !producer_.uses_version_2() && !run_->cluster.plan.verifies_transactions()) {
-    for (const client::TopicPartition& one : partitions_)
-      run_->model.history.partition(run_->id_of(one)).note_unfenced_producer_id(client_);
+    for (const client::TopicPartition& one : partitions_) run_->records.producer_id_abandoned(run_->id_of(one), client_);
   }
   if (std::exchange(reported_epoch_, epoch) == epoch && !by_end_txn) return;
   checks_->granted(instance_, {.producer_id = epoch.first, .epoch = epoch.second, .by_end_txn = by_end_txn},

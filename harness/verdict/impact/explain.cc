@@ -120,18 +120,15 @@ class ChainBuilder {
   std::span<const FaultEntry> ledger_;
 };
 
-// A violation names its partition or group in its message.
-Explanation explain_violation(const Finding& finding, const Impact& impact, const Journal& journal,
-                              const ChainBuilder& chains) {
-  const std::string what = with_dashes(finding.what);
+Explanation explain_violation(const Finding& finding, const Impact& impact, const ChainBuilder& chains) {
   ChainQuery query{{}, finding.at, finding.at, finding.check == "expired_max" || finding.check == "delivered_at_least_once"};
-  for (const Journal::Entry& entry : journal.entries()) {
-    if (mentions(what, with_dashes(entry.subject))) query.subjects.insert(entry.subject);
+  std::string subject = "cluster";
+  if (!finding.subject.group.empty()) query.subjects.insert(subject = group_subject(finding.subject.group));
+  if (finding.subject.partition >= 0) {
+    subject = fmt::format("{}/{}", finding.subject.topic, finding.subject.partition);
+    query.subjects.insert(with_dashes(subject));
   }
-  const auto partition =
-      std::ranges::find_if(impact.partitions, [&](const auto& one) { return mentions(what, with_dashes(one.partition)); });
-  if (query.subjects.empty()) query.subjects.insert("cluster");
-  const std::string subject = partition != impact.partitions.end() ? partition->partition : *query.subjects.begin();
+  if (query.subjects.empty()) query.subjects.insert(subject);
   std::string text = finding.what;
   if (finding.check == "stays_available" && !impact.errors.empty())
     text += "; most frequent client error: " + impact.errors.front().name;
@@ -209,7 +206,7 @@ std::vector<Explanation> explain(const Impact& impact, std::span<const Finding> 
   std::vector<Explanation> all;
   const std::string_view violated = findings.empty() ? "" : findings.front().check;
   // The chain of the loss itself explains lost_max.
-  if (!violated.empty() && violated != "lost_max") all.push_back(explain_violation(findings.front(), impact, journal, chains));
+  if (!violated.empty() && violated != "lost_max") all.push_back(explain_violation(findings.front(), impact, chains));
 
   std::vector<Loss> losses = impact.losses;
   stable_sort_by(losses, &Loss::records, std::greater{});

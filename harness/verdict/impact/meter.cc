@@ -41,10 +41,12 @@ ImpactMeter::ImpactMeter(Cluster& cluster, ClusterModel& model, CheckList& check
     const auto uses_it = [&](const WorkloadPlan& one) {
       return one.uses(topic.name) && (one.kind == WorkloadKind::produce || one.kind == WorkloadKind::consume);
     };
-    if (std::ranges::none_of(cluster.plan.workloads, uses_it) && (!topic.is_preloaded() || cluster.plan.outside_clients))
-      continue;
+    const bool is_metered =
+        std::ranges::any_of(cluster.plan.workloads, uses_it) || (topic.is_preloaded() && !cluster.plan.outside_clients);
     for (std::int32_t index = 0; index < topic.partitions; ++index) {
-      partitions_.push_back({topic.name, index, fmt::format("{}/{}", topic.name, index)});
+      PartitionHistory& history = model.history.partition(model.history.partition_id(topic.name, index));
+      if (!is_metered) continue;
+      partitions_.push_back({topic.name, index, history.name(), RecordLedger{history.records()}});
       const std::string directory = fmt::format("{}-{}", topic.name, index);
       by_directory_[directory] = by_event_name_[directory] = &partitions_.back();
     }
@@ -302,21 +304,22 @@ std::int64_t ImpactMeter::read(ConsumerMeter* consumer, const client::TopicParti
   const auto [first_new, reading_since] =
       consumer == nullptr ? ConsumerMeter::Receipt{}
                           : consumer->received(name, records.front().offset, records.back().offset + 1, now);
-  const std::int64_t duplicated_before = partition->ledger.duplicated();
   while (!records.empty()) {
     const ObservedRecord& first = records.front();
     const auto count = static_cast<std::int64_t>(consecutive_records(records));
     records = records.subspan(static_cast<std::size_t>(count));
     if (first.state != TagState::intact || first.foreign) continue;
-    const auto* sender = partition->ledger.read(first.tag.client, first.tag.sequence, first.offset, consumer == nullptr, count);
-    if (sender == nullptr) continue;
+    const auto found = partition->ledger.senders().find(first.tag.client);
+    if (found == partition->ledger.senders().end()) continue;
+    const RecordLedger::Sender* const sender = &found->second;
     of_workloads += count;
     for (std::int64_t at = std::max(first_new, first.offset) - first.offset; at < count; ++at) {
       const Instant sent = sender->records.sent.at(static_cast<std::int64_t>(first.tag.sequence) + at);
       if (sent >= reading_since) end_to_end_[std::to_underlying(sender->acks)].add(now - sent);
     }
   }
-  if (partition->ledger.duplicated() > duplicated_before) check_duplicates(*partition);
+  const std::int64_t duplicated = partition->ledger.duplicated();
+  if (duplicated != std::exchange(partition->checked_duplicates, duplicated)) check_duplicates(*partition);
   return of_workloads;
 }
 

@@ -13,7 +13,8 @@ struct MeteredPartition {
   std::string topic;
   std::int32_t index = 0;
   std::string name;  // "orders/0"
-  RecordLedger ledger{};
+  RecordLedger ledger;
+  std::int64_t checked_duplicates = 0;
   CommitTimes commits{};
   std::string topic_id{};
   std::int64_t leader_epoch = -1;

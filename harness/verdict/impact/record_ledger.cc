@@ -10,7 +10,28 @@
 namespace squall::scenarios {
 
 RecordLedger::Sender& RecordLedger::sender(std::uint16_t client, AcksMode acks, Duration linger) {
-  return senders_.try_emplace(client, Sender{acks, WriteOutages{linger}}).first->second;
+  return senders_.try_emplace(client, Sender{acks, WriteOutages{linger}, history_.sender(client)}).first->second;
+}
+
+RecordLedger::Record RecordLedger::record_at(const Sender& sender, std::int64_t sequence) {
+  Record record{sender.records.range_at(sequence), sender.outcomes.at(sequence), sender.records.sent.at(sequence)};
+  record.count = std::min(record.count, sender.outcomes.run_end(sequence) - sequence);
+  return record;
+}
+
+template <class Update>
+void RecordLedger::update_outcomes(Sender& sender, const std::vector<std::int64_t>& cuts, const Update& update) {
+  RunMap<Outcome> updated;
+  for (std::int64_t sequence = 0; sequence < sender.records.count;) {
+    Record range = record_at(sender, sequence);
+    const std::int64_t offset = range.offset >= 0 ? range.offset : range.read_offset;
+    const auto boundary = std::ranges::upper_bound(cuts, offset);
+    if (offset >= 0 && boundary != cuts.end()) range.count = std::min(range.count, *boundary - offset);
+    update(range);
+    updated.set(sequence, sequence + range.count, range);
+    sequence += range.count;
+  }
+  sender.outcomes = std::move(updated);
 }
 
 void RecordLedger::acknowledged(Sender& sender, std::int64_t sequence, const Acknowledgement& ack) {
@@ -22,7 +43,7 @@ void RecordLedger::acknowledged(Sender& sender, std::int64_t sequence, const Ack
       sequence, sequence + 1,
       {ack.at, SentRecords::Position::of(sequence, ack.offset), ack.broker, lineage_.writer(acked_in, ack.offset)});
   if (acked_in == lineage_.current() && !ack.may_have_copy) return;
-  Record record = records.range_at(sequence);
+  Record record = record_at(sender, sequence);
   record.count = 1;
   record.may_have_copy = ack.may_have_copy;
   if (lacks(lineage_.current(), record)) {
@@ -31,7 +52,7 @@ void RecordLedger::acknowledged(Sender& sender, std::int64_t sequence, const Ack
     while (!lacks(successor, record)) ++successor;
     orphan(record, successor, replica(ack.broker).bit, ack.at);
   }
-  records.outcomes.set(sequence, sequence + 1, record);
+  sender.outcomes.set(sequence, sequence + 1, record);
 }
 
 void RecordLedger::preloaded(std::int64_t end, Instant now) {
@@ -39,10 +60,6 @@ void RecordLedger::preloaded(std::int64_t end, Instant now) {
   records.sent.push_all(now - Duration{1}, end);
   records.acks.set(0, end, {now, SentRecords::Position::of(0, 0), leader(), lineage_.writer(lineage_.current(), 0)});
   acked_end_ = end;
-}
-
-void RecordLedger::verified_preload(std::int64_t from, std::int64_t to) {
-  senders_.at(preload_client).records.in_final_read.set(from, to, true);
 }
 
 std::vector<std::int64_t> RecordLedger::boundaries(std::int64_t log_start) const {
@@ -71,57 +88,6 @@ void RecordLedger::orphan(Record& record, Lineage::Index election, std::uint64_t
   has_orphans_ = true;
 }
 
-const RecordLedger::Sender* RecordLedger::read(std::uint16_t client, std::uint64_t sequence, std::int64_t offset,
-                                               bool final_read, std::int64_t count) {
-  const auto found = senders_.find(client);
-  const auto first = static_cast<std::int64_t>(sequence);
-  if (found == senders_.end() || first + count > found->second.records.sent.size()) return nullptr;
-  SentRecords& records = found->second.records;
-  const auto position = SentRecords::Position::of(first, offset);
-  const auto writer_of = [&](std::int64_t one) { return lineage_.writer(lineage_.current(), position.offset(one)); };
-  for (std::int64_t from = first, to = 0; from < first + count; from = to) {
-    to = std::min(records.first_reads.run_end(from), first + count);
-    const Lineage::Index writer = writer_of(from);
-    if (writer != writer_of(to - 1)) to = from + 1;
-    const SentRecords::Position before = records.first_reads.at(from).position;
-    if (before == SentRecords::Position{}) {
-      records.first_reads.set(from, to, {position, writer});
-    } else if (before != position || !copies_.empty()) {
-      for (std::int64_t one = from; one < to; ++one) read_again(client, records, one, position.offset(one), final_read);
-    }
-  }
-  if (final_read) records.in_final_read.set(first, first + count, true);
-  return &found->second;
-}
-
-void RecordLedger::read_again(std::uint16_t client, const SentRecords& records, std::int64_t sequence, std::int64_t offset,
-                              bool final_read) {
-  const SentRecords::FirstRead first = records.first_reads.at(sequence);
-  const std::pair key{client, static_cast<std::uint64_t>(sequence)};
-  if (first.position.offset(sequence) == offset && !copies_.contains(key)) return;
-  Copies& copies = copies_[key];
-  duplicated_ -= extra_copies(copies);
-  copies.try_emplace(first.position.offset(sequence), Copy{first.writer, records.in_final_read.at(sequence)});
-  copies[offset] = {lineage_.writer(lineage_.current(), offset), final_read};
-  duplicated_ += extra_copies(copies);
-}
-
-// A copy that was truncated does not count; one that retention removed does.
-std::int64_t RecordLedger::extra_copies(const Copies& copies) const {
-  std::int64_t kept = 0;
-  for (const auto& [offset, copy] : copies) {
-    const bool in_log =
-        fully_read_ && offset >= final_start_ ? copy.in_final_read : lineage_.writer(lineage_.current(), offset) == copy.writer;
-    kept += in_log ? 1 : 0;
-  }
-  return std::max<std::int64_t>(0, kept - 1);
-}
-
-void RecordLedger::count_duplicates() {
-  duplicated_ = 0;
-  for (const auto& [record, copies] : copies_) duplicated_ += extra_copies(copies);
-}
-
 std::int64_t RecordLedger::leader_log_end() const {
   const auto found = std::ranges::find(replicas_, leader(), &Replica::broker);
   return found == replicas_.end() ? 0 : found->end;
@@ -130,8 +96,7 @@ std::int64_t RecordLedger::leader_log_end() const {
 void RecordLedger::elected(const LeaderChange& election, bool is_current, std::int64_t log_start) {
   log_ends(election.leader, election.start, election.at);
   const Lineage::Index before = lineage_.current();
-  lineage_.add(election, is_current);
-  count_duplicates();
+  history_.elected(election, is_current);
   const std::vector<std::int64_t> cuts = boundaries(log_start);
   const std::int64_t replicated_end = std::exchange(replica(election.leader).highest_end, election.start);
   const Lineage::Index current = lineage_.current();
@@ -140,7 +105,7 @@ void RecordLedger::elected(const LeaderChange& election, bool is_current, std::i
   has_orphans_ = false;
   const std::uint64_t others = ~replica(election.leader).bit;
   for (auto& [client, sender] : senders_) {
-    sender.records.update_outcomes(cuts, [&](Record& record) {
+    update_outcomes(sender, cuts, [&](Record& record) {
       if (record.offset < 0 || record.lost_in >= 0) return;
       const bool was_orphan = record.orphaned_by != Lineage::none;
       record.deleted |= record.offset < log_start && !was_orphan;
@@ -163,7 +128,7 @@ void RecordLedger::log_ends(NodeId broker, std::int64_t end, Instant now) {
   if (end >= std::exchange(holder.end, end) || !has_orphans_) return;
   const std::vector<std::int64_t> cuts{end};
   for (auto& [client, sender] : senders_) {
-    sender.records.update_outcomes(cuts, [&](Record& record) {
+    update_outcomes(sender, cuts, [&](Record& record) {
       if (record.orphaned_by == Lineage::none || record.lost_in >= 0 || record.offset < end) return;
       orphan(record, record.orphaned_by, record.holders & ~holder.bit, now);
     });
@@ -181,9 +146,7 @@ bool RecordLedger::counts_as_lost(const Record& record) const {
 }
 
 void RecordLedger::fully_read(std::int64_t log_start, Instant now) {
-  fully_read_ = true;
-  final_start_ = log_start;
-  count_duplicates();
+  history_.fully_read(log_start);
   has_orphans_ = false;
   lost_ = 0;
   std::vector<std::int64_t> cuts{log_start};
@@ -193,7 +156,7 @@ void RecordLedger::fully_read(std::int64_t log_start, Instant now) {
   }
   for (auto& [client, sender] : senders_) {
     bool past_log_start = log_start == 0;  // places records that have no offset
-    sender.records.update_outcomes(cuts, [&](Record& record) {
+    update_outcomes(sender, cuts, [&](Record& record) {
       past_log_start |= record.in_final_read;
       const std::int64_t offset = record.offset >= 0 ? record.offset : record.read_offset;
       const bool may_be_compacted = replaced_ && (offset < 0 || replaced_->contains(offset));
@@ -222,8 +185,8 @@ std::vector<LostRange> RecordLedger::lost_ranges() const {
   std::vector<std::pair<Record, AcksMode>> lost;
   std::int64_t total = 0;
   for (const auto& [client, sender] : senders_) {
-    for (std::int64_t sequence = 0; sequence < sender.records.outcomes.end();) {
-      const Record record = sender.records.range_at(sequence);
+    for (std::int64_t sequence = 0; sequence < sender.outcomes.end();) {
+      const Record record = record_at(sender, sequence);
       sequence += record.count;
       if (!counts_as_lost(record)) continue;
       lost.emplace_back(record, sender.acks);

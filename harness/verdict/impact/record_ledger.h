@@ -1,4 +1,4 @@
-// The fate of every record that a workload sent to one partition. Unlike the history of the checks, it waives nothing.
+// Derives from the record history of one partition which records were lost, when and with which election. It waives nothing.
 //
 // A record is lost if it was acknowledged, is missing from the final read, and was not deleted on purpose. Most losses are
 // known earlier. A record is *orphaned* while the leader's log lacks it. It can come back as long as a replica that holds it
@@ -8,13 +8,11 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "base/types.h"
 #include "harness/model/offset_ranges.h"
-#include "harness/verdict/impact/lineage.h"
-#include "harness/verdict/impact/sent_records.h"
+#include "harness/model/sent_records.h"
 #include "harness/verdict/impact/write_outages.h"
 
 namespace squall::scenarios {
@@ -40,24 +38,31 @@ struct LostRange {
 
 class RecordLedger {
  public:
+  struct Outcome {
+    std::uint64_t holders = 0;  // of an orphan: one bit for each replica that may have it
+    Lineage::Index orphaned_by = Lineage::none;
+    std::int32_t lost_in = -1;   // index of the detection time
+    bool leader_had_it = false;  // the leader that orphaned it had replicated it before
+    bool deleted = false;
+    bool may_have_copy = false;
+    bool operator==(const Outcome&) const = default;
+  };
   // One incarnation of a producer.
   struct Sender {
     AcksMode acks;
     WriteOutages outages;
-    SentRecords records{};
+    SentRecords& records;
+    RunMap<Outcome> outcomes{};  // by sequence
   };
+
+  explicit RecordLedger(RecordHistory& history) : history_{history}, lineage_{history.lineage()} {}
 
   // ---- clients ----
   // Creates the sender at the first call. The reference stays valid.
   [[nodiscard]] Sender& sender(std::uint16_t client, AcksMode acks, Duration linger);
   void acknowledged(Sender& sender, std::int64_t sequence, const Acknowledgement& ack);
-  // Notes `count` records with consecutive sequences and offsets. Returns their sender; null if no workload sent them.
-  const Sender* read(std::uint16_t client, std::uint64_t sequence, std::int64_t offset, bool final_read,
-                     std::int64_t count = 1);
   // The log has had the records below `end` from the start.
   void preloaded(std::int64_t end, Instant now);
-  // These preloaded records are in the final log, although the final read skips them.
-  void verified_preload(std::int64_t from, std::int64_t to);
   // Compaction may have removed the records at these offsets. Call it before `fully_read`.
   void compacted(OffsetRanges replaced) { replaced_ = std::move(replaced); }
   // The final read covered the log from `log_start` to its end.
@@ -73,9 +78,9 @@ class RecordLedger {
     return lineage_.current() == Lineage::none ? no_node : lineage_[lineage_.current()].leader;
   }
   [[nodiscard]] std::int64_t leader_log_end() const;
-  [[nodiscard]] bool is_fully_read() const { return fully_read_; }
+  [[nodiscard]] bool is_fully_read() const { return history_.is_fully_read(); }
   [[nodiscard]] std::int64_t lost() const { return lost_; }
-  [[nodiscard]] std::int64_t duplicated() const { return duplicated_; }
+  [[nodiscard]] std::int64_t duplicated() const { return history_.duplicated(); }
   // Records without an offset that nobody read: they were either lost or deleted.
   [[nodiscard]] std::int64_t undecided() const { return undecided_; }
   [[nodiscard]] std::vector<LostRange> lost_ranges() const;
@@ -83,45 +88,39 @@ class RecordLedger {
   [[nodiscard]] const std::map<std::uint16_t, Sender>& senders() const { return senders_; }
 
  private:
-  using Record = SentRecords::Range;
+  struct Record : SentRecords::Range, Outcome {
+    Instant sent{};
+  };
   struct Replica {
     NodeId broker;
     std::uint64_t bit;
     std::int64_t end = 0;
     std::int64_t highest_end = 0;  // since it was last elected
   };
-  struct Copy {
-    Lineage::Index writer;
-    bool in_final_read;
-  };
-  using Copies = std::map<std::int64_t, Copy>;  // of one record, by offset
 
+  [[nodiscard]] static Record record_at(const Sender& sender, std::int64_t sequence);
+  // Lets `update` change the outcome of each range, in order. No range spans one of the sorted offsets in `cuts`.
+  template <class Update>
+  static void update_outcomes(Sender& sender, const std::vector<std::int64_t>& cuts, const Update& update);
   [[nodiscard]] Replica& replica(NodeId broker);
   // The sorted offsets at which the outcome of consecutive records may differ.
   [[nodiscard]] std::vector<std::int64_t> boundaries(std::int64_t log_start) const;
-  void read_again(std::uint16_t client, const SentRecords& records, std::int64_t sequence, std::int64_t offset,
-                  bool final_read);
   [[nodiscard]] bool lacks(Lineage::Index election, const Record& record) const;
   void orphan(Record& record, Lineage::Index election, std::uint64_t holders, Instant now);
-  [[nodiscard]] std::int64_t extra_copies(const Copies& copies) const;
-  void count_duplicates();
   void mark_lost(Record& record, Instant now);
   [[nodiscard]] bool counts_as_lost(const Record& record) const;
   [[nodiscard]] std::optional<LeaderChange> election_without(const Record& record) const;
 
   std::map<std::uint16_t, Sender> senders_;
-  Lineage lineage_;
+  RecordHistory& history_;
+  const Lineage& lineage_;
   std::vector<Replica> replicas_;
   std::vector<Instant> detections_;
-  std::map<std::pair<std::uint16_t, std::uint64_t>, Copies> copies_;  // of records read at several offsets
-  std::int64_t duplicated_ = 0;
   std::int64_t acked_end_ = 0;  // above every acknowledged offset
   bool has_orphans_ = false;
   std::int64_t lost_ = 0;
   std::int64_t undecided_ = 0;
   std::optional<OffsetRanges> replaced_;
-  bool fully_read_ = false;
-  std::int64_t final_start_ = 0;
 };
 
 }  // namespace squall::scenarios

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "harness/features/records/history/history_checks.h"
+#include "harness/model/atlas_waivers.h"
 
 namespace squall::scenarios {
 namespace {
@@ -66,7 +67,7 @@ TEST_F(CompactedTopic, AnUnacknowledgedWriteCountsOnlyUntilTheFinalReadLacksIt) 
 
 TEST_F(CompactedTopic, AnOffsetThatIsReusedAfterALossIsRequiredAgain) {
   EXPECT_EQ(history.first_required(1), 2);
-  history.excuse(1, {});
+  all.permit_loss(list.waivers(), unclean_election_waiver, id, {1}, {{}, "an election"}, {});
   write(4);
   EXPECT_EQ(history.first_required(1, true), 1);
 }

@@ -30,17 +30,6 @@ TEST(RunMap, AgreesWithAnArrayAndJoinsEqualNeighbours) {
 
 constexpr std::int64_t trillion = 1'000'000'000'000;
 
-TEST(HistoryRanges, APermittedLossForgetsOnlyItsPartOfARange) {
-  PartitionHistory history{"t", 0};
-  history.note_preload({.batches = trillion}, Instant{});
-  history.excuse(100, Instant{});
-  EXPECT_EQ(history.excused_records(), static_cast<std::uint64_t>(trillion - 100));
-  EXPECT_EQ(history.slot(99).flags, Slot::acknowledged);
-  EXPECT_FALSE(history.slot(100).known());
-  EXPECT_EQ(history.seen_at(preload_client, 99), 99);
-  EXPECT_EQ(history.seen_at(preload_client, 100), -1);
-}
-
 TEST(HistoryRanges, VerifiedFilesCoverOnlyTheirOwnPreloadedRecords) {
   PartitionHistory history{"t", 0};
   history.note_preload({.batches = 100}, Instant{});
@@ -51,14 +40,16 @@ TEST(HistoryRanges, VerifiedFilesCoverOnlyTheirOwnPreloadedRecords) {
 }
 
 TEST(LedgerRanges, AnElectionLosesOnlyTheEndOfARange) {
-  RecordLedger ledger;
+  PartitionHistory history{"t", 0};
+  history.note_preload({.batches = trillion}, Instant{});
+  RecordLedger ledger{history.records()};
   ledger.elected({Instant{}, NodeId{1}}, true, 0);
   ledger.log_ends(NodeId{1}, trillion, Instant{});
   ledger.preloaded(trillion, Instant{});
   ledger.elected({.at = Instant{}, .leader = NodeId{2}, .epoch = 1, .start = 500, .last_epoch = 0}, true, 0);
   EXPECT_EQ(ledger.lost(), 0);
   ledger.log_ends(NodeId{1}, 500, Instant{});
-  ledger.verified_preload(0, 500);
+  history.note_verified_preload(0, 500);
   ledger.fully_read(0, Instant{});
   ASSERT_EQ(ledger.lost_ranges().size(), 1U);
   const Loss loss = ledger.lost_ranges().front().loss;

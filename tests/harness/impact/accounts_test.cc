@@ -25,13 +25,14 @@ struct RecordLedgerTest : testing::Test {
     ledger.log_ends(ack.broker, ack.offset + 1, ack.at);
     auto& sender = ledger.sender(0, AcksMode::leader, {});
     sender.records.sent.push(ack.at, {});
-    ledger.acknowledged(sender, sender.records.sent.size() - 1, ack);
+    ledger.acknowledged(sender, sender.records.count++, ack);
   }
   void read_finally(std::int64_t from, std::int64_t to) {
-    for (std::int64_t offset = from; offset < to; ++offset) ledger.read(0, static_cast<std::uint64_t>(offset), offset, true);
+    for (std::int64_t offset = from; offset < to; ++offset) history.read(0, offset, offset, true);
     ledger.fully_read(from, Instant{9s});
   }
-  RecordLedger ledger;
+  RecordHistory history;
+  RecordLedger ledger{history};
 };
 
 TEST(PolledElections, ExplainWhatADeposedLeaderAcknowledgedAfterTheElection) {
@@ -93,7 +94,7 @@ TEST_F(RecordLedgerTest, FinalReadFindsLossThatNoEventAnnounced) {
 }
 
 TEST_F(RecordLedgerTest, EachExtraCopyCountsOnce) {
-  for (const std::int64_t offset : {3, 3, 12, 12, 13}) ledger.read(0, 3, offset, false);
+  for (const std::int64_t offset : {3, 3, 12, 12, 13}) history.read(0, 3, offset, false);
   EXPECT_EQ(ledger.duplicated(), 2);
 }
 

@@ -224,6 +224,13 @@ class Incidents(unittest.TestCase):
             self.assertEqual(done.returncode, 3)
             self.assertIn("out of memory", done.stderr)
 
+    def test_final_read_goes_around_a_corrupt_batch(self):
+        rot = ("1s", 'bit_rot = { file = "segment", field = "records" }')
+        impact = self.result(scenario(rot, cluster="", topic='preload = "1h"', produce='rate = "10/s"', duration="4s"))["impact"]
+        self.assertTrue(impact["complete"])
+        self.assertEqual([loss["cause"] for loss in impact["losses"]], ["corruption"])
+        self.assertLess(impact["records_lost"], impact["records_preloaded"] / 2)
+
     def test_names_stay_text(self):
         source = scenario(cluster="", topic="", consume='group = "billing\\nFAILED: not a verdict"', duration="5s")
         source = source.replace('"incident"', '"FAILED: one\\nFAILED: two \\u001b[1m"')

@@ -1,11 +1,20 @@
 #include "harness/features/records/history/history_checks.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
+#include "harness/features/api/history/service_checks.h"
+#include "harness/features/records/history/records_waivers.h"
 #include "harness/model/payload.h"
 
 namespace squall::scenarios {
+
+HistoryChecks::HistoryChecks(CheckList& list, History& history, Tally& tally, AvailabilityBounds bounds)
+    : list_{list}, history_{history}, tally_{tally}, availability_{list, bounds} {
+  history.on_loss([this](PartitionId id, const WaiverRecord& loss) { on_loss(id, loss); });
+}
 
 void HistoryChecks::acked(const AckedBatch& batch) {
   PartitionHistory& partition = history_.partition(batch.partition);
@@ -13,16 +22,20 @@ void HistoryChecks::acked(const AckedBatch& batch) {
     tally_.records_acked += batch.count;
     ++tally_.batches_acked;
   }
-  // No offset to rely on: acks=0 or 1, or a duplicate whose offset the broker no longer had.
-  if (batch.base_offset < 0) return availability_.on_acked(partition, batch);
-  if (partition.excused(batch.sent, batch.base_offset)) {
-    tally_.records_excused += batch.count;
-    return;
+  // A measured producer has noted each record already, with its broker.
+  if (SentRecords& sender = partition.records().sender(batch.client); sender.sent.size() == 0) {
+    const auto first = static_cast<std::int64_t>(batch.first_sequence);
+    sender.acks.set(first, first + batch.count, {batch.at, SentRecords::Position::of(first, batch.base_offset)});
   }
-  check_acknowledgement(list_, partition, batch);
+  // There is no offset to rely on with acks=0 or 1, or for a duplicate whose offset the broker no longer had.
+  if (batch.base_offset >= 0) {
+    check_acknowledgement(list_, partition, batch);
+    const auto guaranteed = std::clamp<std::int64_t>(partition.lost_from(batch.sent) - batch.base_offset, 0, batch.count);
+    if (!batch.probe) tally_.records_excused += batch.count - static_cast<std::uint64_t>(guaranteed);
+    partition.note(batch.base_offset, batch.client, batch.first_sequence, Slot::acknowledged, guaranteed);
+    if (guaranteed > 0) partition.note_acknowledged_until(batch.at, batch.base_offset + guaranteed);
+  }
   availability_.on_acked(partition, batch);
-  partition.note(batch.base_offset, batch.client, batch.first_sequence, Slot::acknowledged, batch.count);
-  partition.note_acknowledged_until(batch.at, batch.base_offset + batch.count);
 }
 
 void HistoryChecks::identify(PartitionId partition, ByteView value, ObservedRecord& record) const {
@@ -45,65 +58,173 @@ void HistoryChecks::identify(PartitionId partition, ByteView value, ObservedReco
 
 void HistoryChecks::divide(const ReadBatch& batch) {
   const PartitionHistory& partition = history_.partition(batch.partition);
+  const std::int64_t lost_from = partition.lost_from(batch.begun);
   runs_.clear();
   for (auto rest = batch.records; !rest.empty();) {
     const ObservedRecord& first = rest.front();
-    const std::int64_t most =
-        first.offset < 0 ? 1
-                         : std::clamp<std::int64_t>(partition.slot_run_end(first.offset) - first.offset, 1, std::ssize(rest));
+    const bool is_guaranteed = first.offset < lost_from;
+    const std::int64_t end = std::min(partition.slot_run_end(first.offset), is_guaranteed ? lost_from : INT64_MAX);
+    const std::int64_t most = first.offset < 0 ? 1 : std::clamp<std::int64_t>(end - first.offset, 1, std::ssize(rest));
     const std::size_t count = consecutive_records(rest.first(static_cast<std::size_t>(most)));
     runs_.push_back({{first.offset, static_cast<std::int64_t>(count), first.tag.client, first.tag.sequence},
                      &first,
-                     partition.slot(first.offset)});
+                     partition.slot(first.offset),
+                     is_guaranteed});
     rest = rest.subspan(count);
   }
 }
 
-void HistoryChecks::read(ReadBatch batch) {
+void HistoryChecks::read(const ReadBatch& batch) {
   PartitionHistory& partition = history_.partition(batch.partition);
   ReadSession& session = *batch.session;
-  if (session.generation != partition.generation()) {
-    session = ReadSession{.position = session.position, .generation = partition.generation(), .last = {}};
-  }
-  if (!batch.records.empty() && partition.excused(batch.begun, batch.records.back().offset)) {
-    // The fetch started before the fault ended, so records above the guaranteed offset may be gone by now.
-    const auto kept = std::ranges::find_if(
-        batch.records, [&](const ObservedRecord& one) { return partition.excused(batch.begun, one.offset); });
-    ReadBatch guaranteed = batch;
-    guaranteed.records = {batch.records.begin(), kept};
-    guaranteed.high_watermark = guaranteed.log_start = -1;
-    if (!guaranteed.records.empty()) read(guaranteed);
-    batch.records = {kept, batch.records.end()};
-    divide(batch);
-    check_contents(list_, history_, batch, runs_);
-    session.position = batch.records.back().offset + 1;
-    session.begun = batch.begun;
-    tally_.records_excused += batch.records.size();
-    return;
-  }
-  if (batch.high_watermark >= 0 && partition.excused(batch.begun, batch.high_watermark)) batch.high_watermark = -1;
   divide(batch);
-  check_positions(list_, history_, batch, runs_);
+  check_read(list_, history_, batch, runs_);
   const auto flags = static_cast<std::uint8_t>(batch.sweep ? Slot::read | Slot::swept : Slot::read);
   std::uint64_t probes = 0;
   for (const ReadRun& run : runs_) {
     if (!run.is_sent_here()) continue;
-    partition.note(run.offset, run.client, run.sequence, flags, run.count);
+    partition.records().read(run.client, static_cast<std::int64_t>(run.sequence), run.offset, batch.sweep, run.count);
+    if (run.is_guaranteed) partition.note(run.offset, run.client, run.sequence, flags, run.count);
     if (run.first->tag.workload == probe_workload) probes += static_cast<std::uint64_t>(run.count);
   }
   if (!batch.records.empty()) {
     session.position = batch.records.back().offset + 1;
     session.begun = batch.begun;
   }
-  session.high_watermark = std::max(session.high_watermark, batch.high_watermark);
-  session.log_start = std::max(session.log_start, batch.log_start);
+  if (batch.high_watermark >= 0) session.high_watermark = batch.high_watermark;
+  if (batch.log_start >= 0) session.log_start = batch.log_start;
   (batch.sweep ? tally_.records_swept : tally_.records_read) += batch.records.size() - probes;
 }
 
+void HistoryChecks::sequence_lost(PartitionId id, std::string_view node, std::string_view error, Instant sent,
+                                  std::int64_t offset) {
+  const PartitionHistory& partition = history_.partition(id);
+  // Producer state is lost with any tail.
+  const std::int64_t lost_from = partition.lost_from(sent);
+  const std::int64_t at = lost_from == INT64_MAX ? offset : std::max(offset, lost_from);
+  Subject subject = partition.subject({at, at + 1});
+  subject.node = node;
+  subject.item = sequence_error;
+  if (partition.may_have_missed_deleted_record(sent, offset)) {
+    list_.waivers().open(
+        last_batch_deleted_waiver, subject,
+        {list_.now(), fmt::format("the log start moved to {}, and the leader changed", partition.highest_log_start())});
+  }
+  Check{list_, responses_valid_check}.during(sent).fail(
+      "sequence_lost", subject,
+      fmt::format("{} got {} from {} for the batch that follows its last acknowledged one", node, error, partition.name()));
+}
+
+// A leader that truncates a lost tail may overwrite records that it is still sending.
+void HistoryChecks::met_corruption(PartitionId id, Instant begun, std::string_view fault) {
+  const PartitionHistory& partition = history_.partition(id);
+  if (!fault.empty())
+    list_.waivers().open(corrupt_batch_fetched_waiver, partition.subject(), {list_.now(), std::string{fault}});
+  const std::int64_t lost_from = partition.lost_from(begun);
+  Check{list_, responses_valid_check}.during(begun).fail("corrupt_batch",
+                                                         partition.subject({lost_from == INT64_MAX ? INT64_MIN : lost_from}),
+                                                         "a consumer received a corrupt batch of " + partition.name());
+}
+
 void HistoryChecks::finish(Instant at) {
-  check_final_read(list_, history_, at);
-  tally_.records_excused = 0;
-  for (PartitionId id = 0; id < history_.size(); ++id) tally_.records_excused += history_.partition(id).excused_records();
+  for (PartitionId id = 0; id < history_.size(); ++id) {
+    const PartitionHistory& partition = history_.partition(id);
+    if (const std::int64_t end = partition.deletable_below(); end > 0)
+      list_.waivers().open(records_deleted_waiver, partition.subject({.to = end}), {at, "old records were deleted"});
+  }
+  check_final_read(list_, history_, unread_, at);
+}
+
+void HistoryChecks::first_sent(PartitionId id, const Producer& producer) {
+  PartitionHistory& partition = history_.partition(id);
+  partition.records().sender(producer.client).is_ordered = true;
+  const auto waive = [&](const WaiverRule& rule, std::string_view how) {
+    list_.waivers().open(rule, {.topic = partition.topic(), .producer = producer.client},
+                         {list_.now(), fmt::format("{} sent a record {}", producer.node, how)});
+  };
+  if (producer.acks == "0") waive(acks_0_waiver, "with acks=0");
+  if (producer.acks == "1") waive(acks_1_waiver, "with acks=1");
+  if (!producer.is_idempotent) waive(not_idempotent_waiver, "without idempotence");
+}
+
+void HistoryChecks::error_injected(std::string_view node, std::string_view error) {
+  list_.waivers().open(injected_position_error_waiver, {.node = node, .item = error},
+                       {list_.now(), fmt::format("a fault changed a response to {}", node)});
+}
+
+void HistoryChecks::read_abandoned(PartitionId id, std::int64_t offset) {
+  unread_[id] = offset;
+  list_.waivers().open(partition_unreadable_waiver, history_.partition(id).subject({offset}),
+                       {list_.now(), "a fault damaged the log beyond repair"});
+}
+
+// Adjacent ranges share one record of the ledger.
+void HistoryChecks::waive_order(const WaiverRule& rule, PartitionId id, ClientId client, SubjectRange sequences,
+                                const WaiverCause& cause) {
+  Subject scope = history_.partition(id).subject();
+  scope.producer = client;
+  scope.sequences = sequences;
+  if (Check{list_, *rule.targets().front().check}.at(cause.at).is_waived({}, scope)) return;
+  WaiverRecord*& latest = order_waivers_[{rule.id, id, client}];
+  if (latest != nullptr && latest->scope.sequences.from <= sequences.from && sequences.from <= latest->scope.sequences.to) {
+    latest->scope.sequences.to = std::max(latest->scope.sequences.to, sequences.to);
+  } else {
+    latest = &list_.waivers().open(rule, scope, cause);
+  }
+}
+
+void HistoryChecks::producer_id_abandoned(PartitionId id, ClientId client) {
+  const SentRecords& sender = history_.partition(id).records().sender(client);
+  const WaiverRecord* const latest = order_waivers_[{unfenced_producer_id_waiver.id, id, client}];
+  const WaiverCause cause{list_.now(), "the client continued with a new producer id"};
+  for (std::int64_t from = latest == nullptr ? 0 : latest->scope.sequences.to; from < sender.count;) {
+    const SentRecords::Range range = sender.range_at(from);
+    if (range.offset < 0 && range.read_offset < 0)
+      waive_order(unfenced_producer_id_waiver, id, client, {from, from + range.count}, cause);
+    from += range.count;
+  }
+}
+
+// A broker accepts any first sequence of a producer that it does not know, so a batch may overtake one that was rejected.
+// The loss's own waiver covers that until it ends.
+void HistoryChecks::on_loss(PartitionId id, const WaiverRecord& loss) {
+  PartitionHistory& partition = history_.partition(id);
+  tally_.records_excused += partition.take_excused_records();
+  if (loss.until == end_of_time || loss.scope.offsets.to != INT64_MAX) return;
+  for (const auto& [client, sender] : partition.records().senders()) {
+    for (std::int64_t from = 0, to = 0; sender.is_ordered && from < sender.count; from = to) {
+      to = std::min(sender.acks.run_end(from), sender.count);
+      if (sender.acks.at(from).acked >= loss.from) waive_order(in_flight_at_loss_waiver, id, client, {from, to}, loss.cause);
+    }
+  }
+}
+
+// A log that ends at or below a leader's log start has restarted there, without producer state.
+void HistoryChecks::log_truncated(PartitionId id, NodeId replica, std::int64_t end) {
+  if (end > 0 && end <= history_.partition(id).highest_log_start()) restarted_logs_[{id, replica}] = end;
+}
+
+void HistoryChecks::elected(PartitionId id, NodeId leader) {
+  const auto restarted = restarted_logs_.extract({id, leader});
+  if (restarted.empty()) return;
+  const std::int64_t start = restarted.mapped();
+  PartitionHistory& partition = history_.partition(id);
+  partition.note_unknown_producers(start);
+  const WaiverCause cause{list_.now(),
+                          fmt::format("broker-{} was elected after its log had restarted at offset {}", leader.value(), start)};
+  for (const auto& [client, sender] : partition.records().senders()) {
+    std::int64_t deleted = 0;  // the records before the first that is known to be in that log
+    while (sender.is_ordered && deleted < sender.count) {
+      const SentRecords::Range range = sender.range_at(deleted);
+      const std::int64_t offset = range.read_offset >= 0 ? range.read_offset : range.offset;
+      if (offset >= start) break;
+      deleted += offset < 0 ? range.count : std::min(range.count, start - offset);
+    }
+    Subject scope = partition.subject({start});
+    scope.producer = client;
+    scope.sequences.to = deleted;
+    if (deleted > 0) list_.waivers().open(retry_of_deleted_record_waiver, scope, cause);
+  }
 }
 
 }  // namespace squall::scenarios

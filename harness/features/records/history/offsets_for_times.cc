@@ -16,14 +16,14 @@ const CheckInfo offsets_for_times_check{"offsets_for_times", CheckKind::safety, 
                                         "ListOffsets by timestamp returns the first record at or after that timestamp."};
 
 void check_time_lookup(CheckList& list, const PartitionHistory& partition, const TimeLookup& lookup) {
-  if (!lookup.create_time || lookup.generation != partition.generation()) return;
+  if (!lookup.create_time) return;
   const Check check = Check{list, offsets_for_times_check}.during(lookup.begun, lookup.at);
   const auto fail = [&](std::string_view code, std::int64_t offset, std::string_view why) {
     check.fail(code, partition.subject({offset, offset + 1}),
                fmt::format("ListOffsets for {} at timestamp {} returned {}, {}", partition.name(), lookup.wanted_ms,
                            lookup.offset < 0 ? "no offset" : fmt::format("offset {}", lookup.offset), why));
   };
-  if (const std::int64_t offset = lookup.offset; offset >= 0 && !partition.excused(lookup.begun, offset)) {
+  if (const std::int64_t offset = lookup.offset; offset >= 0) {
     if (lookup.timestamp_ms < lookup.wanted_ms)
       return fail("too_early", offset, fmt::format("whose timestamp is {}", lookup.timestamp_ms));
     if (lookup.one_leader && offset < lookup.start_before)
@@ -43,7 +43,7 @@ void check_time_lookup(CheckList& list, const PartitionHistory& partition, const
   const std::int64_t start = lookup.one_leader ? lookup.start_after : partition.highest_log_start();
   for (std::int64_t offset = std::max(start, lookup.start_after); offset < end; ++offset) {
     const Slot slot = partition.slot(offset);
-    if (!slot.known() || partition.excused(lookup.begun, offset) || partition.first_required(offset) != offset) continue;
+    if (!slot.known() || partition.first_required(offset) != offset) continue;
     const std::int64_t sent_ms = partition.timestamp_ms(slot.client, slot.sequence);
     if (sent_ms >= lookup.wanted_ms)
       return fail("too_late", offset,

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 
 namespace squall::scenarios {
 namespace {
@@ -42,7 +43,9 @@ RecordRun without_first(const RecordRun& run, std::int64_t count) {
 // One check on one observation of a partition. It makes one comparison per record, and stops at the first violation.
 class RecordCheck {
  public:
-  RecordCheck(const Check& check, const PartitionHistory& partition) : check_{check}, partition_{partition} {}
+  // With `only_waived`, it ignores the records that no waiver covers.
+  RecordCheck(const Check& check, const PartitionHistory& partition, bool only_waived = false)
+      : check_{check}, partition_{partition}, only_waived_{only_waived} {}
 
   // `describe(index)` is the message for that record of the run.
   template <class Describe>
@@ -68,6 +71,7 @@ class RecordCheck {
 
   // Divides the run where a waiver begins or ends. Without `describe` the property holds.
   void compare_in_parts(std::string_view code, const RecordRun& run, const std::function<std::string(std::int64_t)>& describe) {
+    if (!describe && run.count > 1 && check_.skips(code, subject_of(run), static_cast<std::uint64_t>(run.count))) return;
     const WaiverLedger& ledger = check_.list().waivers();
     for (std::int64_t index = 0; index < run.count && !has_failed_;) {
       RecordRun part = without_first(run, index);
@@ -79,7 +83,8 @@ class RecordCheck {
       }
       const auto count = static_cast<std::uint64_t>(part.count);
       const std::uint64_t violations = check_.violations();
-      describe ? check_.fail(code, subject_of(part), describe(index), count) : check_.pass(code, subject_of(part), count);
+      if (!only_waived_ || check_.is_waived(code, subject_of(part)))
+        describe ? check_.fail(code, subject_of(part), describe(index), count) : check_.pass(code, subject_of(part), count);
       has_failed_ = check_.violations() > violations;
       index += part.count;
     }
@@ -87,6 +92,7 @@ class RecordCheck {
 
   Check check_;
   const PartitionHistory& partition_;
+  bool only_waived_;
   bool has_failed_ = false;
 };
 
@@ -104,6 +110,63 @@ void visit_required(const PartitionHistory& partition, std::uint8_t flag, Subjec
   }
 }
 
+// The lowest other offset at which the log must hold the first record of `run`, or -1. Shortens the run to the records for
+// which the answer is alike.
+std::int64_t other_copy(const PartitionHistory& partition, const SentRecords& sender, RecordRun& run) {
+  const auto sequence = static_cast<std::int64_t>(run.sequence);
+  std::int64_t lowest = -1;
+  const auto consider = [&](std::int64_t offset) {
+    if (offset < 0 || offset == run.offset) return;
+    run.count = 1;
+    const Slot slot = partition.slot(offset);
+    if (slot.known() && slot.same(run.client, run.sequence) && (lowest < 0 || offset < lowest)) lowest = offset;
+  };
+  run.count = std::min({run.count, sender.acks.run_end(sequence) - sequence, sender.first_reads.run_end(sequence) - sequence});
+  consider(sender.acks.at(sequence).position.offset(sequence));
+  consider(sender.first_reads.at(sequence).position.offset(sequence));
+  const auto& copies = partition.records().copies();
+  const auto next = copies.lower_bound({run.client, sequence});
+  if (next == copies.end() || next->first.first != run.client) return lowest;
+  if (next->first.second > sequence) {
+    run.count = std::min(run.count, next->first.second - sequence);
+  } else {
+    for (const auto& [offset, copy] : next->second) consider(offset);
+  }
+  return lowest;
+}
+
+// Compares the records that were acknowledged or read, but that the log need not hold. A missing one is no anomaly if it may
+// have been deleted or compacted, or if the final read did not get that far.
+void compare_waived_records(const Check& timed, const PartitionHistory& partition, std::uint8_t flag,
+                            std::int64_t unread_from) {
+  RecordCheck check{timed, partition, true};
+  const std::int64_t deleted = partition.deletable_below();
+  const CompactedKeys* const keys = partition.compacted_keys();
+  for (const auto& [client, sender] : partition.records().senders()) {
+    RecordRun run;
+    for (std::int64_t sequence = 0; sequence < sender.count; sequence += run.count) {
+      const SentRecords::Range range = sender.range_at(sequence);
+      run = {flag == Slot::read ? range.read_offset : range.offset, range.count, client, static_cast<std::uint64_t>(sequence)};
+      if (flag == Slot::read ? run.offset < 0 : range.acked == end_of_time) continue;
+      bool is_expected = deleted == 0 && keys == nullptr && unread_from == INT64_MAX;
+      if (run.offset >= 0) {
+        for (const std::int64_t edge : {deleted, unread_from, partition.slot_run_end(run.offset)}) {
+          if (edge > run.offset) run.count = std::min(run.count, edge - run.offset);
+        }
+        is_expected = run.offset >= deleted && run.offset < unread_from;
+        const Slot slot = partition.slot(run.offset);
+        if (is_expected && (slot.flags & flag) != 0 && slot.same(client, run.sequence)) continue;  // guaranteed
+        if (keys != nullptr && !range.in_final_read && !partition.is_preloader(client)) {
+          run.count = 1;
+          is_expected = is_expected && !keys->replaced().contains(run.offset);
+        }
+      }
+      check.expect(range.in_final_read || !is_expected, "missing", run,
+                   [&](std::int64_t at) { return check.name(run, at) + " is missing from the final read"; });
+    }
+  }
+}
+
 // The checks on one read.
 struct ReadChecks {
   CheckList& list;
@@ -113,6 +176,11 @@ struct ReadChecks {
   const PartitionHistory& partition = history.partition(batch.partition);
 
   [[nodiscard]] Check timed(const CheckInfo& info) const { return Check{list, info}.during(batch.begun, batch.at); }
+
+  [[nodiscard]] const SentRecords* ordered_sender(const ReadRun& run) const {
+    const SentRecords* const sender = run.is_sent_here() ? partition.records().find(run.client) : nullptr;
+    return sender != nullptr && sender->is_ordered ? sender : nullptr;
+  }
 
   void acknowledged_survive() const {
     RecordCheck check{timed(acknowledged_survive_check), partition};
@@ -141,36 +209,38 @@ struct ReadChecks {
   void no_duplicates() const {
     RecordCheck check{timed(no_duplicates_check), partition};
     for (const ReadRun& run : runs) {
-      if (!run.is_sent_here() || !partition.is_idempotent(run.client)) continue;
-      for (std::int64_t index = 0; index < run.count; ++index) {
-        RecordRun record = without_first(run, index);
-        record.count = 1;
-        const std::int64_t seen = partition.seen_at(record.client, record.sequence);
-        check.expect(
-            seen < partition.producers_unknown_below() || seen == record.offset, "duplicate", record, [&](std::int64_t) {
-              return fmt::format("{} is also at offset {}, though its producer is idempotent", check.name(record, 0), seen);
-            });
+      const SentRecords* const sender = ordered_sender(run);
+      for (std::int64_t index = 0; sender != nullptr && index < run.count;) {
+        RecordRun part = without_first(run, index);
+        std::int64_t other = other_copy(partition, *sender, part);
+        const bool holds = other < 0 || (other > part.offset && run.slot.known());
+        if (!holds && other > part.offset) std::swap(other, part.offset);  // the later copy is the duplicate
+        check.expect(holds, "duplicate", part,
+                     [&](std::int64_t) { return fmt::format("{} is also at offset {}", check.name(part, 0), other); });
+        index += part.count;
       }
     }
   }
 
   void order_kept() const {
-    RecordCheck check{timed(order_kept_check), partition};
+    const Check timed_check = timed(order_kept_check);
+    RecordCheck check{timed_check, partition};
     auto& last = batch.session->last;
     for (const ReadRun& run : runs) {
-      if (!run.is_sent_here() || !partition.is_idempotent(run.client)) continue;
+      if (ordered_sender(run) == nullptr) continue;
       auto before = std::ranges::find(last, run.client, &ReadSession::Last::client);
+      const bool follows = before != last.end() && run.sequence >= before->sequence;
       if (before == last.end()) {
-        before = last.insert(before, {run.client, 0});
-      } else {
-        const bool holds = run.sequence >= before->sequence || partition.order_excused(run.client, run.sequence);
-        check.expect(holds, "reordered", {run.offset, 1, run.client, run.sequence}, [&](std::int64_t) {
+        before = last.emplace(before);
+      } else if (!follows) {
+        RecordCheck since_then{timed_check.during(before->begun, batch.at), partition};
+        since_then.expect(false, "reordered", {run.offset, 1, run.client, run.sequence}, [&](std::int64_t) {
           return fmt::format("{} was read after the later record {} of the same producer", check.name(run, 0),
                              before->sequence);
         });
       }
-      check.pass("reordered", without_first(run, 1));
-      before->sequence = without_first(run, run.count - 1).sequence;
+      check.pass("reordered", without_first(run, follows ? 0 : 1));
+      *before = {run.client, without_first(run, run.count - 1).sequence, batch.begun};
     }
   }
 
@@ -215,9 +285,12 @@ struct ReadChecks {
     for (const ReadRun& run : runs) {
       const bool follows = next >= 0 && (run.offset == next || (run.offset > next && partition.has_gaps()));
       if (next >= 0 && !follows) {
-        check.expect(false, run.offset < next ? "repeat" : "gap", {run.offset, 1, run.client, run.sequence}, [&](std::int64_t) {
-          return fmt::format("a consumer of {} was at offset {} and received offset {}", partition.name(), next, run.offset);
-        });
+        const std::int64_t missing = partition.first_readable(next);
+        check.expect(false, run.offset < next ? "repeat" : "gap",
+                     {missing < run.offset ? missing : next, 1, run.client, run.sequence}, [&](std::int64_t) {
+                       return fmt::format("a consumer of {} was at offset {} and received offset {}", partition.name(), next,
+                                          run.offset);
+                     });
       }
       check.pass("gap", without_first(run, follows ? 0 : 1));
       next = run.offset + run.count;
@@ -229,8 +302,12 @@ struct ReadChecks {
     const ReadSession& session = *batch.session;
     const auto rises = [&](std::string_view code, std::string_view what, std::int64_t before, std::int64_t now) {
       if (now < 0) return;
-      check.expect(now >= before, code, partition.subject({now, std::max(before, now + 1)}),
-                   [&] { return fmt::format("the {} of {} went back from {} to {}", what, partition.name(), before, now); });
+      // A fall undoes the previous response, and its highest offset in particular.
+      const std::int64_t top = std::max({before, now, std::int64_t{1}});
+      const Check since_then = now >= before ? check : check.during(session.begun, batch.at);
+      since_then.expect(now >= before, code, partition.subject({top - 1, top}), [&] {
+        return fmt::format("the {} of {} went back from {} to {}", what, partition.name(), before, now);
+      });
     };
     rises("high_watermark_fell", "high watermark", session.high_watermark, batch.high_watermark);
     rises("log_start_fell", "log start", session.log_start, batch.log_start);
@@ -256,10 +333,12 @@ struct ReadChecks {
       const ObservedRecord* const end = run.first + run.count;
       const auto* const wrong =
           std::find_if(run.first, end, [](const auto& one) { return one.timestamp_ms != one.tag.timestamp_ms; });
-      check.expect(wrong == end, "changed_timestamp", run, [&](std::int64_t) {
-        return fmt::format("{} was sent with timestamp {} and read with {}", check.name(run, wrong - run.first),
-                           wrong->tag.timestamp_ms, wrong->timestamp_ms);
-      });
+      // A preloaded batch is identified by its offset.
+      check.expect(wrong == end, partition.is_preloader(run.client) ? "moved_preload" : "changed_timestamp", run,
+                   [&](std::int64_t) {
+                     return fmt::format("{} was sent with timestamp {} and read with {}", check.name(run, wrong - run.first),
+                                        wrong->tag.timestamp_ms, wrong->timestamp_ms);
+                   });
     }
   }
 };
@@ -281,7 +360,7 @@ void check_acknowledgement(CheckList& list, const PartitionHistory& partition, c
   }
 }
 
-void check_positions(CheckList& list, const History& history, const ReadBatch& batch, std::span<const ReadRun> runs) {
+void check_read(CheckList& list, const History& history, const ReadBatch& batch, std::span<const ReadRun> runs) {
   const ReadChecks checks{list, history, batch, runs};
   checks.acknowledged_survive();
   checks.no_duplicates();
@@ -296,30 +375,27 @@ void check_positions(CheckList& list, const History& history, const ReadBatch& b
   checks.timed(positions_kept_check).pass("out_of_range", checks.partition.subject({runs[0].offset, runs[0].offset + 1}));
 }
 
-void check_contents(CheckList& list, const History& history, const ReadBatch& batch, std::span<const ReadRun> runs) {
-  const ReadChecks checks{list, history, batch, runs};
-  checks.bytes_intact();
-  checks.nothing_invented();
-}
-
 // A consumer reads only committed records, so every later leader has them. Only deletion may overtake it.
 void check_out_of_range(CheckList& list, const PartitionHistory& partition, const ThrownOut& consumer) {
   if (consumer.position < 0 || consumer.log_start < 0) return;
+  Subject subject = partition.subject({consumer.position - 1, consumer.position});
+  subject.node = consumer.node;
+  subject.item = out_of_range_error;
   const Check check = Check{list, positions_kept_check}.during(consumer.begun, consumer.at);
-  check.expect(partition.excused(consumer.begun, consumer.position - 1) ||
-                   std::max(consumer.log_start, partition.highest_log_start()) > consumer.position,
-               "out_of_range", partition.subject({consumer.position - 1, consumer.position}),
+  check.expect(std::max(consumer.log_start, partition.highest_log_start()) > consumer.position, "out_of_range", subject,
                "a consumer of {} had read up to offset {}, which then was out of range; the log starts at {}", partition.name(),
                consumer.position, consumer.log_start);
 }
 
-void check_final_read(CheckList& list, const History& history, Instant at) {
+void check_final_read(CheckList& list, const History& history, const std::map<PartitionId, std::int64_t>& unread, Instant at) {
   for (const std::uint8_t flag : {Slot::acknowledged, Slot::read}) {
     const Check timed = Check{list, flag == Slot::read ? reads_stable_check : acknowledged_survive_check}.at(at);
     for (PartitionId id = 0; id < history.size(); ++id) {
       const PartitionHistory& partition = history.partition(id);
       RecordCheck check{timed, partition};
-      visit_required(partition, flag, {}, true, [&](const RecordRun& run, const Slot& slot) {
+      const std::int64_t unread_from = unread.contains(id) ? unread.at(id) : INT64_MAX;
+      if (timed.has_waivers()) compare_waived_records(timed.during({}, at), partition, flag, unread_from);
+      visit_required(partition, flag, {.to = unread_from}, true, [&](const RecordRun& run, const Slot& slot) {
         check.expect((slot.flags & Slot::swept) != 0, "missing", run, [&](std::int64_t index) {
           const std::int64_t more = partition.compacted_keys() == nullptr ? run.count - index - 1 : 0;
           return fmt::format("{} {} and is missing from the final read{}", check.name(run, index),

@@ -60,6 +60,8 @@ class StaysAvailable {
 
   // All faults are lifted.
   void healed(Instant at) { healed_at_ = at; }
+  // A fault has damaged the partition beyond repair.
+  void may_be_offline(const PartitionHistory& partition);
   // After the heal the partition took a write and showed it to a reader.
   void works(const PartitionHistory& partition, Instant at);
   // It never did.
@@ -71,9 +73,6 @@ class StaysAvailable {
   [[nodiscard]] Duration longest_gap() const { return longest_gap_; }
   [[nodiscard]] Duration longest_failover() const { return longest_failover_; }
   [[nodiscard]] Duration available_after() const { return available_after_; }
-  // For how long the bounds on acknowledgements did not run, and whether that on controller failover ever did not.
-  [[nodiscard]] Duration suspended(Instant now) const { return suspended_ + (possible_ ? Duration{} : now - looked_at_); }
-  [[nodiscard]] bool lacked_quorum() const { return lacked_quorum_; }
 
  private:
   Check check_;
@@ -82,9 +81,7 @@ class StaysAvailable {
   std::optional<Instant> healed_at_;
   bool possible_ = true;
   Instant possible_since_{};
-  Instant looked_at_{};
-  Duration suspended_{};
-  bool lacked_quorum_ = false;
+  std::optional<Instant> no_quorum_since_;
   Latencies latencies_;
   Duration longest_gap_{};
   std::optional<Instant> uncontrolled_since_;

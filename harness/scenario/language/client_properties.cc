@@ -10,7 +10,6 @@
 #include "harness/scenario/language/kafka_settings.h"
 #include "harness/scenario/language/parse.h"
 #include "harness/scenario/language/parse_internal.h"
-#include "harness/scenario/language/settings.h"
 #include "harness/scenario/language/typed_text.h"
 
 namespace squall::scenarios {
@@ -64,7 +63,7 @@ std::expected<Translation, std::string> translate(const Row& row, std::string_vi
 bool applies(const Row& row, const Section& workload, WorkloadKind kind) {
   const bool has_group = workload.raw().contains("group") || workload.raw().contains("input");
   if (row.key == "in_flight" && kind != WorkloadKind::produce) return false;
-  return find_workload_setting(kind, row.key) != nullptr && (has_group || !needs_group(row.key));
+  return has_workload_key(kind, row.key) && (has_group || !needs_group(row.key));
 }
 
 // Returns an empty reason for a setting that is used.

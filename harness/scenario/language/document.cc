@@ -8,7 +8,6 @@
 
 #include "harness/scenario/language/limits.h"
 #include "harness/scenario/language/typed_text.h"
-#include "harness/scenario/language/vocabulary.h"
 
 namespace squall::scenarios {
 namespace {
@@ -32,13 +31,11 @@ std::expected<Value, std::string> number_value(std::int64_t number, Unit unit, s
 }
 
 // These limits apply besides a key's own range. They keep the simulator's integer arithmetic from overflowing.
-std::optional<std::string> exceeded_limit(std::string_view key, const Value& value) {
+std::optional<std::string> exceeded_limit(const ValueType& type, const Value& value) {
   const auto above = [&](Unit unit, std::int64_t limit) {
     return value.unit() == unit && (value.greatest() > limit || value.least() < -limit);
   };
-  if ((key == "duration" || key == "heal") && above(Unit::duration, limits::year_ns)) return "365 days";
-  if (key == "session_timeout" && above(Unit::duration, INT32_MAX * 1'000'000LL)) return "2147483647ms";
-  if (key == "ppm" && above(Unit::count, 1'000'000'000)) return "1000000000";
+  if (!type.limit.empty() && above(type.unit, parse_quantity(type.limit, type.unit).value())) return std::string{type.limit};
   if (above(Unit::duration, limits::time_ns)) return "100 years";
   if (above(Unit::bytes, limits::size_bytes)) return "1PB";
   if (above(Unit::rate, limits::rate_per_second * 1'000)) return fmt::format("{}/s", limits::rate_per_second);
@@ -103,42 +100,34 @@ void Section::require(std::string_view key, std::string_view what) {
   if (!has(key)) fail(key, fmt::format("is missing: {}", what));
 }
 
-std::optional<Value> Section::value(std::string_view key, Unit unit, Bounds bounds, std::span<const std::string_view> words) {
+std::optional<Value> Section::value(std::string_view key, const ValueType& type) {
+  const Unit unit = type.unit;
   const toml::node* at = node(key);
   if (at == nullptr) return std::nullopt;
-  auto parsed = value_of(*at, unit, words);
+  auto parsed = value_of(*at, unit, type.words);
   if (!parsed) {
     fail(key, parsed.error());
     return std::nullopt;
   }
   if (unit != Unit::word) {
-    if (parsed->least() < bounds.least) {
-      fail(key, fmt::format("must be at least {}", show_quantity(bounds.least, unit)));
+    if (parsed->least() < type.least) {
+      fail(key, fmt::format("must be at least {}", show_quantity(type.least, unit)));
       return std::nullopt;
     }
-    if (parsed->greatest() > bounds.most) {
-      fail(key, fmt::format("must be at most {}", show_quantity(bounds.most, unit)));
+    if (parsed->greatest() > type.most) {
+      fail(key, fmt::format("must be at most {}", show_quantity(type.most, unit)));
       return std::nullopt;
     }
   }
-  if (const auto limit = exceeded_limit(key, *parsed)) {
+  if (const auto limit = exceeded_limit(type, *parsed)) {
     fail(key, fmt::format("exceeds the limit of {}; lower it", *limit));
     return std::nullopt;
   }
-  const bool is_size = unit == Unit::bytes && (key.ends_with("size") || key.ends_with("bytes") || key == "page_cache");
-  if (is_size && is_bandwidth(at->value_or(std::string_view{}))) {
+  if (type.is_size && is_bandwidth(at->value_or(std::string_view{}))) {
     fail(key, "must be a size such as \"1MB\", not a bandwidth");
     return std::nullopt;
   }
   return std::move(*parsed);
-}
-
-void Section::read(std::string_view key, Unit unit, Value& into, Bounds bounds, std::span<const std::string_view> words) {
-  if (auto parsed = value(key, unit, bounds, words)) into = std::move(*parsed);
-}
-
-void Section::read(std::string_view key, Unit unit, std::optional<Value>& into, Bounds bounds) {
-  if (auto parsed = value(key, unit, bounds)) into = std::move(parsed);
 }
 
 std::optional<std::string> Section::text(std::string_view key) {
@@ -159,11 +148,13 @@ std::optional<bool> Section::flag(std::string_view key) {
   return std::nullopt;
 }
 
-std::optional<std::int64_t> Section::integer(std::string_view key, Bounds bounds) {
-  const auto parsed = value(key, Unit::count, bounds);
-  if (!parsed) return std::nullopt;
-  if (parsed->is_fixed()) return parsed->least();
-  fail(key, "must be one number, not a distribution");
+std::optional<Value> Section::fixed(std::string_view key, const ValueType& type) {
+  auto parsed = value(key, type);
+  if (!parsed || parsed->is_fixed()) return parsed;
+  const std::string_view wanted = type.unit == Unit::duration ? "a fixed time"
+                                  : type.unit == Unit::word   ? "one word"
+                                                              : "one number";
+  fail(key, fmt::format("must be {}, not a distribution", wanted));
   return std::nullopt;
 }
 
@@ -186,12 +177,15 @@ bool Section::misspells(std::span<const std::string_view> words) {
   return false;
 }
 
-void Section::finish() {
+bool Section::finish() {
+  bool are_known = true;
   for (const auto& [key, value] : *table_) {
     if (std::ranges::find(known_, key.str()) != known_.end()) continue;
     const Place at{key.source().begin.line, key.source().begin.column};
     errors_->report(at, path_of(key.str()), "no such key" + suggestion(key.str(), known_));
+    are_known = false;
   }
+  return are_known;
 }
 
 }  // namespace squall::scenarios

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "harness/scenario/language/error.h"
-#include "harness/scenario/language/value.h"
+#include "harness/scenario/language/value_type.h"
 
 namespace squall::scenarios {
 
@@ -57,11 +57,6 @@ class ErrorSink {
 
 [[nodiscard]] Place place_of(const toml::node& node);
 
-struct Bounds {
-  std::int64_t least = INT64_MIN;
-  std::int64_t most = INT64_MAX;
-};
-
 class Section {
  public:
   // `path` is how errors call the table: `fault[2].pause`; empty for the whole file.
@@ -72,24 +67,19 @@ class Section {
   [[nodiscard]] const toml::node* node(std::string_view key);
 
   // Each returns nothing when the key is absent, or wrong (then reported).
-  [[nodiscard]] std::optional<Value> value(std::string_view key, Unit unit, Bounds bounds = {},
-                                           std::span<const std::string_view> words = {});
+  [[nodiscard]] std::optional<Value> value(std::string_view key, const ValueType& type);
   [[nodiscard]] std::optional<std::string> text(std::string_view key);
   [[nodiscard]] std::optional<bool> flag(std::string_view key);
-  [[nodiscard]] std::optional<std::int64_t> integer(std::string_view key, Bounds bounds = {});
+  [[nodiscard]] std::optional<Value> fixed(std::string_view key, const ValueType& type);  // not a distribution
   [[nodiscard]] const toml::table* table(std::string_view key);
-
-  // The same, into a member that keeps its default when the key is absent.
-  void read(std::string_view key, Unit unit, Value& into, Bounds bounds = {}, std::span<const std::string_view> words = {});
-  void read(std::string_view key, Unit unit, std::optional<Value>& into, Bounds bounds = {});
 
   void fail(std::string_view key, std::string message);  // at the key's value, or at the table
   void require(std::string_view key, std::string_view what);
 
   // Of `words` one must be there, and none is: whether a key that is there looks like one of them, which is then reported.
   [[nodiscard]] bool misspells(std::span<const std::string_view> words);
-  // Reports keys that nobody asked for.
-  void finish();
+  // Reports keys that nobody asked for. Returns whether all are known.
+  bool finish();
 
   [[nodiscard]] std::string path_of(std::string_view key) const;
   [[nodiscard]] Place place() const;

@@ -1,22 +1,24 @@
 // Descriptions of the scenario keys and node selectors, for `squall list` and the generated reference pages.
-// vocabulary.h describes the fault actions. A test compares these tables with the parser.
+// vocabulary.h describes the fault actions.
 #pragma once
 
 #include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace squall::scenarios {
 
 struct KeyInfo {
   std::string_view name;
-  std::string_view default_value;  // as TOML; empty if there is none, or if `help` describes it
+  std::string default_value;  // as TOML; empty if there is none, or if `help` describes it
   std::string_view help;
 };
 
 struct KeyTable {
   std::string_view name;
   std::string_view help;
-  std::span<const KeyInfo> keys;
+  std::vector<KeyInfo> keys;
 };
 
 struct SelectorInfo {
@@ -24,7 +26,7 @@ struct SelectorInfo {
   std::string_view help;
 };
 
-[[nodiscard]] std::span<const KeyTable> all_key_tables();
+[[nodiscard]] std::vector<KeyTable> all_key_tables();
 [[nodiscard]] std::span<const SelectorInfo> all_selectors();
 
 }  // namespace squall::scenarios

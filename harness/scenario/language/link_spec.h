@@ -13,7 +13,8 @@
 namespace squall::scenarios {
 
 struct DestinationSpec {
-  std::int64_t brokers = 1;
+  DestinationSpec();
+  std::int64_t brokers{};
   std::int64_t controllers = 0;                       // dedicated; 0: the first brokers have that role too
   std::vector<std::pair<std::string, Value>> config;  // overrides the source's settings
   std::vector<std::pair<std::string, Place>> config_places;
@@ -26,8 +27,9 @@ struct DestinationSpec {
 
 // The network between the servers of the two clusters.
 struct WanSpec {
-  Value latency = Value::fixed(20'000'000, Unit::duration);  // one way
-  Value bandwidth = Value::fixed(0, Unit::bytes);            // per second and direction, of all connections; 0: no limit
+  WanSpec();
+  Value latency;    // one way
+  Value bandwidth;  // per second and direction, of all connections; 0: no limit
 };
 
 struct LinkSpec {

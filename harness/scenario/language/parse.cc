@@ -33,31 +33,23 @@ void for_each_table(Section& document, std::string_view key, ErrorSink& errors, 
 void parse_document(const toml::table& table, Scenario& scenario, ErrorSink& errors) {
   Section document{table, "", errors};
   scenario.title = document.text("title").value_or("");
-  if (const toml::table* cluster = document.table("cluster")) {
-    Section section{*cluster, "cluster", errors};
-    section.know("properties");
-    parse_cluster(section, scenario.cluster);
-    merge_properties(section, scenario.cluster);
-  }
-  for_each_table(document, "topic", errors, [&](Section section) { scenario.topics.push_back(parse_topic(section)); });
+  const auto read_optional = [&](std::string_view key, auto& spec) {
+    if (document.table(key) != nullptr) read_table(document, key, spec.emplace());
+  };
+  read_table(document, "cluster", scenario.cluster);
+  for_each_table(document, "topic", errors,
+                 [&](Section section) { schema::keys_of(scenario.topics.emplace_back()).read(section); });
   for_each_table(document, "workload", errors, [&](Section section) { scenario.workloads.push_back(parse_workload(section)); });
   for_each_table(document, "fault", errors, [&](Section section) { scenario.faults.push_back(parse_fault(section)); });
   if (scenario.clients == Clients::outside) std::ranges::for_each(scenario.faults, apply_served_defaults);
-  if (const toml::table* swarm = document.table("swarm")) scenario.swarm = parse_swarm(Section{*swarm, "swarm", errors});
+  read_optional("swarm", scenario.swarm);
   scenario.link = parse_link(document);
-  if (const toml::table* migration = document.table("migration")) {
-    scenario.migration = parse_migration(Section{*migration, "migration", errors});
-  }
-  if (const toml::table* security = document.table("security")) {
-    scenario.security = parse_security(Section{*security, "security", errors});
-  }
-  if (const toml::table* store = document.table("store")) scenario.store = parse_store(Section{*store, "store", errors});
-  if (const toml::table* run = document.table("run")) parse_run(Section{*run, "run", errors}, scenario.run);
-  if (const toml::table* expect = document.table("expect")) {
-    Section section{*expect, "expect", errors};
-    scenario.expect.impact = parse_impact_bounds(section, scenario);
-    parse_expect(section, scenario.expect);
-  }
+  read_optional("migration", scenario.migration);
+  read_optional("security", scenario.security);
+  read_optional("store", scenario.store);
+  read_table(document, "run", scenario.run);
+  if (read_table(document, "expect", scenario.expect))
+    check_impact_bounds({*document.table("expect"), "expect", errors}, scenario);
   document.finish();
   // Last: what is missing stands at the start of the file, and would hide every other error, a misspelt title among them.
   if (!errors.first()) document.require("title", "a one-line description of the scenario");

@@ -2,53 +2,57 @@
 #pragma once
 
 #include "harness/scenario/language/document.h"
+#include "harness/scenario/language/keys.h"
 #include "harness/scenario/language/scenario.h"
 
 namespace squall::scenarios {
 
-inline constexpr std::array<std::string_view, 5> codec_names{"none", "gzip", "snappy", "lz4", "zstd"};
+inline constexpr std::array<std::string_view, 3> group_protocol_names{"eager", "cooperative", "consumer"};
 
-[[nodiscard]] ConfigEntries parse_costs(Section& owner);
+// Returns whether the document has the table.
+template <class Spec>
+bool read_table(Section& document, std::string_view key, Spec& into) {
+  const toml::table* table = document.table(key);
+  if (table != nullptr) schema::keys_of(into).read(Section{*table, std::string{key}, document.errors()});
+  return table != nullptr;
+}
+
+void parse_costs(Section& owner, std::string_view key, ConfigEntries& costs);
 [[nodiscard]] std::size_t byte_offset_of(std::string_view text, toml::source_position position);
-void parse_cluster(Section section, ClusterSpec& into);
-[[nodiscard]] TopicSpec parse_topic(Section section);
-[[nodiscard]] WorkloadSpec parse_workload(Section section);
-[[nodiscard]] FaultSpec parse_fault(Section section);
-// Under `squall serve`, a `request_delay` without `node` applies to all nodes that usually send its API.
-void apply_served_defaults(FaultSpec& fault);
-[[nodiscard]] SwarmSpec parse_swarm(Section section);
-[[nodiscard]] MigrationSpec parse_migration(Section section);
-void parse_expect(Section section, ExpectSpec& into);
-void parse_run(Section section, RunSpec& into);
-[[nodiscard]] ConfigEntries parse_config(Section& owner, std::string_view key,
-                                         std::vector<std::pair<std::string, Place>>* places);
-
+[[nodiscard]] ConfigEntries parse_config(Section& owner, std::string_view name, KeyPlaces* places);
 // Reports the keys of the config table `name` that the harness sets itself.
 void refuse_own_keys(Section& section, std::string_view name, const KeyPlaces& places);
 [[nodiscard]] KeyPlaces key_places(const Section& section);
 
-// client_profile.cc
+// parse_workload.cc, workload_keys.cc
+[[nodiscard]] WorkloadSpec parse_workload(Section section);
 [[nodiscard]] ClientProfile parse_client_profile(Section& section);
-void parse_client(Section& section, WorkloadSpec& into);      // before all other settings, whose defaults it changes
-void check_client(Section& section, WorkloadSpec& workload);  // after them
+[[nodiscard]] std::string default_workload_name(const WorkloadSpec& workload);
+[[nodiscard]] bool has_workload_key(WorkloadKind kind, std::string_view name);
+[[nodiscard]] bool needs_group(std::string_view key);  // of a consumer
+[[nodiscard]] bool needs_input(std::string_view key);  // of a `transactions` workload
 
-// parse_step.cc
+// fault_keys.cc, parse_step.cc
+[[nodiscard]] FaultSpec parse_fault(Section section);
+[[nodiscard]] Table action_table(const FaultSpec& fault);
+// Under `squall serve`, a `request_delay` without `node` applies to all nodes that usually send its API.
+void apply_served_defaults(FaultSpec& fault);
 void parse_step(Section& section, FaultSpec& into);
+[[nodiscard]] Table step_table(const StepSpec& step);
 [[nodiscard]] std::int64_t parse_rack(Section& section);  // 0: none
+void write_rack(Table& out, std::int64_t rack);
 
-// parse_security.cc
-[[nodiscard]] SecuritySpec parse_security(Section section);
-void parse_user(Section& section, WorkloadSpec& into);
+// expect_keys.cc: reports bounds that the rest of the scenario leaves without meaning.
+void check_impact_bounds(Section expect, const Scenario& scenario);
+
+// security_keys.cc, store_keys.cc
 void check_security_references(const Scenario& scenario, ErrorSink& errors);
-
-// parse_store.cc
-[[nodiscard]] StoreSpec parse_store(Section section);
 void check_store_references(const Scenario& scenario, ErrorSink& errors);
 
 // preload_references.cc
 void check_preload_references(const Scenario& scenario, ErrorSink& errors);
 
-// parse_link.cc
+// link_keys.cc
 [[nodiscard]] std::optional<LinkSpec> parse_link(Section& document);
 void check_link_references(const Scenario& scenario, ErrorSink& errors);
 
@@ -57,8 +61,7 @@ void check_link_references(const Scenario& scenario, ErrorSink& errors);
 void parse_producer_rate(Section& section, WorkloadSpec& into);  // needs `record_size`
 void parse_partition_work(Section& section, WorkloadSpec& into);
 
-// parse_transactions.cc
-void parse_transactions(Section& section, WorkloadSpec& into);
+// transaction_references.cc
 void check_transaction_references(const Scenario& scenario, ErrorSink& errors);
 
 // step_references.cc: racks, brokers, partitions and times that operator steps and workloads refer to.

@@ -9,7 +9,6 @@ namespace squall::scenarios {
 namespace {
 
 constexpr std::size_t rate_changes_max = 1'000;
-constexpr Bounds producer_rate_bounds{1, INT64_MAX};
 
 // Rewrites each byte rate in `text`, a quantity or a distribution, as a record rate.
 std::expected<std::string, std::string> to_record_rates(std::string_view text, std::int64_t record_size) {
@@ -35,7 +34,7 @@ std::optional<Value> read_record_rate(Section& section, std::string_view key, st
   const toml::node* node = section.node(key);
   const std::string text = node == nullptr ? "" : node->value_or(std::string{});
   const bool in_bytes = text.find_first_of("Bb") != std::string::npos && !Value::parse(text, Unit::rate);
-  if (!in_bytes) return section.value(key, Unit::rate, producer_rate_bounds);
+  if (!in_bytes) return section.value(key, schema::rate());
   const auto converted = to_record_rates(text, record_size);
   if (!converted) {
     section.fail(key, converted.error());
@@ -44,7 +43,7 @@ std::optional<Value> read_record_rate(Section& section, std::string_view key, st
   // Reads the result like a record rate, so that the same limits apply.
   const toml::table table{{key, *converted}};
   ErrorSink errors{""};
-  auto rate = Section{table, "", errors}.value(key, Unit::rate, producer_rate_bounds);
+  auto rate = Section{table, "", errors}.value(key, schema::rate());
   if (const auto& error = errors.first()) {
     section.fail(key, fmt::format("is {} in records of {} bytes: {}", *converted, record_size, error->message));
   }
@@ -56,11 +55,11 @@ RateChange parse_rate_change(Section section, std::int64_t record_size, Duration
     if (value && !value->is_fixed()) section.fail(key, "must be a fixed value, not a distribution");
     return value ? value->least() : 0;
   };
-  constexpr Bounds times{0, INT64_MAX / 4};
+  const ValueType times{Unit::duration, 0, INT64_MAX / 4};
   section.require("at", R"(the time of the change, such as "10s")");
   section.require("to", R"(the new rate, such as "500/s")");
-  const RateChange change{.at = Duration{fixed("at", section.value("at", Unit::duration, times))},
-                          .over = Duration{fixed("over", section.value("over", Unit::duration, times))},
+  const RateChange change{.at = Duration{fixed("at", section.value("at", times))},
+                          .over = Duration{fixed("over", section.value("over", times))},
                           .to = fixed("to", read_record_rate(section, "to", record_size))};
   if (change.at < earliest)
     section.fail("at", fmt::format("must be at least {}, the end of the previous change", show(earliest)));
@@ -107,7 +106,7 @@ void parse_partition_work(Section& section, WorkloadSpec& into) {
     Section entry{*table, section.path_of("partition_work"), section.errors()};
     const std::int64_t index = parse_quantity(key.str(), Unit::count).value_or(-1);
     if (index < 0 || index > INT32_MAX) return entry.fail(key.str(), R"(must be a partition number, as in { 0 = "20ms" })");
-    if (auto work = entry.value(key.str(), Unit::duration, {0, INT64_MAX})) {
+    if (auto work = entry.value(key.str(), schema::duration())) {
       into.partition_work[static_cast<std::int32_t>(index)] = std::move(*work);
     }
   }

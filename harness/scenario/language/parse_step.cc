@@ -97,4 +97,22 @@ void parse_step(Section& section, FaultSpec& into) {
   }
 }
 
+void write_rack(Table& out, std::int64_t rack) {
+  if (rack > 0) out.word("rack", fmt::format("rack-{}", rack));
+}
+
+Table step_table(const StepSpec& step) {
+  Table out;
+  write_rack(out, step.rack);
+  std::vector<std::string> listed;
+  listed.reserve(step.partitions.size());
+  for (const auto& [topic, index] : step.partitions) listed.push_back(index ? fmt::format("{}/{}", topic, *index) : topic);
+  if (!listed.empty()) listed.size() == 1 ? out.word("partition", listed.front()) : out.words("partition", listed);
+  if (!step.replicas.empty()) out.numbers("to", step.replicas);
+  if (!step.topic.empty()) out.word("topic", step.topic);
+  if (step.broker != 0) out.number("broker", step.broker);
+  schema::write_settings(out, "config", step.config);
+  return out;
+}
+
 }  // namespace squall::scenarios

@@ -4,9 +4,11 @@
 #include <string>
 
 #include "harness/scenario/language/scenario.h"
+#include "harness/scenario/language/table.h"
 
 namespace squall::scenarios {
 
+[[nodiscard]] Table document_of(Scenario scenario);
 // `parse_scenario` makes an equal scenario of it, with the same runs.
 [[nodiscard]] std::string print_scenario(const Scenario& scenario);
 

@@ -18,18 +18,7 @@ bool names_profile_file(const toml::node* node) {
 }
 
 void read_profile_name(Section& section, ClusterSpec& into) {
-  if (const auto name = section.value("hardware", Unit::word, {}, hardware_profile_names())) into.hardware = name->to_string();
-}
-
-void read_cores_and_costs(Section& section, ClusterSpec& into) {
-  into.shared_cores = section.integer("shared_cores", {0, 4096}).value_or(into.shared_cores);
-  ConfigEntries costs = parse_costs(section);
-  for (auto& cost : into.costs) {
-    if (std::ranges::find(costs, cost.first, &ConfigEntries::value_type::first) == costs.end())
-      costs.push_back(std::move(cost));
-  }
-  std::ranges::sort(costs, {}, [](const auto& cost) { return sim::price_named(cost.first); });
-  into.costs = std::move(costs);
+  if (const auto name = section.value("hardware", schema::one_of(hardware_profile_names()))) into.hardware = name->to_string();
 }
 
 std::expected<ClusterSpec, LanguageError> profile_from_table(const toml::table& table, const std::string& file) {
@@ -38,7 +27,7 @@ std::expected<ClusterSpec, LanguageError> profile_from_table(const toml::table& 
   errors.collect([&] {
     Section section{table, "", errors};
     read_profile_name(section, profile);
-    read_cores_and_costs(section, profile);
+    for (const std::string_view key : {"shared_cores", "costs"}) schema::keys_of(profile).at(key).read(section);
     section.finish();
   });
   if (const auto& error = errors.first()) return std::unexpected(*error);
@@ -108,7 +97,21 @@ void parse_hardware(Section& cluster, ClusterSpec& into) {
   } else {
     read_profile_name(cluster, into);
   }
-  read_cores_and_costs(cluster, into);
+}
+
+// Costs are fixed, so that compared runs have the same ones.
+void parse_costs(Section& owner, std::string_view key, ConfigEntries& costs) {
+  const toml::table* table = owner.table(key);
+  if (table == nullptr) return;
+  Section section{*table, owner.path_of(key), owner.errors()};
+  for (const sim::PriceInfo& price : sim::all_prices()) {
+    const auto cost = section.fixed(price.name, schema::duration({}, std::chrono::seconds{1'000}));
+    if (!cost) continue;
+    std::erase_if(costs, [&](const auto& inherited) { return inherited.first == price.name; });
+    costs.emplace_back(price.name, *cost);
+  }
+  std::ranges::sort(costs, {}, [](const auto& cost) { return sim::price_named(cost.first); });
+  section.finish();
 }
 
 }  // namespace squall::scenarios

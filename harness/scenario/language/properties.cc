@@ -109,7 +109,7 @@ std::expected<EmbeddedText, LanguageError> embed_properties(std::string_view tex
   ErrorSink reported_later{file};
   reported_later.collect([&] {
     convert_setting_units(*document, reported_later);
-    parse_cluster(Section{*(*document)["cluster"].as_table(), "cluster", reported_later}, own);
+    schema::keys_of(own).read(Section{*(*document)["cluster"].as_table(), "cluster", reported_later});
   });
   const auto filtered = filter_properties(*source, [&](std::string_view key) { return scenario_sets(own, key); });
   if (!filtered) return std::unexpected(filtered.error());

@@ -2,18 +2,16 @@
 // The parser, `squall list faults`, the swarm and the documentation test all read this one table.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <vector>
 
-#include "harness/scenario/language/value.h"
+#include "harness/scenario/language/value_type.h"
 
 namespace squall::scenarios {
 
-// What a flag may be set to.
-inline constexpr std::array<std::string_view, 2> truths{"true", "false"};
-
+// The order has no meaning.
 enum class FaultKind : std::uint8_t {
   pause,
   crash,
@@ -84,7 +82,6 @@ enum class FaultKind : std::uint8_t {
   add_partitions,
   recreate_topic,
 };
-inline constexpr std::size_t fault_kind_count = static_cast<std::size_t>(FaultKind::recreate_topic) + 1;
 
 // What a fault may cost, when no other replica holds what the node that it strikes held. The atlas turns it into what the
 // checks may still demand.
@@ -95,33 +92,61 @@ enum class Harm : std::uint8_t {
 };
 
 // A `step` parameter is stored in StepSpec, and its help text describes its default.
-enum class ParameterKind : std::uint8_t { broker, client, node, value, flag, step };
+enum class ParameterKind : std::uint8_t { broker, client, node, value, step };
+
+// How `squall fuzz` samples a parameter between `low` and `high`. Probabilities are in percent.
+enum class Generated : std::uint8_t {
+  never,
+  uniform,
+  scaled,   // each order of magnitude is equally likely
+  timer,    // likewise, in percent of the broker session timeout
+  lengths,  // `low` times the length that the schedule sampled for the fault
+  any_word,
+  any_node,  // a target that is sometimes a client
+};
 
 struct ParameterInfo {
   std::string_view name;
   ParameterKind kind = ParameterKind::value;
-  Unit unit = Unit::count;
+  ValueType type;
   std::string_view fallback;  // as a scenario would write it; empty: must be given
   std::string_view help;
-  std::span<const std::string_view> words = {};  // for Unit::word
-};
+  Generated generated = Generated::never;
+  std::int64_t low = 0;
+  std::int64_t high = 0;
 
-// Faults that count the requests from clients to brokers, and affect single ones.
-[[nodiscard]] constexpr bool is_request_fault(FaultKind kind) {
-  return kind >= FaultKind::request_error && kind <= FaultKind::response_drop;
-}
-// Faults of the object store of a scenario with a [store] table.
-[[nodiscard]] constexpr bool is_store_fault(FaultKind kind) {
-  return kind >= FaultKind::store_outage && kind <= FaultKind::store_damage;
-}
-// Changes of who votes, as an operator makes them; only where the voters are kept in the log.
-[[nodiscard]] constexpr bool is_voter_change(FaultKind kind) {
-  return kind >= FaultKind::add_voter && kind <= FaultKind::replace_voter;
-}
-// Operator steps run until they are done, not for a given time: see harness/operator/.
-[[nodiscard]] constexpr bool is_operator_step(FaultKind kind) { return kind >= FaultKind::add_broker; }
-// The operator steps of a scenario with a cluster link: see harness/link/.
-[[nodiscard]] constexpr bool is_link_step(FaultKind kind) { return kind >= FaultKind::create_link; }
+  [[nodiscard]] ParameterInfo fuzz(Generated how, std::int64_t least = 0, std::int64_t most = 0) const {
+    return {name, kind, type, fallback, help, how, least, most};
+  }
+};
+[[nodiscard]] Value fallback_of(const ParameterInfo& parameter);
+
+// Without traits, a fault may delay anything and drop packets. It disturbs the cluster for its duration, or else until the
+// heal.
+enum class FaultTrait : std::uint8_t {
+  stops_process,  // it only stops a process, and delays nothing else
+  instantaneous,  // without a duration, it does not last until the heal
+  keeps_packets,  // no packet is lost silently, so no TCP backoff follows
+  limits_speed,   // it lowers throughput
+  slows_process,  // timers and flushes of the process run late
+  moves_clock,    // wall-clock time can differ from elapsed time
+  on_disk,        // it changes a disk; clients have none
+  slows_disk,     // flushes take longer
+  fails_disk,     // disk calls can fail or return wrong data
+  fails_syncs,    // a flush can fail
+  on_requests,    // it counts client requests, and affects single ones
+  on_store,       // it needs a [store]
+  voter_change,   // it needs dynamic voters
+  operator_step,  // it runs until it is done, not for a given time
+  link_step,      // it needs a [link]
+};
+[[nodiscard]] bool has_trait(FaultKind kind, FaultTrait trait);
+[[nodiscard]] inline bool is_request_fault(FaultKind kind) { return has_trait(kind, FaultTrait::on_requests); }
+[[nodiscard]] inline bool is_store_fault(FaultKind kind) { return has_trait(kind, FaultTrait::on_store); }
+[[nodiscard]] inline bool is_voter_change(FaultKind kind) { return has_trait(kind, FaultTrait::voter_change); }
+[[nodiscard]] inline bool is_operator_step(FaultKind kind) { return has_trait(kind, FaultTrait::operator_step); }
+[[nodiscard]] inline bool is_link_step(FaultKind kind) { return has_trait(kind, FaultTrait::link_step); }
+
 // Whether the fault may target the destination of a link. The fault atlas knows only the source, so these lose no data.
 [[nodiscard]] constexpr bool applies_to_destination(FaultKind kind) {
   using enum FaultKind;
@@ -133,8 +158,9 @@ struct FaultInfo {
   FaultKind kind;
   std::string_view name;
   Harm harm;
+  std::vector<FaultTrait> traits;
   std::string_view help;
-  std::span<const ParameterInfo> parameters;
+  std::vector<ParameterInfo> parameters;
 };
 
 [[nodiscard]] std::span<const FaultInfo> all_faults();

@@ -41,23 +41,12 @@ std::vector<std::string> table_spellings(const toml::table& document, const std:
   }
   names.push_back(array + rest);
   if (array == "fault" && rest.empty()) names.push_back(path);
-  for (const std::string_view kind : {"produce", "consume", "admin", "znodes", "transactions", "table"}) {
+  for (const std::string_view kind : workload_kind_names) {
     if (array != "workload" || !element[kind]) continue;
     if (kind == "produce" || kind == "consume") names.push_back(fmt::format("{}r{}", kind, rest));  // producer, consumer
     names.push_back(fmt::format("{}{}", kind, rest));
   }
   return names;
-}
-
-// The parser reads every consumer key of every consumer, and then rejects those that do not suit it.
-bool suits_consumer(const OverrideTarget& target) {
-  const toml::table& table = *target.table;
-  const std::string& key = target.key;
-  if (!table.contains("consume")) return true;
-  if (!table.contains("group")) return !needs_group(key);
-  if (key == "session_timeout" || key == "heartbeat_interval") return table["protocol"] != "consumer";
-  if (key == "assignor") return table["protocol"] != "cooperative";
-  return key != "mode" && key != "rewind" && key != "think";
 }
 
 std::vector<KeyCandidate> key_candidates(toml::table& document, std::string_view key) {
@@ -126,7 +115,8 @@ std::expected<OverrideTargets, std::string> find_override_targets(toml::table& d
   };
   const bool is_path = narrow_candidates(found, has_path);
   if (!is_path && !narrow_candidates(found, has_suffix)) return std::unexpected(unknown_key_message(key, found));
-  narrow_candidates(found, [](const KeyCandidate& one) { return suits_consumer(one.target); });
+  narrow_candidates(found,
+                    [](const KeyCandidate& one) { return consumer_key_conflict(*one.target.table, one.target.key).empty(); });
   if (!is_path && key != "client") {
     narrow_candidates(found, [&](const KeyCandidate& one) {
       return one.family == "cluster" + suffix || one.family == "topic" + suffix || one.family == "produce.rate" ||

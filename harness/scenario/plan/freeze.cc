@@ -6,40 +6,15 @@
 #include <utility>
 
 #include "base/random.h"
-#include "harness/scenario/language/settings.h"
+#include "harness/scenario/language/keys.h"
 
 namespace squall::scenarios {
 namespace {
 
-// Makes `value` what one draw gives, from the stream of its own that `name` names.
-void fix(Value& value, const Random& parent, std::string_view name) {
-  if (value.is_fixed()) return;
-  Random stream = parent.fork(name);
-  value = value.unit() == Unit::word ? Value::word(value.draw_word(stream)) : Value::fixed(value.draw(stream), value.unit());
-}
-
-void fix(std::optional<Value>& value, const Random& parent, std::string_view name) {
-  if (value) fix(*value, parent, name);
-}
-
-void fix(ConfigEntries& entries, const Random& parent) {
-  for (auto& [key, value] : entries) fix(value, parent, key);
-}
-
-bool comes_true(const Value& probability, Random stream) {
-  const std::int64_t chance = probability.draw(stream);
-  return stream.chance(static_cast<std::uint64_t>(chance), probability_certain);
-}
-
-void fix_node_count(std::int64_t& count, std::optional<Value>& drawn, const Random& parent, std::string_view name) {
-  fix(drawn, parent, name);
-  if (drawn) count = std::exchange(drawn, std::nullopt)->least();
-}
-
 // Members of the protocol that was drawn have neither the settings of the others nor their assignors, nor may a scenario give
 // them any.
 void drop_settings_of_others(WorkloadSpec& workload) {
-  const WorkloadSpec defaults;
+  static const WorkloadSpec defaults;
   const bool consumer = workload.protocol == Value::word("consumer");
   if (consumer) {
     workload.session_timeout = defaults.session_timeout;
@@ -51,12 +26,7 @@ void drop_settings_of_others(WorkloadSpec& workload) {
 
 void fix_workload(WorkloadSpec& workload, const Random& stream) {
   const bool protocol_is_drawn = !workload.protocol.is_fixed();
-  fix(workload.rate, stream, "rate");
-  fix(workload.churn, stream, "churn");
-  fix(workload.stop, stream, "stop");
-  for (const WorkloadSetting& setting : workload_settings()) {
-    if (!setting.drawn_later) fix(workload.*setting.member, stream, setting.key);
-  }
+  schema::keys_of(workload).sample(stream);
   if (protocol_is_drawn) drop_settings_of_others(workload);
   // The sampled settings may rule out idempotence, and a frozen scenario must still parse.
   if (workload.idempotence == Value::word("false") || workload.acks != Value::word("all") || workload.in_flight.least() > 5) {
@@ -80,7 +50,7 @@ FaultSpec default_fault(FaultKind kind, std::string name, Duration at, bool clus
   fault.kind = kind;
   fault.of_swarm = true;
   for (const ParameterInfo& parameter : fault_info(kind).parameters) {
-    if (parameter.kind == ParameterKind::value || parameter.kind == ParameterKind::flag) {
+    if (parameter.kind == ParameterKind::value) {
       fault.values.emplace_back(parameter.name, fallback_of(parameter));
       continue;
     }
@@ -120,50 +90,27 @@ void draw_swarm(const SwarmSpec& swarm, Duration duration, Random stream, const 
 Scenario freeze(const Scenario& scenario, std::uint64_t seed) {
   const Random root = Random{seed}.fork("plan");
   Scenario fixed = scenario;
-  const Random cluster = root.fork("cluster");
-  fix_node_count(fixed.cluster.brokers, fixed.cluster.drawn_brokers, cluster, "brokers");
-  fix_node_count(fixed.cluster.controllers, fixed.cluster.drawn_controllers, cluster, "controllers");
-  fix_node_count(fixed.cluster.ensemble, fixed.cluster.drawn_ensemble, cluster, "ensemble");
-  fix(fixed.cluster.config, cluster.fork("config"));
-  fix(fixed.cluster.broker_config, cluster.fork("broker_config"));
-  fix(fixed.cluster.controller_config, cluster.fork("controller_config"));
-  fix(fixed.cluster.ensemble_config, cluster.fork("ensemble_config"));
-  fix(fixed.cluster.disks, cluster, "disks");
-  fix(fixed.cluster.disk_size, cluster, "disk_size");
-  fix(fixed.cluster.transaction_version, cluster, "transaction_version");
-  fix(fixed.cluster.page_cache, cluster, "page_cache");
-  fix(fixed.cluster.clock_skew, cluster, "clock_skew");
-  for (TopicSpec& topic : fixed.topics) {
-    const Random stream = root.fork("topic " + topic.name);
-    fix(topic.partitions, stream, "partitions");
-    fix(topic.config, stream.fork("config"));
-  }
+  using schema::keys_of;
+  keys_of(fixed.cluster).sample(root.fork("cluster"));
+  for (TopicSpec& topic : fixed.topics) keys_of(topic).sample(root.fork("topic " + topic.name));
   for (std::size_t at = 0; at < fixed.workloads.size(); ++at) {
     fix_workload(fixed.workloads[at], root.fork(fmt::format("workload {}", at + 1)));
   }
   if (fixed.link) {
     const Random stream = root.fork("link");
-    fix(fixed.link->config, stream.fork("config"));
-    fix(fixed.link->destination.config, stream.fork("destination"));
-    fix(fixed.link->wan.latency, stream, "latency");
-    fix(fixed.link->wan.bandwidth, stream, "bandwidth");
+    keys_of(*fixed.link).sample(stream);
+    keys_of(fixed.link->destination).sample(stream);
+    keys_of(fixed.link->wan).sample(stream);
   }
-  if (fixed.migration) {
-    const Random stream = root.fork("migration");
-    fix(fixed.migration->at, stream, "at");
-    fix(fixed.migration->back_at, stream, "back_at");
-  }
-  if (fixed.store) {
-    fix(fixed.store->bandwidth, root.fork("store"), "bandwidth");
-    fix(fixed.store->page_size, root.fork("store"), "page_size");
-  }
-  fixed.run.core = Value::fixed(comes_true(fixed.run.core, root.fork("core")) ? probability_certain : 0, Unit::probability);
+  if (fixed.migration) keys_of(*fixed.migration).sample(root.fork("migration"));
+  if (fixed.store) keys_of(*fixed.store).sample(root.fork("store"));
+  keys_of(fixed.run).sample(root);
   fixed.faults.clear();
   for (const FaultSpec& fault : scenario.faults) {
-    if (!comes_true(fault.chance, root.fork("chance " + fault.name))) continue;
+    if (!schema::comes_true(fault.chance, root.fork("chance " + fault.name))) continue;
     fixed.faults.push_back(fault);
-    fix(fixed.faults.back().step.config, root.fork("config of " + fault.name));
-    fixed.faults.back().chance = FaultSpec{}.chance;
+    schema::sample_settings(fixed.faults.back().step.config, root.fork("config of " + fault.name));
+    fixed.faults.back().chance = Value::fixed(probability_certain, Unit::probability);
   }
   if (fixed.swarm) draw_swarm(*fixed.swarm, fixed.run.duration, root.fork("swarm"), fixed.cluster, fixed.faults);
   fixed.swarm.reset();

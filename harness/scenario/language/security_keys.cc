@@ -2,23 +2,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 
 #include "harness/scenario/language/parse_internal.h"
 
 namespace squall::scenarios {
 namespace {
-
-constexpr auto security_protocol_words = std::to_array<std::string_view>({"SASL_SSL", "SASL_PLAINTEXT", "SSL"});
-constexpr auto sasl_mechanism_words =
-    std::to_array<std::string_view>({"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"});
-
-void read_fixed_word(Section& section, std::string_view key, std::span<const std::string_view> words, std::string& into) {
-  const auto value = section.value(key, Unit::word, {}, words);
-  if (!value) return;
-  if (!value->is_fixed()) return section.fail(key, "must be one word, not a distribution");
-  into = value->to_string();
-}
 
 bool is_user_name(std::string_view name) {
   constexpr std::size_t length_max = 64;
@@ -29,7 +17,7 @@ bool is_user_name(std::string_view name) {
 void parse_quota(Section section, ConfigEntries& into) {
   for (const auto& [key, unit] : {std::pair{"producer_byte_rate", Unit::bytes}, std::pair{"consumer_byte_rate", Unit::bytes},
                                   std::pair{"request_percentage", Unit::count}}) {
-    const auto value = section.value(key, unit, {1, INT64_MAX});
+    const auto value = section.value(key, {unit, 1});
     if (!value) continue;
     if (!value->is_fixed()) section.fail(key, "must be a fixed value, not a distribution");
     into.emplace_back(key, *value);
@@ -55,28 +43,42 @@ void check_workload_user(const Scenario& scenario, std::size_t index, ErrorSink&
 
 }  // namespace
 
-SecuritySpec parse_security(Section section) {
-  SecuritySpec security;
-  security.place = section.place();
-  read_fixed_word(section, "protocol", security_protocol_words, security.protocol);
-  read_fixed_word(section, "mechanism", sasl_mechanism_words, security.mechanism);
-  if (section.has("mechanism") && !security.uses_sasl()) {
-    section.fail("mechanism", "needs a SASL protocol; with SSL, clients authenticate with certificates");
-  }
-  section.finish();
-  return security;
+SecuritySpec::SecuritySpec() { schema::keys_of(*this).set_defaults(); }
+
+schema::Keys schema::keys_of(SecuritySpec& spec) {
+  Keys keys{"security", "[security]: a KRaft cluster with secured listeners and an authorizer", &spec.place};
+  keys.add("protocol", &spec.protocol, words({"SASL_SSL", "SASL_PLAINTEXT", "SSL"}), "SASL_SSL",
+           R"(of every listener; or "SASL_PLAINTEXT", or "SSL" with client certificates)")
+      .writes([&](Table& out, KeyName key) { out.word(key, spec.protocol); });
+  keys.add("mechanism", &spec.mechanism, words({"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"}), "SCRAM-SHA-256",
+           R"(of the workloads' users; or "SCRAM-SHA-512", "PLAIN" or "OAUTHBEARER")")
+      .writes([&](Table& out, KeyName key) {
+        if (spec.uses_sasl()) out.word(key, spec.mechanism);
+      });
+  keys.validate = [&](Section& in) {
+    if (!in.has("mechanism") || spec.uses_sasl()) return;
+    in.fail("mechanism", "needs a SASL protocol; with SSL, clients authenticate with certificates");
+  };
+  return keys;
 }
 
-void parse_user(Section& section, WorkloadSpec& into) {
-  if (into.kind == WorkloadKind::admin || into.kind == WorkloadKind::znodes) return;
-  into.user = section.text("user").value_or("");
-  if (section.has("user") && (!is_user_name(into.user) || into.user == super_user)) {
-    section.fail("user", fmt::format(R"(must be up to 64 lower-case letters, digits or "_", and not "{}")", super_user));
-  }
-  if (const toml::table* quota = section.table("quota")) {
-    if (into.user.empty()) section.fail("quota", "applies to a user; set `user`");
-    parse_quota(Section{*quota, section.path_of("quota"), section.errors()}, into.quota);
-  }
+void schema::add_user_keys(Keys& keys, ClientSpec& spec) {
+  keys.add("user", &spec.user, any_text(), "",
+           "with [security], its principal, which gets only the ACLs that the workload needs (default: a super user). Not for "
+           "admin or znode clients")
+      .reads([&](Section& in, KeyName key) {
+        spec.user = in.text(key).value_or("");
+        if (!in.has(key) || (is_user_name(spec.user) && spec.user != super_user)) return;
+        in.fail(key, fmt::format(R"(must be up to 64 lower-case letters, digits or "_", and not "{}")", super_user));
+      });
+  keys.add("quota", Settings{&spec.quota, nullptr}, {}, "",
+           "of `user`: producer_byte_rate, consumer_byte_rate or request_percentage, such as { producer_byte_rate = \"1MiB\" }")
+      .reads([&](Section& in, KeyName key) {
+        const toml::table* quota = in.table(key);
+        if (quota == nullptr) return;
+        if (spec.user.empty()) in.fail(key, "applies to a user; set `user`");
+        parse_quota(Section{*quota, in.path_of(key), in.errors()}, spec.quota);
+      });
 }
 
 void check_security_references(const Scenario& scenario, ErrorSink& errors) {

@@ -47,15 +47,17 @@ void reject_tiering_without_store(const Scenario& scenario, ErrorSink& errors) {
 
 }  // namespace
 
-StoreSpec parse_store(Section section) {
-  constexpr std::int64_t minute = 60'000'000'000;
-  StoreSpec store;
-  store.place = section.place();
-  section.read("latency", Unit::duration, store.latency, {0, minute});
-  section.read("bandwidth", Unit::bytes, store.bandwidth, {1, INT64_MAX});
-  section.read("page_size", Unit::count, store.page_size, {1, 1000});
-  section.finish();
-  return store;
+StoreSpec::StoreSpec() { schema::keys_of(*this).set_defaults(); }
+
+schema::Keys schema::keys_of(StoreSpec& spec) {
+  Keys keys{"store",
+            "[store]: a simulated S3 store, and tiered storage on all brokers. Topics opt in with `remote.storage.enable`",
+            &spec.place};
+  keys.add("latency", &spec.latency, duration(0s, 1min), "uniform(10ms, 40ms)", "round-trip time, sampled for each request")
+      .per_use();
+  keys.add("bandwidth", &spec.bandwidth, bytes_per_second(1), "100MB", "bytes per second of each request");
+  keys.add("page_size", &spec.page_size, count(1, 1000), "1000", "the most entries in one page of a listing");
+  return keys;
 }
 
 void check_store_references(const Scenario& scenario, ErrorSink& errors) {

@@ -11,44 +11,25 @@ namespace {
 
 constexpr std::string_view needs_link_table = "needs a [link] table; add one, which may be empty";
 
-void parse_link_topics(Section& section, LinkSpec& into) {
-  const toml::node* const node = section.node("topics");
+void parse_link_topics(Section& section, std::string_view key, LinkSpec& into) {
+  const toml::node* const node = section.node(key);
   if (node == nullptr) return;
-  into.topics_place = place_of(*node);
   const toml::array* const names = node->as_array();
   if (names == nullptr || names->empty() || !names->is_homogeneous(toml::node_type::string)) {
-    return section.fail("topics", R"(must list topics, such as ["orders"]; leave it out to mirror all of them)");
+    return section.fail(key, R"(must list topics, such as ["orders"]; leave it out to mirror all of them)");
   }
   for (const toml::node& name : *names) into.topics.push_back(name.as_string()->get());
 }
 
-void parse_link_table(Section section, LinkSpec& into) {
+void parse_link_config(Section& section, LinkSpec& into) {
   constexpr auto own_keys =
       std::to_array<std::string_view>({"bootstrap.servers", "topics", "topics.pattern", "groups.pattern", "security.protocol"});
-  into.place = section.place();
-  parse_link_topics(section, into);
   KeyPlaces places;
   into.config = parse_config(section, "config", &places);
   for (const auto& [key, place] : places) {
     if (std::ranges::count(own_keys, key) == 0) continue;
     section.errors().report(place, section.path_of("config." + key), "is set by the simulator; remove it");
   }
-  section.finish();
-}
-
-void parse_destination_table(Section section, DestinationSpec& into) {
-  into.brokers = section.integer("brokers", {1, 9}).value_or(into.brokers);
-  into.controllers = section.integer("controllers", {0, 5}).value_or(into.controllers);
-  into.config = parse_config(section, "config", &into.config_places);
-  refuse_own_keys(section, "config", into.config_places);
-  section.finish();
-}
-
-void parse_wan_table(Section section, WanSpec& into) {
-  constexpr std::int64_t latency_max = 10'000'000'000;
-  section.read("latency", Unit::duration, into.latency, {0, latency_max});
-  section.read("bandwidth", Unit::bytes, into.bandwidth, {0, INT64_MAX});
-  section.finish();
 }
 
 // Why a link cannot mirror the topic; nothing if it does.
@@ -136,19 +117,49 @@ void check_link_table(const Scenario& scenario, ErrorSink& errors) {
 
 }  // namespace
 
+DestinationSpec::DestinationSpec() { schema::keys_of(*this).set_defaults(); }
+WanSpec::WanSpec() { schema::keys_of(*this).set_defaults(); }
+
+schema::Keys schema::keys_of(LinkSpec& spec) {
+  Keys keys{"link", "[link]: a second cluster mirrors topics and group offsets of the one in [cluster], the source",
+            &spec.place};
+  keys.add("topics", "", R"(the topics to mirror, such as ["orders"] (default: all declared topics))")
+      .keeps_place(spec.topics_place)
+      .reads([&](Section& in, KeyName key) { parse_link_topics(in, key, spec); })
+      .writes([&](Table& out, KeyName key) { write_list(out, key, spec.topics); });
+  keys.add("config", Settings{&spec.config, nullptr}, {}, "", "the link's settings, such as { sync.interval.ms = 200 }")
+      .reads([&](Section& in, KeyName) { parse_link_config(in, spec); });
+  return keys;
+}
+
+schema::Keys schema::keys_of(DestinationSpec& spec) {
+  Keys keys{"destination", "[destination]: the second cluster of a [link]. It has the source's hardware and settings"};
+  keys.add("brokers", &spec.brokers, count(1, 9), "1", "up to 9, named destination-1 and so on");
+  keys.add("controllers", &spec.controllers, count(0, 5), "0",
+           "up to 5 dedicated controllers, named destination-controller-1 and so on. With 0, the first broker is the "
+           "controller, or the first three of three or more are");
+  keys.add("config", Settings{&spec.config, &spec.config_places}, {}, "",
+           "server.properties settings that differ from those in [cluster]")
+      .samples([&](const Random& link, KeyName) { sample_settings(spec.config, link.fork("destination")); });
+  keys.validate = [&](Section& in) { refuse_own_keys(in, "config", spec.config_places); };
+  return keys;
+}
+
+schema::Keys schema::keys_of(WanSpec& spec) {
+  Keys keys{"wan", "[wan]: the network between the servers of the two clusters of a [link]"};
+  keys.add("latency", &spec.latency, duration(0s, 10s), "20ms", "in each direction");
+  keys.add("bandwidth", &spec.bandwidth, bytes_per_second(), "0",
+           "bytes per second in each direction, shared by all connections. 0: no limit");
+  return keys;
+}
+
 std::optional<LinkSpec> parse_link(Section& document) {
   LinkSpec link;
-  const toml::table* const table = document.table("link");
-  if (table != nullptr) parse_link_table(Section{*table, "link", document.errors()}, link);
-  if (const toml::table* destination = document.table("destination")) {
-    parse_destination_table(Section{*destination, "destination", document.errors()}, link.destination);
-    if (table == nullptr) document.fail("destination", std::string{needs_link_table});
-  }
-  if (const toml::table* wan = document.table("wan")) {
-    parse_wan_table(Section{*wan, "wan", document.errors()}, link.wan);
-    if (table == nullptr) document.fail("wan", std::string{needs_link_table});
-  }
-  return table == nullptr ? std::nullopt : std::optional{std::move(link)};
+  const bool has_link = read_table(document, "link", link);
+  if (read_table(document, "destination", link.destination) && !has_link)
+    document.fail("destination", std::string{needs_link_table});
+  if (read_table(document, "wan", link.wan) && !has_link) document.fail("wan", std::string{needs_link_table});
+  return has_link ? std::optional{std::move(link)} : std::nullopt;
 }
 
 void check_link_references(const Scenario& scenario, ErrorSink& errors) {

@@ -1,10 +1,10 @@
+// The keys of [[fault]] and [swarm]. The actions and their parameters are the rows of vocabulary.cc.
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include "base/assert.h"
 #include "base/reached.h"
-#include "harness/scenario/language/client_apis.h"
 #include "harness/scenario/language/parse_internal.h"
 #include "harness/scenario/language/trigger_words.h"
 #include "runtime/events.h"
@@ -89,35 +89,9 @@ void parse_event(Section section, FaultSpec& into) {
     parse_probe(section, into);
   }
   into.during = static_cast<ProcessPhase>(parse_trigger_word(section, "during", process_phase_words).value_or(0));
-  section.read("count", Unit::count, into.event_count, {1, INT64_MAX});
+  into.event_count = section.value("count", schema::count(1)).value_or(into.event_count);
   parse_where(section, owner, fields, into);
   section.finish();
-}
-
-void parse_trigger(Section& section, FaultSpec& into) {
-  const int triggers = (section.has("at") ? 1 : 0) + (section.has("on") ? 1 : 0) + (section.has("after") ? 1 : 0);
-  if (triggers > 1) section.fail("", "has more than one of `at`, `on` and `after`; keep one");
-  if (triggers == 0 && !section.has("every")) section.fail("", "has no trigger; add `at`, `on`, `after` or `every`");
-  section.read("at", Unit::duration, into.at, {0, INT64_MAX});
-  if (const toml::node* at = section.node("at")) into.at_place = place_of(*at);
-  if (const toml::table* on = section.table("on")) {
-    into.trigger = TriggerKind::on_event;
-    parse_event(Section{*on, section.path_of("on"), section.errors()}, into);
-  }
-  if (const auto after = section.text("after")) {
-    into.trigger = TriggerKind::after_fault;
-    into.after = *after;
-    if (into.after.starts_with("end of ")) {
-      into.after.erase(0, 7);
-      into.after_end = true;
-    }
-  }
-  section.read("delay", Unit::duration, into.delay, {0, INT64_MAX});
-  section.read("every", Unit::duration, into.every, {0, INT64_MAX});
-  if (into.every && into.every->greatest() < 1'000'000) section.fail("every", "must be at least 1ms");
-  section.read("times", Unit::count, into.times, {0, INT64_MAX});
-  section.read("chance", Unit::probability, into.chance);
-  into.spare_last_copy = section.flag("spare_last_copy").value_or(false);
 }
 
 std::optional<Selector> parse_selector(Section& section, const ParameterInfo& info, const FaultSpec& fault) {
@@ -149,21 +123,6 @@ std::optional<Selector> parse_selector(Section& section, const ParameterInfo& in
   return *selector;
 }
 
-Bounds parameter_bounds(const ParameterInfo& info, FaultKind kind) {
-  constexpr std::int64_t million = 1'000'000;
-  constexpr std::int64_t millisecond = million;
-  if (info.name == "by" && !is_request_fault(kind)) return {};
-  if (info.name == "nth") return {1, INT64_MAX};
-  if (info.name == "ppm") return {1 - million, INT64_MAX};  // a clock never stands still
-  if (info.name == "factor") return {factor_one, 10'000 * factor_one};
-  if (info.name == "up" || info.name == "down") return {millisecond, INT64_MAX};
-  if (info.name == "rounds") return {1, 1'000};
-  if (kind == FaultKind::add_partitions && info.name == "count") return {1, 100};
-  if (info.name == "records") return {1, 10'000};
-  if (info.name == "flips") return {1, million};
-  return {0, INT64_MAX};
-}
-
 void parse_parameter(Section& section, const ParameterInfo& info, FaultSpec& into) {
   if (info.kind == ParameterKind::step) return;
   if (info.kind == ParameterKind::broker || info.kind == ParameterKind::client || info.kind == ParameterKind::node) {
@@ -172,15 +131,9 @@ void parse_parameter(Section& section, const ParameterInfo& info, FaultSpec& int
     (info.name == "from" ? into.from : info.name == "to" ? into.to : into.node) = std::move(selector);
     return;
   }
-  auto words = info.kind == ParameterKind::flag ? std::span<const std::string_view>{truths} : info.words;
-  if (info.name == "error") words = injectable_error_names();
   if (info.fallback.empty()) section.require(info.name, info.help);
-  auto value = section.value(info.name, info.unit, parameter_bounds(info, into.kind), words);
-  if (!value && !info.fallback.empty()) {
-    auto fallback = Value::parse(info.fallback, info.unit, words);
-    SQUALL_ASSERT(fallback.has_value(), "the defaults in the table of faults are valid");
-    value = std::move(*fallback);
-  }
+  auto value = section.value(info.name, info.type);
+  if (!value && !info.fallback.empty()) value = fallback_of(info);
   if (value) into.values.emplace_back(info.name, std::move(*value));
 }
 
@@ -205,19 +158,47 @@ void parse_action(Section& section, FaultSpec& into) {
   action.finish();
 }
 
-// A key that is neither known nor a fault: say what it may have meant, keys and faults alike.
-void finish_fault(Section& section) {
-  bool any_action = false;
-  for (const std::string_view name : fault_names()) any_action = any_action || section.raw().contains(name);
-  for (const std::string_view name : fault_names()) section.know(name);
-  bool unknown = false;
-  constexpr std::array<std::string_view, 9> others{"name",  "at",    "on",     "after",          "delay",
-                                                   "every", "times", "chance", "spare_last_copy"};
-  for (const auto& [key, node] : section.raw()) {
-    unknown = unknown || (fault_named(key.str()) == nullptr && std::ranges::find(others, key.str()) == others.end());
+Table event_trigger_table(const FaultSpec& fault) {
+  Table on;
+  if (fault.source == TriggerSource::event) {
+    on.word("event", runtime::to_string(fault.event));
+  } else {
+    on.word(fault.source == TriggerSource::disk ? "disk" : "probe", fault.subject);
   }
-  section.finish();
-  if (!any_action && !unknown) section.fail("", "has no action; add one such as pause = { for = \"2s\" }");
+  if (fault.during != ProcessPhase::any) on.word("during", process_phase_words[static_cast<std::size_t>(fault.during)]);
+  if (fault.event_count != Value::fixed(1, Unit::count)) schema::write_value(on, "count", fault.event_count);
+  Table where;
+  for (const auto& [field, text] : fault.where) where.raw(field, schema::toml_value(text));
+  return where.empty() ? on : on.table("where", where);
+}
+
+void parse_swarm_faults(Section& section, std::string_view key, SwarmSpec& swarm) {
+  const toml::node* node = section.node(key);
+  const toml::array* array = node == nullptr ? nullptr : node->as_array();
+  if (array == nullptr || array->empty()) {
+    return section.fail(key, "must be an array of fault names, such as [\"pause\", \"crash\"]");
+  }
+  for (const toml::node& element : *array) {
+    const std::string word = element.is_string() ? element.as_string()->get() : "";
+    const FaultInfo* info = fault_named(word);
+    if (info == nullptr) {
+      section.errors().report(place_of(element), section.path_of(key),
+                              fmt::format("unknown fault \"{}\"{}", word, suggestion(word, fault_names())));
+      break;
+    }
+    if (is_operator_step(info->kind)) {
+      section.errors().report(place_of(element), section.path_of(key),
+                              fmt::format("\"{}\" is an operator step; write it as a [[fault]]", word));
+    }
+    const auto needed = std::ranges::find_if(info->parameters, [](const auto& one) { return one.fallback.empty(); });
+    if (needed != info->parameters.end()) {
+      section.errors().report(
+          place_of(element), section.path_of(key),
+          fmt::format("\"{}\" cannot be used in a swarm, because its `{}` has no default; write it as a [[fault]]", word,
+                      needed->name));
+    }
+    swarm.kinds.push_back(info->kind);
+  }
 }
 
 }  // namespace
@@ -235,54 +216,102 @@ void apply_served_defaults(FaultSpec& fault) {
   fault.node.emplace().kind = between_brokers ? Selector::Kind::all_brokers : Selector::Kind::all_clients;
 }
 
+FaultSpec::FaultSpec() { schema::keys_of(*this).set_defaults(); }
+SwarmSpec::SwarmSpec() { schema::keys_of(*this).set_defaults(); }
+
+schema::Keys schema::keys_of(FaultSpec& spec) {
+  static constexpr std::string_view end_prefix = "end of ";
+  Keys keys{"fault", "[[fault]]: a trigger and exactly one action from `squall list faults`", &spec.place};
+  keys.add("name", &spec.name, any_text(), "", "used by `after` and in reports");
+  keys.add("at", &spec.at, duration(), "", "triggers at this time")
+      .keeps_place(spec.at_place)
+      .writes([&](Table& out, KeyName key) {
+        const bool is_implied = spec.every && spec.at == Value::fixed(0, Unit::duration);
+        if (spec.trigger == TriggerKind::at_time && !is_implied) write_value(out, key, spec.at);
+      });
+  keys.add("on", "",
+           "triggers at the Nth matching event, such as { event = \"segment-rolled\", count = 3, where = { partition = "
+           "\"orders-0\" } }. `where` takes the fields from `squall list events` and the emitting `node`. `disk` or `probe` in "
+           "place of `event` counts disk calls or coverage probes; `during` limits it to \"start-up\" or \"shutdown\"")
+      .reads([&](Section& in, KeyName key) {
+        const toml::table* on = in.table(key);
+        if (on == nullptr) return;
+        spec.trigger = TriggerKind::on_event;
+        parse_event(Section{*on, in.path_of(key), in.errors()}, spec);
+      })
+      .writes([&](Table& out, KeyName key) {
+        if (spec.trigger == TriggerKind::on_event) out.table(key, event_trigger_table(spec));
+      });
+  keys.add("after", "", R"(triggers when another fault starts ("NAME") or ends ("end of NAME"))")
+      .reads([&](Section& in, KeyName key) {
+        const auto text = in.text(key);
+        if (!text) return;
+        spec.trigger = TriggerKind::after_fault;
+        spec.after_end = text->starts_with(end_prefix);
+        spec.after = text->substr(spec.after_end ? end_prefix.size() : 0);
+      })
+      .writes([&](Table& out, KeyName key) {
+        if (spec.trigger == TriggerKind::after_fault) out.word(key, std::string{spec.after_end ? end_prefix : ""} + spec.after);
+      });
+  keys.add("delay", &spec.delay, duration(), "0s", "time from the trigger to the action");
+  keys.add("every", &spec.every, duration(), "", "triggers repeatedly, alone or after another trigger");
+  keys.add("times", &spec.times, count(), "", "maximum number of injections (default: 1, or unlimited with `every`)");
+  keys.add("chance", &spec.chance, probability(), "1", "probability that a run includes the fault");
+  keys.add("spare_last_copy", &spec.spare_last_copy, flag(), "false",
+           "a destructive fault skips a server that holds the last good copy of some data");
+  keys.validate = [&](Section& in) {
+    const int triggers = (in.has("at") ? 1 : 0) + (in.has("on") ? 1 : 0) + (in.has("after") ? 1 : 0);
+    if (triggers > 1) in.fail("", "has more than one of `at`, `on` and `after`; keep one");
+    if (triggers == 0 && !in.has("every")) in.fail("", "has no trigger; add `at`, `on`, `after` or `every`");
+    if (spec.every && spec.every->greatest() < 1'000'000) in.fail("every", "must be at least 1ms");
+    parse_action(in, spec);
+    for (const std::string_view name : fault_names()) in.know(name);  // as suggestions for an unknown key
+  };
+  return keys;
+}
+
+schema::Keys schema::keys_of(SwarmSpec& spec) {
+  Keys keys{"swarm",
+            "[swarm]: random faults with their default parameters. In a multi-node cluster they target any.server, and links "
+            "from any.node to any.server"};
+  keys.add("count", &spec.count, count(0, 10'000), "", "required: number of faults")
+      .required("the number of faults, such as \"uniform(2, 6)\"");
+  keys.add("between", &spec.between, duration(), "", "required: delay before each fault")
+      .required("the delay before each fault, such as \"exponential(3s)\"");
+  keys.add("kinds", &spec.kinds_on, count(1), "", "size of the random subset of `faults` that a run uses (default: all)");
+  keys.add("for", &spec.lasts, duration(), "", "duration of each fault (default: the action's own)");
+  keys.add("spare_last_copy", &spec.spare_last_copy, flag(), "true", "as in [[fault]]");
+  keys.add("faults", "", R"(required: the fault actions to sample from, such as ["pause", "crash"])")
+      .reads([&](Section& in, KeyName key) { parse_swarm_faults(in, key, spec); })
+      .writes([&](Table& out, KeyName key) {
+        std::vector<std::string> listed;
+        for (const FaultKind kind : spec.kinds) listed.emplace_back(fault_info(kind).name);
+        out.words(key, listed);
+      });
+  return keys;
+}
+
 FaultSpec parse_fault(Section section) {
   FaultSpec fault;
-  fault.place = section.place();
-  fault.name = section.text("name").value_or("");
-  parse_trigger(section, fault);
-  parse_action(section, fault);
-  finish_fault(section);
+  const bool has_action =
+      std::ranges::any_of(fault_names(), [&](std::string_view name) { return section.raw().contains(name); });
+  if (schema::keys_of(fault).read(section) && !has_action)
+    section.fail("", "has no action; add one such as pause = { for = \"2s\" }");
   return fault;
 }
 
-SwarmSpec parse_swarm(Section section) {
-  SwarmSpec swarm;
-  section.require("count", "the number of faults, such as \"uniform(2, 6)\"");
-  section.require("between", "the delay before each fault, such as \"exponential(3s)\"");
-  section.read("count", Unit::count, swarm.count, {0, 10'000});
-  section.read("between", Unit::duration, swarm.between, {0, INT64_MAX});
-  section.read("kinds", Unit::count, swarm.kinds_on, {1, INT64_MAX});
-  section.read("for", Unit::duration, swarm.lasts, {0, INT64_MAX});
-  swarm.spare_last_copy = section.flag("spare_last_copy").value_or(true);
-  const toml::node* node = section.node("faults");
-  const toml::array* array = node == nullptr ? nullptr : node->as_array();
-  if (array == nullptr || array->empty()) {
-    section.fail("faults", "must be an array of fault names, such as [\"pause\", \"crash\"]");
-  } else {
-    for (const toml::node& element : *array) {
-      const std::string word = element.is_string() ? element.as_string()->get() : "";
-      const FaultInfo* info = fault_named(word);
-      if (info == nullptr) {
-        section.errors().report(place_of(element), section.path_of("faults"),
-                                fmt::format("unknown fault \"{}\"{}", word, suggestion(word, fault_names())));
-        break;
-      }
-      if (is_operator_step(info->kind)) {
-        section.errors().report(place_of(element), section.path_of("faults"),
-                                fmt::format("\"{}\" is an operator step; write it as a [[fault]]", word));
-      }
-      const auto needed = std::ranges::find_if(info->parameters, [](const auto& one) { return one.fallback.empty(); });
-      if (needed != info->parameters.end()) {
-        section.errors().report(
-            place_of(element), section.path_of("faults"),
-            fmt::format("\"{}\" cannot be used in a swarm, because its `{}` has no default; write it as a [[fault]]", word,
-                        needed->name));
-      }
-      swarm.kinds.push_back(info->kind);
+Table action_table(const FaultSpec& fault) {
+  Table action = step_table(fault.step);
+  for (const ParameterInfo& parameter : fault_info(fault.kind).parameters) {
+    if (parameter.kind == ParameterKind::value) {
+      const Value& value = fault.value(parameter.name);
+      if (parameter.fallback.empty() || value != fallback_of(parameter)) schema::write_value(action, parameter.name, value);
+    } else if (parameter.kind != ParameterKind::step) {
+      const auto& selector = parameter.name == "from" ? fault.from : parameter.name == "to" ? fault.to : fault.node;
+      if (selector && selector->to_string() != parameter.fallback) action.word(parameter.name, selector->to_string());
     }
   }
-  section.finish();
-  return swarm;
+  return action;
 }
 
 }  // namespace squall::scenarios

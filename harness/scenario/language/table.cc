@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "base/assert.h"
@@ -82,6 +83,15 @@ Table& Table::erase(std::string_view key) {
   return *this;
 }
 
+void Table::erase_at(const KeyPath& path) {
+  const auto& [key, index] = path.front();
+  Entry* const entry = find(key);
+  if (entry == nullptr) return;
+  if (path.size() > 1) return entry->tables.at(index).erase_at({path.begin() + 1, path.end()});
+  if (entry->is_array) entry->tables.erase(entry->tables.begin() + static_cast<std::ptrdiff_t>(index));
+  if (!entry->is_array || entry->tables.empty()) erase(key);
+}
+
 std::string write_toml(const Table& document) {
   std::string text;
   for (const Table::Entry& entry : document.entries()) {
@@ -92,6 +102,28 @@ std::string write_toml(const Table& document) {
     }
   }
   return text;
+}
+
+KeyPath path_at(const Table& document, Place place) {
+  std::uint32_t line = 0;
+  for (const Table::Entry& top : document.entries()) {
+    if (!top.scalar.empty()) ++line;
+    for (std::size_t index = 0; index < top.tables.size(); ++index) {
+      line += 2;
+      if (line == place.line) return {{top.key, index}};
+      for (const Table::Entry& entry : top.tables[index].entries()) {
+        if (++line != place.line) continue;
+        if (entry.is_array || entry.tables.empty()) return {{top.key, index}, {entry.key}};
+        std::size_t start = toml_assignment(entry).size();
+        for (const Table::Entry& member : entry.tables.front().entries() | std::views::reverse) {
+          start -= toml_assignment(member).size() + 2;  // with ", " or " }"
+          if (place.column > start) return {{top.key, index}, {entry.key}, {member.key}};
+        }
+        return {{top.key, index}, {entry.key}};
+      }
+    }
+  }
+  return {};
 }
 
 }  // namespace squall::scenarios

@@ -7,8 +7,15 @@
 #include <vector>
 
 #include "base/time.h"
+#include "harness/scenario/language/error.h"
 
 namespace squall::scenarios {
+
+struct KeyStep {
+  std::string key;
+  std::size_t index = 0;  // in an array of tables
+};
+using KeyPath = std::vector<KeyStep>;
 
 // Keys keep their order. Setting a key again replaces its value.
 class Table {
@@ -37,6 +44,8 @@ class Table {
   // `value` is TOML.
   Table& raw(std::string_view key, std::string value);
   Table& erase(std::string_view key);
+  // Removes the key or array element at `path`, if there is one.
+  void erase_at(const KeyPath& path);
 
   [[nodiscard]] bool empty() const { return entries_.empty(); }
   [[nodiscard]] bool has(std::string_view key) const;
@@ -51,6 +60,8 @@ class Table {
 
 // The document's own tables get headers, in which a dot nests, and must come after its scalars. Deeper tables are inline.
 [[nodiscard]] std::string write_toml(const Table& document);
+// The table, key or key of an inline table at this place of that text. Empty if the place is in no table.
+[[nodiscard]] KeyPath path_at(const Table& document, Place place);
 
 // Such as 250ms: whole milliseconds, or whole microseconds below 10 ms.
 [[nodiscard]] std::string time_text(Duration value);

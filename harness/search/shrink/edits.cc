@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "harness/scenario/language/print.h"
+#include "harness/search/shrink/renumber.h"
 
 namespace squall::scenarios {
 namespace {
@@ -21,6 +22,7 @@ constexpr std::array steps{
     Step{"fixed fault times and targets", write_firings_down, 20, 0.3, at_once, Disturbance::none},
     Step{"fewer faults", drop_faults, 4, 2.5},
     Step{"fewer workloads", drop_workloads, 4, 1.3},
+    Step{"fewer features", drop_tables, 5, 1, one_by_one, Disturbance::placement, asks_more},
     Step{"fewer repetitions", repeat_less, 3, 1, one_by_one},
     Step{"fewer topics", drop_topics, 3, 1, at_once, Disturbance::placement},
     Step{"fewer nodes", drop_nodes, 2.5, 1, one_by_one, Disturbance::placement, asks_more},
@@ -95,19 +97,6 @@ void fit(Scenario& scenario) {
   }
 }
 
-// The index of the [[fault]] table that contains this line of a printed scenario.
-std::optional<std::size_t> fault_at_line(std::string_view text, std::uint32_t line) {
-  std::size_t faults = 0;
-  bool in_fault = false;
-  for (const auto part : text | std::views::split('\n') | std::views::take(line)) {
-    const std::string_view one{part.begin(), part.end()};
-    if (!one.starts_with('[')) continue;
-    in_fault = one == "[[fault]]";
-    faults += in_fault ? 1 : 0;
-  }
-  return in_fault ? std::optional{faults - 1} : std::nullopt;
-}
-
 const Firing* first_firing(const Scenario& scenario, const Failure& failure, const std::string& fault) {
   const auto found = std::ranges::find_if(failure.firings, [&](const Firing& firing) {
     return firing.fault < scenario.faults.size() && scenario.faults[firing.fault].name == fault;
@@ -130,24 +119,48 @@ bool may_miss_a_bound(const ExpectSpec& expect, std::string_view check) {
 
 std::optional<Scenario> apply_edits(const Scenario& scenario, const Failure& failure, std::span<const Edit> edits) {
   Scenario edited = scenario;
-  for (const Edit& edit : edits | std::views::reverse) edit.apply(edited);
+  std::vector<KeyPath> removed;
+  for (const Edit& edit : edits | std::views::reverse) edit.apply ? edit.apply(edited) : removed.push_back(edit.removes);
+  const bool removes_table = std::ranges::any_of(removed, [](const KeyPath& path) { return path.size() == 1; });
+  // Paths into an array are outdated once it has lost an element.
+  const auto forget = [&](std::string_view array) {
+    std::erase_if(removed, [&](const KeyPath& path) { return path.front().key == array; });
+  };
   const std::string original = print_scenario(scenario);
   std::vector<std::string> pinned;
   while (true) {
     fit(edited);
-    const std::string text = print_scenario(edited);
+    Table document = document_of(edited);
+    for (const KeyPath& path : removed) document.erase_at(path);
+    const std::string text = write_toml(document);
     if (text == original) return std::nullopt;
     auto parsed = parse_scenario(text, scenario.file, scenario.name);
-    if (parsed) return std::move(*parsed);
-    const std::optional<std::size_t> invalid = fault_at_line(text, parsed.error().place.line);
-    if (!invalid) return std::nullopt;
-    FaultSpec& fault = edited.faults[*invalid];
-    const Firing* firing = first_firing(scenario, failure, fault.name);
-    if (firing != nullptr && std::ranges::count(pinned, fault.name) == 0) {
-      pinned.push_back(fault.name);
-      pin_targets(fault, *firing);
+    if (parsed && removed.empty()) return std::move(*parsed);
+    if (parsed) {  // once more, because a removal may change the defaults of other keys
+      edited = std::move(*parsed);
+      removed.clear();
+      continue;
+    }
+    const KeyPath invalid = path_at(document, parsed.error().place);
+    if (invalid.empty()) return std::nullopt;
+    const auto& [table, index] = invalid.front();
+    if (table == "fault") {
+      FaultSpec& fault = edited.faults[index];
+      const Firing* firing = first_firing(scenario, failure, fault.name);
+      if (firing != nullptr && std::ranges::count(pinned, fault.name) == 0) {
+        pinned.push_back(fault.name);
+        pin_targets(fault, *firing);
+      } else {
+        edited.faults.erase(edited.faults.begin() + static_cast<std::ptrdiff_t>(index));
+        forget(table);
+      }
+    } else if (!removed.empty() && !is_structural(invalid)) {
+      removed.push_back(invalid);
+    } else if (table == "workload" && removes_table) {
+      set_client_count(edited, index, 0);
+      forget(table);
     } else {
-      edited.faults.erase(edited.faults.begin() + static_cast<std::ptrdiff_t>(*invalid));
+      return std::nullopt;
     }
   }
 }

@@ -11,13 +11,15 @@
 
 #include "harness/scenario/language/scenario.h"
 #include "harness/search/shrink/failure.h"
+#include "harness/scenario/language/table.h"
 
 namespace squall::scenarios {
 
 struct Edit {
   std::string key;  // identifies the edit within its step, also after other edits
-  std::function<void(Scenario&)> apply;
+  std::function<void(Scenario&)> apply{};
   double gain = 1;  // relative to the other edits of its step
+  KeyPath removes{};  // from the document, in place of `apply`
 };
 
 // How much of the failing run an edit changes, if the failure does not depend on what it removes.
@@ -54,7 +56,7 @@ struct Step {
 [[nodiscard]] bool may_miss_a_bound(const ExpectSpec& expect, std::string_view check);
 
 // Applies `edits`, the last first. A fault that they leave invalid gets the nodes that it targeted in `failure`, or else is
-// removed. Empty if the parser rejects the result, or if nothing has changed.
+// removed. Keys that need a removed key go with it. Empty if the parser rejects the result, or if nothing has changed.
 [[nodiscard]] std::optional<Scenario> apply_edits(const Scenario& scenario, const Failure& failure,
                                                   std::span<const Edit> edits);
 
@@ -92,6 +94,9 @@ template <std::int64_t Unit>
 [[nodiscard]] std::vector<Edit> slow_down(const Scenario& scenario, const Failure& failure);
 [[nodiscard]] std::vector<Edit> drop_operations(const Scenario& scenario, const Failure& failure);
 
+// Whether every scenario needs this table or key, or one of the steps above reduces it.
+[[nodiscard]] bool is_structural(const KeyPath& path);
+[[nodiscard]] std::vector<Edit> drop_tables(const Scenario& scenario, const Failure& failure);
 [[nodiscard]] std::vector<Edit> drop_settings(const Scenario& scenario, const Failure& failure);
 [[nodiscard]] std::vector<Edit> drop_expectations(const Scenario& scenario, const Failure& failure);
 

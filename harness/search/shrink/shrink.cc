@@ -337,18 +337,12 @@ Shrunk shrink(Scenario scenario, Failure failure, Trials& trials,
 
 Size size_of(const Scenario& scenario, std::uint64_t seed) {
   Size size;
-  bool counted = false;
-  std::string_view text;
-  const std::string printed = print_scenario(scenario);
-  for (text = printed; !text.empty();) {
-    const std::size_t end = text.find('\n');
-    const std::string_view line = text.substr(0, end);
-    if (line.starts_with("[")) counted = line == "[[fault]]" || line == "[[workload]]" || line == "[swarm]";
-    if (!line.empty()) {
-      ++size.lines;
-      size.lines_of_faults_and_workloads += counted ? 1 : 0;
-    }
-    text.remove_prefix(end + 1);
+  const Table document = document_of(scenario);
+  for (const Table::Entry& top : document.entries()) {
+    std::size_t lines = top.scalar.empty() ? 0 : 1;
+    for (const Table& table : top.tables) lines += 1 + table.entries().size();
+    size.lines += lines;
+    if (top.key == "fault" || top.key == "workload" || top.key == "swarm") size.lines_of_faults_and_workloads += lines;
   }
   const Plan plan = make_plan(scenario, seed);
   size.nodes = static_cast<std::int64_t>(plan.servers.size()) + plan.ensemble;

@@ -92,6 +92,53 @@ pause = { node = "leader(b/0)" }
               HasSubstr(R"(pause = { node = "broker.4" })"));
 }
 
+TEST(ShrinkEdits, ATableIsRemovedWithAllThatNeedsIt) {
+  const auto without = [](std::string_view table, const std::string& text) {
+    const Scenario scenario = edit_subject(text);
+    return after_edit(scenario, drop_tables(scenario, {}), table);
+  };
+  EXPECT_EQ(without("link", R"toml(
+[link]
+[destination]
+brokers = 2
+[wan]
+latency = "5ms"
+[[fault]]
+at = "1s"
+crash = { node = "destination(any.broker)" }
+[[fault]]
+at = "2s"
+promote = {}
+[expect]
+link_lag_max = "<= 5s"
+)toml"),
+            print_scenario(edit_subject("")));
+  EXPECT_EQ(without("security", R"toml(user = "bob"
+quota = { consumer_byte_rate = 1000 }
+[[workload]]
+admin = "a"
+operations = ["test-access"]
+[security]
+)toml"),
+            print_scenario(edit_subject("")));
+  EXPECT_THAT(without("store", R"toml(
+[[topic]]
+name = "c"
+config = { "flush.ms" = 5, "remote.storage.enable" = true, "segment.ms" = 7 }
+[store]
+[[fault]]
+at = "1s"
+store_outage = {}
+)toml"),
+              AllOf(HasSubstr(R"({ "flush.ms" = 5, "segment.ms" = 7 })"), Not(HasSubstr("store"))));
+}
+
+TEST(ShrinkEdits, EachKeyOfAnInlineTableIsRemovedAlone) {
+  const Scenario scenario = edit_subject("[link]\nconfig = { \"num.fetchers\" = 2, \"sync.interval.ms\" = 500 }\n");
+  EXPECT_THAT(after_edit(scenario, drop_settings(scenario, {}), "link config num.fetchers"),
+              HasSubstr(R"(config = { "sync.interval.ms" = 500 })"));
+}
+
 TEST(ShrinkEdits, RemovingLaterAndUnfiredFaultsLeavesTheRunUnchanged) {
   const Scenario scenario = edit_subject(R"toml(
 [[fault]]

@@ -13,6 +13,7 @@ namespace schema::fault_rows {
 namespace {
 
 using enum FaultTrait;
+using enum Generated;
 using Text = std::string_view;
 
 struct Faults {
@@ -83,7 +84,7 @@ std::vector<ParameterInfo> on_nth_request(ParameterInfo effect) {
 
 void add_process_and_network_faults(Faults& faults) {
   faults.add(FaultKind::pause, "pause", Harm::none, {},
-             "the node freezes, as in a long GC pause; its sockets keep accepting bytes", {node(), lasts("1s")});
+             "the node freezes, as in a long GC pause; its sockets keep accepting bytes", {node().fuzz(any_node), lasts("1s")});
   faults.add(FaultKind::crash, "crash", Harm::none, {stops_process, instantaneous, keeps_packets},
              "the process is killed and restarted; the page cache survives", {server(), down("1s")});
   faults.add(FaultKind::power_cut, "power_cut", Harm::unsynced, {stops_process, instantaneous},
@@ -94,17 +95,18 @@ void add_process_and_network_faults(Faults& faults) {
   faults.add(FaultKind::restart, "restart", Harm::none, {stops_process, instantaneous, keeps_packets},
              "the server restarts after a controlled shutdown", {server(), down("1s")});
   faults.add(FaultKind::slow_cpu, "slow_cpu", Harm::none, {keeps_packets, limits_speed, slows_process},
-             "all CPU work takes longer", {node(), slowdown(), lasts("2s")});
+             "all CPU work takes longer", {node(), slowdown().fuzz(scaled, 5, 500), lasts("2s").fuzz(lengths, 2)});
   faults.add(FaultKind::partition, "partition", Harm::none, {}, "no traffic passes between two sets of nodes",
              {from(), to(), one_way(),
               value("mode", words({"black_hole", "refuse"}), "black_hole",
                     "black_hole drops traffic silently; refuse rejects connections"),
               lasts("2s")});
   faults.add(FaultKind::latency, "latency", Harm::none, {keeps_packets, limits_speed}, "packets are delayed",
-             {from(), to(), one_way(), value("add", duration(), "50ms", "extra latency in each direction"),
-              value("jitter", duration(), "0s", "maximum random extra latency"), lasts("2s")});
-  faults.add(FaultKind::loss, "loss", Harm::none, {limits_speed}, "packets are lost and retransmitted",
-             {from(), to(), one_way(), value("rate", probability(), "5%", "share of packets lost"), lasts("2s")});
+             {from(), to(), one_way(), value("add", duration(), "50ms", "extra latency in each direction").fuzz(timer, 3, 120),
+              value("jitter", duration(), "0s", "maximum random extra latency"), lasts("2s").fuzz(lengths, 3)});
+  faults.add(
+      FaultKind::loss, "loss", Harm::none, {limits_speed}, "packets are lost and retransmitted",
+      {from(), to(), one_way(), value("rate", probability(), "5%", "share of packets lost").fuzz(scaled, 2, 50), lasts("2s")});
   faults.add(FaultKind::reset, "reset", Harm::none, {instantaneous, keeps_packets},
              "all connections between two nodes are reset", {from(), to()});
   faults.add(FaultKind::forget, "forget", Harm::none, {},
@@ -112,20 +114,20 @@ void add_process_and_network_faults(Faults& faults) {
   faults.add(FaultKind::clog, "clog", Harm::none, {}, "bytes between two nodes are held, then delivered together",
              {from(), to(), one_way(), lasts("1s")});
   faults.add(FaultKind::bandwidth, "bandwidth", Harm::none, {limits_speed}, "the node's network bandwidth is limited",
-             {node(), value("limit", bytes_per_second(), "1MB", "bytes per second"), lasts("2s")});
+             {node(), value("limit", bytes_per_second(), "1MB", "bytes per second").fuzz(scaled, 2048, 1 << 18), lasts("2s")});
   faults.add(FaultKind::flapping, "flapping", Harm::none, {}, "the link repeatedly goes down and up",
-             {from(), to(), one_way(), value("up", duration(1ms), "200ms", "time up per cycle"),
-              value("down", duration(1ms), "200ms", "time down per cycle"), lasts("3s")});
+             {from(), to(), one_way(), value("up", duration(1ms), "200ms", "time up per cycle").fuzz(timer, 10, 150),
+              value("down", duration(1ms), "200ms", "time down per cycle").fuzz(timer, 10, 150), lasts("3s").fuzz(lengths, 3)});
 }
 
 void add_disk_faults(Faults& faults) {
   faults.add(FaultKind::disk_stall, "disk_stall", Harm::none, {keeps_packets, on_disk, slows_disk}, "all disk requests block",
              {server(), lasts("1s")});
   faults.add(FaultKind::disk_slow, "disk_slow", Harm::none, {keeps_packets, limits_speed, on_disk, slows_disk},
-             "every disk request takes longer", {server(), slowdown(), lasts("2s")});
+             "every disk request takes longer", {server(), slowdown().fuzz(scaled, 5, 500), lasts("2s").fuzz(lengths, 2)});
   faults.add(FaultKind::disk_limit, "disk_limit", Harm::none, {keeps_packets, limits_speed, on_disk, slows_disk},
              "the disk's IOPS and throughput are limited",
-             {server(), value("iops", count(), "0", "requests per second; 0: the profile's limit"),
+             {server(), value("iops", count(), "0", "requests per second; 0: the profile's limit").fuzz(scaled, 2, 200),
               value("limit", bytes_per_second(), "0", "bytes per second; 0: the profile's limit"), lasts("2s")});
   faults.add(
       FaultKind::disk_eio, "disk_eio", Harm::unsynced, {on_disk, fails_disk, fails_syncs}, "disk requests fail with EIO",
@@ -137,7 +139,7 @@ void add_disk_faults(Faults& faults) {
              {server(), lasts("2s")});
   faults.add(FaultKind::disk_fail_sync, "disk_fail_sync", Harm::unsynced, {on_disk, fails_disk, fails_syncs},
              "fsync fails; the data survives only in the page cache",
-             {server(), value("syncs", count(), "1", "number of failing syncs")});
+             {server(), value("syncs", count(), "1", "number of failing syncs").fuzz(uniform, 1, 3)});
   faults.add(FaultKind::disk_capacity, "disk_capacity", Harm::none, {on_disk, fails_disk}, "the disk is resized",
              {server(), value("bytes", bytes(), "", "new size")});
   faults.add(
@@ -155,23 +157,24 @@ void add_disk_faults(Faults& faults) {
   faults.add(FaultKind::wipe, "wipe", Harm::stored, {stops_process, instantaneous},
              "the node loses power and restarts with empty disks", {server(), down("1s")});
   faults.add(FaultKind::page_cache, "page_cache", Harm::none, {instantaneous, keeps_packets}, "the page cache is resized",
-             {server(), value("bytes", bytes(), "", "new size")});
+             {server(), value("bytes", bytes(), "", "new size").fuzz(scaled, 64 << 10, 1 << 20)});
   faults.add(FaultKind::drop_cache, "drop_cache", Harm::none, {instantaneous, keeps_packets},
              "clean pages are evicted from the page cache", {server()});
 }
 
 void add_clock_and_client_faults(Faults& faults) {
-  faults.add(
-      FaultKind::clock_drift, "clock_drift", Harm::none, {keeps_packets, moves_clock},
-      "the node's clocks run too fast or too slow",
-      {node(), value("ppm", limited(count(-999'999), "1000000000"), "", "drift in parts per million; negative is slower"),
-       lasts("10s")});
+  faults.add(FaultKind::clock_drift, "clock_drift", Harm::none, {keeps_packets, moves_clock},
+             "the node's clocks run too fast or too slow",
+             {node().fuzz(any_node),
+              value("ppm", limited(count(-999'999), "1000000000"), "", "drift in parts per million; negative is slower")
+                  .fuzz(uniform, -100'000, 100'000),
+              lasts("10s").fuzz(lengths, 4)});
   faults.add(FaultKind::clock_jump, "clock_jump", Harm::none, {keeps_packets, moves_clock}, "the wall clock jumps",
              {node(), value("by", signed_duration(), "", "size of the step; may be negative")});
-  faults.add(
-      FaultKind::reconnect_storm, "reconnect_storm", Harm::none, {instantaneous, keeps_packets},
-      "clients drop all connections and reconnect simultaneously",
-      {clients("all.clients", "target clients"), value("rounds", count(1, 1'000), "1", "number of reconnects, 100 ms apart")});
+  faults.add(FaultKind::reconnect_storm, "reconnect_storm", Harm::none, {instantaneous, keeps_packets},
+             "clients drop all connections and reconnect simultaneously",
+             {clients("all.clients", "target clients"),
+              value("rounds", count(1, 1'000), "1", "number of reconnects, 100 ms apart").fuzz(uniform, 1, 3)});
   faults.add(FaultKind::zombie_producer, "zombie_producer", Harm::none, {},
              "a client freezes with requests in flight, and wakes after its timeouts have expired", {clients(), lasts("3s")});
   faults.add(FaultKind::kill_client, "kill_client", Harm::none, {stops_process, instantaneous, keeps_packets},
@@ -181,14 +184,17 @@ void add_clock_and_client_faults(Faults& faults) {
 void add_fine_grained_faults(Faults& faults) {
   faults.add(FaultKind::fiber_delay, "fiber_delay", Harm::none, {slows_process},
              "single fibers run late, or wake spuriously, while the rest of the node continues",
-             {node(), share("2%", "share of wake-ups and I/O calls that are delayed"), longest_delay("1s"), lasts("3s")});
+             {node().fuzz(any_node), share("2%", "share of wake-ups and I/O calls that are delayed").fuzz(scaled, 1, 30),
+              longest_delay("1s").fuzz(timer, 2, 300), lasts("3s").fuzz(lengths, 3)});
   faults.add(FaultKind::connection_delay, "connection_delay", Harm::none, {},
              "single connections of the node are delayed in one direction, possibly in the middle of a frame",
-             {node(), share("5%", "share of writes that are delayed, in either direction"), longest_delay("2s"), lasts("3s")});
-  faults.add(FaultKind::connection_stall, "connection_stall", Harm::none, {},
-             "single connections of the node stop in one direction: a sender stops in the middle of a frame, or a receiver "
-             "stops reading",
-             {node(), share("2%", "share of writes that stall, in either direction"), lasts("2s")});
+             {node().fuzz(any_node), share("5%", "share of writes that are delayed, in either direction").fuzz(scaled, 1, 30),
+              longest_delay("2s").fuzz(timer, 2, 300), lasts("3s").fuzz(lengths, 3)});
+  faults.add(
+      FaultKind::connection_stall, "connection_stall", Harm::none, {},
+      "single connections of the node stop in one direction: a sender stops in the middle of a frame, or a receiver "
+      "stops reading",
+      {node().fuzz(any_node), share("2%", "share of writes that stall, in either direction").fuzz(scaled, 1, 20), lasts("2s")});
   faults.add(
       FaultKind::request_delay, "request_delay", Harm::none, {},
       "single requests are held in the network with the rest of their connection, and arrive even if the sender has closed it",
@@ -200,25 +206,29 @@ void add_fine_grained_faults(Faults& faults) {
        value("by", signed_duration(), "6s", "the delay; choose more than the sender's request timeout"), lasts("10s")});
   faults.add(FaultKind::swizzle, "swizzle", Harm::none, {},
              "a random subset of nodes is clogged one by one, then unclogged in random order",
-             {node("all.servers", "the nodes from which the subset is sampled"), lasts("3s")});
+             {node("all.servers", "the nodes from which the subset is sampled"), lasts("3s").fuzz(lengths, 2)});
   faults.add(FaultKind::dns, "dns", Harm::none, {}, "the node's name look-ups are slow, fail or return a dead address",
-             {node(),
+             {node().fuzz(any_node),
               value("mode", words({"slow", "fail", "dead_address"}), "choice(slow, fail, dead_address)",
                     "slow; fail; or dead_address, where the first of two addresses does not respond"),
-              longest_delay("5s"), lasts("5s")});
+              longest_delay("5s").fuzz(timer, 10, 300), lasts("5s").fuzz(lengths, 3)});
   faults.add(FaultKind::disk_delay, "disk_delay", Harm::none, {limits_speed, slows_disk},
              "single disk calls take long and complete out of order; a delayed write can freeze the node",
-             {server(), share("10%", "share of disk calls that are delayed"), longest_delay("1s"), lasts("3s")});
+             {server(), share("10%", "share of disk calls that are delayed").fuzz(scaled, 1, 30),
+              longest_delay("1s").fuzz(timer, 2, 300), lasts("3s").fuzz(lengths, 3)});
   faults.add(
       FaultKind::disk_hang, "disk_hang", Harm::none, {on_disk, slows_disk},
       "like disk_stall, but writes to the page cache block too, and the first one freezes a node that has only one directory",
       {server(), lasts("1s")});
   faults.add(FaultKind::short_io, "short_io", Harm::none, {},
              "reads and writes of files and sockets transfer only part of the bytes",
-             {node(), share("50%", "share of reads and writes that are short"), lasts("3s")});
-  faults.add(FaultKind::fd_limit, "fd_limit", Harm::none, {fails_disk, fails_syncs},
-             "open and connect fail with EMFILE at the descriptor limit; accept fails before it is reached",
-             {node(), value("spare", count(), "0", "descriptors allowed in addition to those that are open"), lasts("2s")});
+             {node().fuzz(any_node), share("50%", "share of reads and writes that are short").fuzz(scaled, 20, 80),
+              lasts("3s").fuzz(lengths, 3)});
+  faults.add(
+      FaultKind::fd_limit, "fd_limit", Harm::none, {fails_disk, fails_syncs},
+      "open and connect fail with EMFILE at the descriptor limit; accept fails before it is reached",
+      {node(), value("spare", count(), "0", "descriptors allowed in addition to those that are open").fuzz(uniform, 0, 8),
+       lasts("2s")});
   faults.add(FaultKind::lose_file, "lose_file", Harm::stored, {on_disk, fails_disk},
              "a random file is deleted; a process that has it open can still use it",
              {server(), value("file", words({"segment", "partition", "metadata_log", "metadata_snapshot"}), "segment",
@@ -244,27 +254,31 @@ void add_request_and_store_faults(Faults& faults) {
              "every request to the object store fails",
              {store_users(),
               value("mode", words({"refuse", "timeout", "error", "denied", "no_bucket"}), "choice(refuse, timeout, error)",
-                    "refuse (connections), timeout, error (500), denied (wrong credentials) or no_bucket"),
-              lasts("5s")});
-  faults.add(FaultKind::store_throttle, "store_throttle", Harm::none, {keeps_packets, on_store},
-             "the object store rejects some requests with 503 SlowDown",
-             {store_users(), share("50%", "share of requests that are throttled"), lasts("5s")});
+                    "refuse (connections), timeout, error (500), denied (wrong credentials) or no_bucket")
+                  .fuzz(any_word),
+              lasts("5s").fuzz(lengths, 2)});
   faults.add(
-      FaultKind::store_slow, "store_slow", Harm::none, {keeps_packets, on_store}, "requests to the object store take longer",
-      {store_users(), value("add", duration(), "500ms", "extra time for each request"),
-       value("limit", bytes_per_second(), "0", "bytes per second of each request; 0: the store's bandwidth"), lasts("5s")});
-  faults.add(FaultKind::store_unknown, "store_unknown", Harm::none, {keeps_packets, on_store},
-             "writes and deletes in the object store fail with a reset connection, so their outcome is unknown",
-             {store_users(), share("50%", "share of writes and deletes that are affected"),
-              value("mode", words({"any", "applied", "lost", "late", "corrupt"}), "any",
-                    "applied, lost, late (applied after the failure, even if the broker has crashed), any of these three, or "
-                    "corrupt (an upload succeeds with one flipped bit)"),
-              value("max", duration(), "3s", "longest delay of a late write"), lasts("5s")});
+      FaultKind::store_throttle, "store_throttle", Harm::none, {keeps_packets, on_store},
+      "the object store rejects some requests with 503 SlowDown",
+      {store_users(), share("50%", "share of requests that are throttled").fuzz(scaled, 20, 90), lasts("5s").fuzz(lengths, 2)});
+  faults.add(FaultKind::store_slow, "store_slow", Harm::none, {keeps_packets, on_store},
+             "requests to the object store take longer",
+             {store_users(), value("add", duration(), "500ms", "extra time for each request").fuzz(timer, 10, 500),
+              value("limit", bytes_per_second(), "0", "bytes per second of each request; 0: the store's bandwidth"),
+              lasts("5s").fuzz(lengths, 2)});
+  faults.add(
+      FaultKind::store_unknown, "store_unknown", Harm::none, {keeps_packets, on_store},
+      "writes and deletes in the object store fail with a reset connection, so their outcome is unknown",
+      {store_users(), share("50%", "share of writes and deletes that are affected").fuzz(scaled, 20, 90),
+       value("mode", words({"any", "applied", "lost", "late", "corrupt"}), "any",
+             "applied, lost, late (applied after the failure, even if the broker has crashed), any of these three, or "
+             "corrupt (an upload succeeds with one flipped bit)"),
+       value("max", duration(), "3s", "longest delay of a late write").fuzz(timer, 20, 800), lasts("5s").fuzz(lengths, 2)});
   faults.add(FaultKind::store_damage, "store_damage", Harm::none, {keeps_packets, on_store},
              "random objects are missing or corrupt until they are restored",
              {value("mode", words({"missing", "corrupt"}), "choice(missing, corrupt)", "missing, or corrupt (one flipped bit)"),
-              value("objects", count(), "1", "number of objects"),
-              value("for", duration(), "5s", "time until an operator restores them")});
+              value("objects", count(), "1", "number of objects").fuzz(scaled, 1, 30),
+              value("for", duration(), "5s", "time until an operator restores them").fuzz(lengths, 3)});
 }
 
 void add_operator_faults(Faults& faults) {

@@ -64,9 +64,12 @@ struct ActionContext {
 };
 
 struct Action {
-  std::string_view name;                       // in the fault table
-  std::int64_t (*weight)(const Draft& draft);  // its relative frequency; 0 if it does not apply
-  Table (*parameters)(const ActionContext& context);
+  std::string_view name;                                   // in the fault table
+  std::int64_t (*weight)(const Draft& draft);              // its relative frequency; 0 if it does not apply
+  void (*adjust)(const ActionContext&, Table&) = nullptr;  // for choices that a range cannot express
+
+  // Samples the targets, and the ranges in the fault table.
+  [[nodiscard]] Table parameters(const ActionContext& context) const;
 };
 
 template <std::int64_t weight>

@@ -10,15 +10,15 @@
 #include <vector>
 
 #include "harness/scenario/language/scenario.h"
-#include "harness/search/shrink/failure.h"
 #include "harness/scenario/language/table.h"
+#include "harness/search/shrink/failure.h"
 
 namespace squall::scenarios {
 
 struct Edit {
   std::string key;  // identifies the edit within its step, also after other edits
   std::function<void(Scenario&)> apply{};
-  double gain = 1;  // relative to the other edits of its step
+  double gain = 1;    // relative to the other edits of its step
   KeyPath removes{};  // from the document, in place of `apply`
 };
 

@@ -29,7 +29,7 @@ void offer_removals(const std::string& owner, KeyPath path, const Table::Entry& 
 void offer_parameters(const FaultSpec& fault, std::size_t index, const Table::Entry& action, std::vector<Edit>& into) {
   for (const Table::Entry& entry : action.tables.front().entries()) {
     const ParameterInfo& parameter = *std::ranges::find(fault_info(fault.kind).parameters, entry.key, &ParameterInfo::name);
-    const bool is_value = parameter.kind == ParameterKind::value || parameter.kind == ParameterKind::flag;
+    const bool is_value = parameter.kind == ParameterKind::value;
     const bool has_settings = !entry.tables.empty() && entry.tables.front().entries().size() > 1;
     if ((is_value && !parameter.fallback.empty()) || has_settings || entry.key == "rack")
       offer_removals(fault.name, {{"fault", index}, {action.key}}, entry, into);

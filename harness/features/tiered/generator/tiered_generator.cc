@@ -95,38 +95,16 @@ void add_disabling(Draft& draft, const Choices& choices) {
   draft.faults.push_back(again.table("alter_config", change(on)));
 }
 
-Table on_store_users(const ActionContext& context) {
-  const bool on_all = context.choices.percent("all brokers", 60);
-  return Table{}.word("node", on_all ? "all.brokers" : context.server).time("for", context.lasts * 2);
-}
-
-Table store_outage_parameters(const ActionContext& context) {
-  return on_store_users(context).word("mode",
-                                      context.choices.one_of("mode", {"refuse", "timeout", "error", "denied", "no_bucket"}));
-}
-
-Table store_throttle_parameters(const ActionContext& context) {
-  return on_store_users(context).percent("rate", context.choices.scaled("rate", 20, 90));
-}
-
-Table store_slow_parameters(const ActionContext& context) {
-  return on_store_users(context).time("add", context.draft.timer(context.choices, "add", 10, 500));
-}
-
-Table store_unknown_parameters(const ActionContext& context) {
-  return store_throttle_parameters(context).time("max", context.draft.timer(context.choices, "max", 20, 800));
-}
-
-Table store_damage_parameters(const ActionContext& context) {
-  return Table{}.number("objects", context.choices.scaled("objects", 1, 30)).time("for", context.lasts * 3);
+void prefer_all_brokers(const ActionContext& context, Table& parameters) {
+  if (context.choices.percent("all brokers", 60)) parameters.word("node", "all.brokers");
 }
 
 constexpr auto store_action_rows = std::to_array<Action>({
-    {"store_outage", always<20>, store_outage_parameters},
-    {"store_throttle", always<8>, store_throttle_parameters},
-    {"store_slow", always<14>, store_slow_parameters},
-    {"store_unknown", always<30>, store_unknown_parameters},
-    {"store_damage", always<12>, store_damage_parameters},
+    {"store_outage", always<20>, prefer_all_brokers},
+    {"store_throttle", always<8>, prefer_all_brokers},
+    {"store_slow", always<14>, prefer_all_brokers},
+    {"store_unknown", always<30>, prefer_all_brokers},
+    {"store_damage", always<12>},
 });
 
 }  // namespace

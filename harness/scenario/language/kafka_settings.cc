@@ -6,7 +6,9 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/config/config_check.h"
 #include "broker/config/config_keys.h"
+#include "broker/config/unsupported_keys.h"
 #include "harness/scenario/language/limits.h"
 #include "harness/scenario/language/typed_text.h"
 
@@ -105,6 +107,35 @@ bool is_topic_creation_setting(std::string_view key) {
 bool is_ignored_setting(std::string_view key) {
   const broker::ConfigKey* row = any_setting_named(key);
   return row != nullptr && row->doc.contains("Accepted;");  // the convention of broker/config/config_keys.h
+}
+
+bool is_unknown_setting(std::string_view key) {
+  return broker::find_broker_config_key(key) == nullptr && broker::find_rejected_key(key) == nullptr &&
+         !broker::reason_to_ignore(key);
+}
+
+bool causes_problem(const broker::ConfigValues& values, const std::string& key, const std::string& problem) {
+  if (!values.contains(key)) return false;
+  if (without_location(problem).starts_with(key + ": ")) return true;
+  if (is_unknown_setting(key)) return false;
+  broker::ConfigSource others;
+  for (const auto& [name, value] : values) {
+    if (name != key && !is_unknown_setting(name)) others.overrides.emplace_back(name, value);
+  }
+  const auto has_problem = [&] {
+    const broker::ConfigReport report = broker::check_broker_config(others);
+    return std::ranges::count(report.errors, problem) + std::ranges::count(report.warnings, problem) > 0;
+  };
+  if (has_problem()) return false;
+  others.overrides.emplace_back(key, values.at(key));
+  return has_problem();
+}
+
+std::string without_location(std::string problem, const std::string& key) {
+  for (const std::string& part : {std::string{"override: "}, key + ": "}) {
+    if (problem.starts_with(part)) problem.erase(0, part.size());
+  }
+  return problem;
 }
 
 std::int64_t time_unit_of(std::string_view key) {

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
+#include "broker/config/config.h"
 #include "harness/scenario/language/document.h"
 
 namespace squall::scenarios {
@@ -15,6 +17,14 @@ namespace squall::scenarios {
 [[nodiscard]] bool is_topic_creation_setting(std::string_view key);
 // A broker or topic setting that the broker accepts but does not use.
 [[nodiscard]] bool is_ignored_setting(std::string_view key);
+
+// A key that the broker neither uses, rejects nor ignores on purpose.
+[[nodiscard]] bool is_unknown_setting(std::string_view key);
+
+// Whether `problem`, the broker's error or warning about `values`, is located at `key` or disappears without it.
+[[nodiscard]] bool causes_problem(const broker::ConfigValues& values, const std::string& key, const std::string& problem);
+// Removes the broker's location from a problem, and `key` too if it is located there.
+[[nodiscard]] std::string without_location(std::string problem, const std::string& key = "");
 
 // Nanoseconds in the unit that ends the key, such as `.ms`; 0 if it is not a time.
 [[nodiscard]] std::int64_t time_unit_of(std::string_view key);

@@ -33,12 +33,10 @@ std::optional<LanguageError> conflicting_property(const ClusterSpec& own, const 
   }
   const auto parsed = broker::broker_config_from(values);
   if (parsed && parsed->warnings.empty()) return std::nullopt;
-  std::string_view message = parsed ? parsed->warnings.front() : parsed.error();
-  if (message.contains("unknown key")) return std::nullopt;
-  if (constexpr std::string_view prefix = "override: "; message.starts_with(prefix)) message.remove_prefix(prefix.size());
+  const std::string& problem = parsed ? parsed->warnings.front() : parsed.error();
   for (const broker::Property& property : filtered.used) {
-    if (!message.contains(property.key) || values[property.key] != property.value) continue;
-    return LanguageError{path, {static_cast<std::uint32_t>(property.line), 1}, "", std::string{message}};
+    if (values[property.key] != property.value || !causes_problem(values, property.key, problem)) continue;
+    return LanguageError{path, {static_cast<std::uint32_t>(property.line), 1}, "", without_location(problem)};
   }
   return std::nullopt;
 }

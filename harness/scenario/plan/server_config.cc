@@ -6,7 +6,9 @@
 #include <utility>
 
 #include "broker/config/config_keys.h"
+#include "broker/config/security_keys.h"
 #include "broker/config/topic_config.h"
+#include "harness/scenario/language/kafka_settings.h"
 #include "harness/scenario/plan/feasibility.h"
 #include "harness/scenario/plan/node_config.h"
 #include "raft/controller/decision.h"
@@ -14,30 +16,26 @@
 namespace squall::scenarios {
 namespace {
 
-LanguageError config_error(const Scenario& scenario, std::string message) {
-  // A broker ignores a key that it does not know; a scenario that has one is refused.
-  constexpr std::string_view ignored = "unknown key, ignored";
-  if (const std::size_t at = message.find(ignored); at != std::string::npos) message.replace(at, ignored.size(), "no such key");
-  // The place is the scenario's, not that of the values made from it.
-  constexpr std::string_view prefix = "override: ";
-  if (message.starts_with(prefix)) message.erase(0, prefix.size());
-  LanguageError error{scenario.file, {}, "cluster.config", message};
+// A broker only warns about an unknown key, but a scenario must not have one.
+std::string unknown_setting_message(const std::string& key) {
+  if (key == "transaction.version") return "is a feature level, not a broker setting; set `transaction_version` in [cluster]";
+  const std::string nearest =
+      broker::intended_protective_key(key).value_or(std::string{broker::nearest_broker_config_key(key)});
+  return nearest.empty() ? "no such key" : fmt::format("no such key; did you mean '{}'?", nearest);
+}
+
+LanguageError config_error(const Scenario& scenario, const broker::ConfigValues& values, const std::string& problem) {
   const ClusterSpec& cluster = scenario.cluster;
   for (const auto& [table, places] : {std::pair{"cluster.config.", &cluster.config_places},
                                       std::pair{"cluster.broker_config.", &cluster.broker_config_places},
                                       std::pair{"cluster.controller_config.", &cluster.controller_config_places}}) {
     for (const auto& [key, place] : *places) {
-      if (message.find(key) == std::string::npos) continue;
-      error.place = place;
-      error.key = table + key;
-      if (message.starts_with(key + ": ")) error.message.erase(0, key.size() + 2);
-      if (key == "transaction.version" && error.message.starts_with("no such key")) {
-        error.message = "is a feature level, not a broker setting; set `transaction_version` in [cluster]";
-      }
-      return error;
+      if (!causes_problem(values, key, problem)) continue;
+      return {scenario.file, place, table + key,
+              is_unknown_setting(key) ? unknown_setting_message(key) : without_location(problem, key)};
     }
   }
-  return error;
+  return {scenario.file, {}, "cluster.config", without_location(problem)};
 }
 
 // What the broker would refuse about a topic, told where the scenario says it.
@@ -68,9 +66,10 @@ std::optional<LanguageError> topic_error(const Scenario& scenario, const Plan& p
 
 std::expected<broker::BrokerConfig, LanguageError> configure_server(const Scenario& scenario, const Plan& plan,
                                                                     const ServerPlan& server, MetadataMode mode) {
-  auto parsed = broker::broker_config_from(node_values(plan, server, mode));
-  if (!parsed) return std::unexpected(config_error(scenario, parsed.error()));
-  if (!parsed->warnings.empty()) return std::unexpected(config_error(scenario, parsed->warnings.front()));
+  const broker::ConfigValues values = node_values(plan, server, mode);
+  auto parsed = broker::broker_config_from(values);
+  if (!parsed) return std::unexpected(config_error(scenario, values, parsed.error()));
+  if (!parsed->warnings.empty()) return std::unexpected(config_error(scenario, values, parsed->warnings.front()));
   return std::move(parsed->config);
 }
 

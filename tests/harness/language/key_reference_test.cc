@@ -11,8 +11,10 @@
 #include <utility>
 #include <vector>
 
+#include "harness/scenario/language/keys.h"
 #include "harness/scenario/language/parse.h"
 #include "harness/scenario/language/print.h"
+#include "harness/scenario/plan/server_config.h"
 
 namespace squall::scenarios {
 namespace {
@@ -67,7 +69,7 @@ std::string canonical_text(const std::string& text) {
 
 TEST(KeyReference, DescribesExactlyTheKeysThatTheParserReads) {
   std::set<std::string> described;
-  std::set<std::string> parsed{"cluster.properties"};  // read before the other keys
+  std::set<std::string> parsed;
   for (const KeyTable& table : all_key_tables()) {
     const TableExample example = table_example(table.name);
     const std::string family = example.path.substr(0, example.path.find('['));
@@ -79,7 +81,7 @@ TEST(KeyReference, DescribesExactlyTheKeysThatTheParserReads) {
       if (key.table_path == example.path && !is_action) parsed.insert(fmt::format("{}.{}", family, key.key));
     }
   }
-  for (const std::string& path : parsed) EXPECT_TRUE(described.contains(path)) << "add " << path << " to key_reference.cc";
+  for (const std::string& path : parsed) EXPECT_TRUE(described.contains(path)) << path << " has no row";
   for (const std::string& path : described) EXPECT_TRUE(parsed.contains(path)) << "the parser does not read " << path;
 }
 
@@ -156,6 +158,7 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
       {"recovery bounds.events", {"", "{ isr-shrunk = 0 }"}},
       {"impact bounds.allow_findings", {"", "['retry_duplicates', 'hanging_transaction']"}},
       {"impact bounds.forbid_findings", {"", "['offset_rewind']"}},
+      {"minimum activity.waivers", {"", "['some_rule']"}},
   };
   // No valid scenario lacks these, or they are not kept by design. Other tests print them.
   const std::set<std::string_view> elsewhere{
@@ -183,9 +186,39 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
         return parse_scenario(base + after, "x.toml", "x") && some_value_is_printed(base + after, candidates);
       };
       EXPECT_TRUE(is_printed_with("") || is_printed_with(cluster) || is_printed_with(clients) || is_printed_with(secured))
-          << name << ": print it in print.cc, or give this test a valid sample for it";
+          << name << ": give its row a writer, or give this test a valid sample for it";
     }
   }
+}
+
+TEST(KeyReference, RowsThatShareAMemberHaveTheSameDefault) {
+  WorkloadSpec spec;
+  for (const schema::Key& key : schema::keys_of_all_kinds(spec).rows) {
+    if (!std::holds_alternative<Value*>(key.member)) continue;
+    Table printed;
+    key.write(printed);
+    EXPECT_TRUE(printed.empty()) << key.heading.name << ": " << key.name;
+  }
+}
+
+TEST(KeyReference, FaultDefaultsAreWithinTheirRanges) {
+  for (const FaultInfo& fault : all_faults()) {
+    EXPECT_EQ(&fault_info(fault.kind), &fault) << fault.name << " shares its kind with another row";
+    for (const ParameterInfo& parameter : fault.parameters) {
+      if (parameter.kind != ParameterKind::value || parameter.fallback.empty()) continue;
+      EXPECT_GE(fallback_of(parameter).least(), parameter.type.least) << fault.name << "." << parameter.name;
+      EXPECT_LE(fallback_of(parameter).greatest(), parameter.type.most) << fault.name << "." << parameter.name;
+    }
+  }
+}
+
+TEST(SettingErrors, PointAtTheMisspeltKeyAndNotAtTheSuggestedOne) {
+  const auto scenario = parse_scenario("title = 't'\n[cluster.config]\nlog.retention.ms = 5\nlog.retention.mss = 5", "x", "x");
+  ASSERT_TRUE(scenario);
+  const auto configs = configure_servers(*scenario, make_plan(*scenario, 1));
+  ASSERT_FALSE(configs);
+  EXPECT_EQ(configs.error().to_string(),
+            "x:4:21: cluster.config.log.retention.mss: no such key; did you mean 'log.retention.ms'?");
 }
 
 TEST(KeyReference, DescribesEverySelectorOnce) {

@@ -431,8 +431,8 @@ TEST(Language, EveryFaultIsAcceptedWithItsDefaults) {
     for (const ParameterInfo& parameter : fault.parameters) {
       if (!parameter.fallback.empty()) continue;
       parameters += std::string{parameter.name} + " = " +
-                    (parameter.unit == Unit::duration ? "\"1s\""
-                     : parameter.unit == Unit::bytes  ? "\"8MiB\""
+                    (parameter.type.unit == Unit::duration ? "\"1s\""
+                     : parameter.type.unit == Unit::bytes  ? "\"8MiB\""
                                                       : "1");
     }
     const bool of_voters = fault.name.ends_with("_voter");

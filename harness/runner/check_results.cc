@@ -53,6 +53,7 @@ void add_check_counts(const CheckCounts& counts, CheckResult& sum) {
                            &CheckCounts::violations, &CheckCounts::anomalies}) {
     sum.*count += counts.*count;
   }
+  sum.precondition = sum.compared + sum.waived == 0 ? counts.precondition : std::string_view{};
   if (counts.compared > 0) return;
   if (counts.waived > 0) sum.is_wholly_waived = true;
   if (counts.waived_by_faults > 0) sum.is_wholly_waived_by_faults = true;

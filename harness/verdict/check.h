@@ -55,6 +55,9 @@ class Check {
   [[nodiscard]] bool is_waived(std::string_view code, const Subject& subject) const { return skips(code, subject, 0); }
   [[nodiscard]] bool has_waivers() const { return list_->waivers_.has_any(*info_); }
 
+  // `text` is a literal that completes "it needs ...". Reports show it if the check compares nothing.
+  void needs(std::string_view text) const { counts().precondition = text; }
+
   [[nodiscard]] const CheckInfo& info() const { return *info_; }
   [[nodiscard]] CheckList& list() const { return *list_; }
   [[nodiscard]] std::uint64_t compared() const { return counts().compared; }

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -19,6 +20,7 @@ struct CheckCounts {
   std::uint64_t violations = 0;
   std::uint64_t anomalies = 0;  // waived comparisons that failed
   bool is_used = false;
+  std::string_view precondition{};  // explains a check that has neither compared nor waived anything
 };
 
 class CheckList {

@@ -16,6 +16,7 @@ namespace {
 Json check_json(const CheckResult& check) {
   Json json = Json::object(
       {{"name", check.name}, {"compared", check.compared}, {"violations", check.violations}, {"waived", check.waived}});
+  if (!check.precondition.empty()) json.add("needs", check.precondition);
   if (check.waived > 0) json.add({{"anomalies", check.anomalies}, {"kind", check.is_safety ? "safety" : "liveness"}});
   if (check.is_wholly_waived) json.add("wholly_waived_by", check.is_wholly_waived_by_faults ? "fault" : "workload");
   return json;

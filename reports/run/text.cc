@@ -254,6 +254,7 @@ std::string counts_text(const RunResult& result, const ReportOptions& options) {
     for (const CheckResult& check : result.checks) {
       text += fmt::format("    {:<25} {:>9}  {}{}\n", check.name, check.compared,
                           check.waived == 0 ? "" : fmt::format("(and {} waived) ", check.waived), check.property);
+      if (!check.precondition.empty()) text += fmt::format("{:41}Nothing was compared: it needs {}.\n", "", check.precondition);
     }
     text += struck_table(sum_up(result.faults));
     if (!result.real) text += "server events\n";

@@ -43,11 +43,7 @@ std::int64_t topic_number(const Plan& plan, const WorkloadPlan& workload, std::s
 
 // Whether each record may cost a disk request.
 bool is_disk_bound(const Plan& plan, const WorkloadPlan& workload) {
-  const auto changes_that = [](const FaultSpec& fault) {
-    return fault.kind == FaultKind::page_cache || !fault.step.config.empty();
-  };
-  return plan.page_cache || std::ranges::any_of(plan.faults, changes_that) ||
-         plan.topic_value(workload.topic, "flush.messages", "log.flush.interval.messages") ||
+  return plan.page_cache || plan.topic_value(workload.topic, "flush.messages", "log.flush.interval.messages") ||
          plan.topic_value(workload.topic, "flush.ms", "log.flush.interval.ms");
 }
 
@@ -64,7 +60,8 @@ Duration shortest_interval(const Cluster& cluster, const WorkloadPlan& workload)
 }
 
 // The time for which one operation occupies the busiest node, if that node has a replica of everything.
-Duration operation_cost(const Cluster& cluster, const WorkloadPlan& workload, const HardwareCosts& costs) {
+Duration operation_cost(const Cluster& cluster, const WorkloadPlan& workload, const HardwareCosts& costs,
+                        bool may_be_disk_bound) {
   if (workload.kind == WorkloadKind::admin) return steps_per_admin_operation * (costs.disk_sync + costs.cpu_partition);
   if (workload.kind == WorkloadKind::znodes) return costs.disk_sync + 4 * costs.cpu_request;
   const std::int64_t copies = cluster.plan.replication_of(workload.topic) + std::ssize(cluster.plan.workloads);
@@ -79,11 +76,11 @@ Duration operation_cost(const Cluster& cluster, const WorkloadPlan& workload, co
   const std::int64_t records_per_segment = std::max<std::int64_t>(1, std::min(segment_bytes / bytes, records_in_time));
   return copies * (costs.cpu_request + costs.cpu_record + transfer) +
          syncs_per_segment_roll * costs.disk_sync / records_per_segment +
-         (is_disk_bound(cluster.plan, workload) ? 2 * costs.disk_sync : Duration{});
+         (may_be_disk_bound || is_disk_bound(cluster.plan, workload) ? 2 * costs.disk_sync : Duration{});
 }
 
 // Whether the workloads and the servers' own periodic writes need less than half of the busiest node.
-bool is_light(const Cluster& cluster, const HardwareCosts& costs) {
+bool is_light(const Cluster& cluster, const HardwareCosts& costs, bool may_be_disk_bound) {
   constexpr std::int64_t whole = 1'000'000;
   std::int64_t used = 0;
   const auto add = [&](Duration cost, Duration interval) {
@@ -94,8 +91,8 @@ bool is_light(const Cluster& cluster, const HardwareCosts& costs) {
     const std::int64_t writes = workload.kind == WorkloadKind::transactions
                                     ? 3 * std::min<std::int64_t>(workload.transactions.size.greatest(), 100'000) + 4
                                     : 1;
-    if (workload.kind != WorkloadKind::consume)
-      add(writes * operation_cost(cluster, workload, costs), shortest_interval(cluster, workload));
+    if (workload.kind != WorkloadKind::consume && has_started(cluster, workload))
+      add(writes * operation_cost(cluster, workload, costs, may_be_disk_bound), shortest_interval(cluster, workload));
   }
   for (const std::string_view key :
        {"metadata.max.idle.interval.ms", "replica.high.watermark.checkpoint.interval.ms",
@@ -105,24 +102,35 @@ bool is_light(const Cluster& cluster, const HardwareCosts& costs) {
   return used < whole / 2 && partitions_in(cluster) <= partitions_judged_max;
 }
 
-// Whether no failure detector can fire in a healthy cluster.
-bool timeouts_have_room(const Cluster& cluster, const Allowances& bounds, const EnsembleTimers& ensemble) {
+// A timeout that may expire in a healthy cluster. Empty if there is none.
+std::string_view tight_timeout_of(const Cluster& cluster, const Allowances& bounds, const EnsembleTimers& ensemble) {
   if (cluster.plan.ensemble > 0) {
     const bool sessions_fit = ensemble.session_shortest * 2 / 3 > ensemble.tick / 2 + 2 * bounds.response;
-    if (!sessions_fit || ensemble.sync_limit <= ensemble.tick + bounds.response) return false;
+    if (!sessions_fit) return "the ZooKeeper session timeout";
+    if (ensemble.sync_limit <= ensemble.tick + bounds.response) return "syncLimit";
   }
-  if (!cluster.plan.has_brokers()) return true;
-  const auto exceeds = [&](std::string_view key, Duration needed) { return shortest_setting(cluster, key) > needed; };
+  if (!cluster.plan.has_brokers()) return {};
   const Duration fetch_wait = longest_setting(cluster, "replica.fetch.wait.max.ms");
   const Duration heartbeat = longest_setting(cluster, "broker.heartbeat.interval.ms");
-  return exceeds("broker.session.timeout.ms", std::max(heartbeat, bounds.response) + bounds.response) &&
-         exceeds("controller.quorum.fetch.timeout.ms", bounds.response * 3 / 2) &&
-         exceeds("controller.quorum.request.timeout.ms", bounds.response) &&
-         exceeds("replica.socket.timeout.ms", fetch_wait + bounds.response) &&
-         exceeds("connections.max.idle.ms", std::max({fetch_wait, heartbeat, one_second}) + bounds.response);
+  for (const auto& [key, needed] :
+       {std::pair{"broker.session.timeout.ms", std::max(heartbeat, bounds.response) + bounds.response},
+        {"controller.quorum.fetch.timeout.ms", bounds.response * 3 / 2},
+        {"controller.quorum.request.timeout.ms", bounds.response},
+        {"replica.socket.timeout.ms", fetch_wait + bounds.response},
+        {"connections.max.idle.ms", std::max({fetch_wait, heartbeat, one_second}) + bounds.response}}) {
+    if (shortest_setting(cluster, key) <= needed) return key;
+  }
+  return {};
 }
 
 }  // namespace
+
+bool has_reconfigured(const Cluster& cluster) {
+  return std::ranges::any_of(cluster.plan.faults, [&](const FaultSpec& fault) {
+    return !fault.step.config.empty() &&
+           std::ranges::count(cluster.target.fault_statistics().entries(), fault_info(fault.kind).name, &FaultEntry::kind) > 0;
+  });
+}
 
 Duration longest_setting(const Cluster& cluster, std::string_view key) {
   constexpr std::int64_t day_ms = 86'400'000;  // keeps sums far from overflow
@@ -158,7 +166,7 @@ EnsembleTimers ensemble_timers(const Cluster& cluster) {
   return timers;
 }
 
-Allowances allowances_of(const Cluster& cluster, const HardwareCosts& costs) {
+Allowances allowances_of(const Cluster& cluster, const HardwareCosts& costs, bool may_be_disk_bound) {
   const auto setting = [&](std::string_view key) { return longest_setting(cluster, key); };
   const Duration step = costs.disk_sync + costs.round_trip + costs.cpu_request;
   Allowances bounds;
@@ -175,7 +183,8 @@ Allowances allowances_of(const Cluster& cluster, const HardwareCosts& costs) {
                   std::max({bounds.replication, election, setting("broker.heartbeat.interval.ms"), ensemble_wait});
   bounds.aftermath_max = 2 * (bounds.settle + election + setting("broker.session.timeout.ms") + ensemble.init_limit +
                               setting("replica.lag.time.max.ms") + setting("squall.shutdown.grace.ms"));
-  bounds.has_room = is_light(cluster, costs) && timeouts_have_room(cluster, bounds, ensemble);
+  bounds.tight_timeout = tight_timeout_of(cluster, bounds, ensemble);
+  bounds.has_room = is_light(cluster, costs, may_be_disk_bound) && bounds.tight_timeout.empty();
   return bounds;
 }
 

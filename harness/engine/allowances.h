@@ -4,11 +4,18 @@
 #include <string_view>
 
 #include "harness/engine/cluster.h"
+#include "harness/model/quiet_periods.h"
 
 namespace squall::scenarios {
 
-// Uses the servers' current settings.
-[[nodiscard]] Allowances allowances_of(const Cluster& cluster, const HardwareCosts& costs);
+// Uses the servers' current settings, and the workloads that have started.
+[[nodiscard]] Allowances allowances_of(const Cluster& cluster, const HardwareCosts& costs, bool may_be_disk_bound);
+// Also true if it starts before the next sample.
+[[nodiscard]] inline bool has_started(const Cluster& cluster, const WorkloadPlan& workload) {
+  return cluster.now() + std::chrono::milliseconds{100} >= cluster.begun + workload.start;
+}
+// Whether an operator step that changes settings has begun.
+[[nodiscard]] bool has_reconfigured(const Cluster& cluster);
 
 // The highest and the lowest value of a setting in milliseconds, over all brokers and controllers. Zero if there is none.
 [[nodiscard]] Duration longest_setting(const Cluster& cluster, std::string_view key);

@@ -34,11 +34,16 @@ QuietWatch::QuietWatch(Cluster& cluster, QuietPeriods& quiet, std::function<bool
 }
 
 void QuietWatch::follow_settings() {
-  if (configs_ && std::ranges::equal(*configs_, cluster_.servers, {}, {}, &ServerNode::config)) return;
+  const std::pair load{
+      std::ranges::count_if(cluster_.plan.workloads, [this](const WorkloadPlan& one) { return has_started(cluster_, one); }),
+      load_.second || quiet_.had_fault(FaultKind::page_cache) || has_reconfigured(cluster_)};
+  if (std::exchange(load_, load) == load && configs_ &&
+      std::ranges::equal(*configs_, cluster_.servers, {}, {}, &ServerNode::config))
+    return;
   if (!configs_) costs_ = cluster_.target.hardware_costs();
   configs_.emplace();
   for (const ServerNode& server : cluster_.servers) configs_->push_back(server.config);
-  if (costs_ && cluster_.inspector != nullptr) quiet_.set_allowances(allowances_of(cluster_, *costs_));
+  if (costs_ && cluster_.inspector != nullptr) quiet_.set_allowances(allowances_of(cluster_, *costs_, load.second));
 }
 
 // A fault is active at least when it is injected and whenever it has an effect.

@@ -33,6 +33,7 @@ class QuietWatch {
   QuietPeriods& quiet_;
   std::function<bool()> operator_busy_;
   std::optional<HardwareCosts> costs_;
+  std::pair<std::ptrdiff_t, bool> load_;  // the number of started workloads, and whether records may cost disk requests
   std::optional<std::vector<std::shared_ptr<const broker::BrokerConfig>>> configs_;  // from which the allowances were derived
   std::vector<std::uint64_t> effects_;                                               // of each fault, at the last sample
 };

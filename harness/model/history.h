@@ -149,18 +149,10 @@ class PartitionHistory {
   void note_deletion(const Deletion& deletion) {
     if (deletion.below > deletion_.below) deletion_ = deletion;
   }
-  // Likewise, but a replica has missed it, so it is guaranteed only until a broker leads an epoch after `epoch`.
-  void note_deletion_by_leader(const Deletion& deletion, std::int32_t epoch) {
-    leader_deletion_ = deletion;
-    leader_deletion_epoch_ = epoch;
-  }
   // Whether a read that was asked for at `begun` must not show `offset` any more.
   [[nodiscard]] bool deleted(Instant begun, std::int64_t offset) const {
-    const auto covers = [&](const Deletion& one) {
-      return offset < one.below && begun > one.acknowledged &&
-             (one.below <= std::min(floor_, deletion_floor_) || one.sent > excused_until());
-    };
-    return covers(deletion_) || (covers(leader_deletion_) && superseded_at(leader_deletion_epoch_) == end_of_time);
+    return offset < deletion_.below && begun > deletion_.acknowledged &&
+           (deletion_.below <= std::min(floor_, deletion_floor_) || deletion_.sent > excused_until());
   }
 
   // ---- what a fault may have cost ----
@@ -217,8 +209,6 @@ class PartitionHistory {
   std::int64_t highest_log_start_ = 0;
   std::int64_t producers_unknown_below_ = 0;
   Deletion deletion_;
-  Deletion leader_deletion_;
-  std::int32_t leader_deletion_epoch_ = 0;
   std::int64_t floor_ = INT64_MAX;  // the lowest that was ever excused
   std::int64_t deletion_floor_ = INT64_MAX;
   std::vector<WaiverRecord*> losses_;

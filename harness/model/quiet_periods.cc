@@ -56,6 +56,7 @@ void QuietPeriods::extend(Instant now, Instant until, bool delays) {
 }
 
 void QuietPeriods::fault(FaultKind kind, Instant now, Duration lasts) {
+  injected_kinds_.insert(kind);
   const bool until_heal = lasts == Duration{} && !is_instantaneous(kind);
   extend(now, until_heal ? end_of_time : now + lasts, !only_stops_a_process(kind));
   if (limits_speed(kind)) limited_until_ = std::max(limited_until_, until_heal ? end_of_time : now + lasts);
@@ -65,7 +66,11 @@ void QuietPeriods::fault(FaultKind kind, Instant now, Duration lasts) {
 }
 
 void QuietPeriods::fault_target(FaultKind kind, std::uint32_t node) {
-  if (fails_disk_requests(kind)) disk_error_nodes_.insert(node);
+  targets_.emplace(kind, node);
+  if (!fails_disk_requests(kind)) return;
+  disk_errors_ = true;
+  disk_error_nodes_.insert(node);
+  if (fault_info(kind).harm != Harm::stored) io_error_nodes_.insert(node);
 }
 
 void QuietPeriods::disturb(Instant now, bool delays) { extend(now, now, delays); }
@@ -83,7 +88,7 @@ void QuietPeriods::close() {
 }
 
 bool QuietPeriods::in_aftermath(Instant now) const {
-  return !since_ && !closed_ && !data_destroyed_ && allowances_.has_room && now > disturbed_until_;
+  return !since_ && !closed_ && allowances_.has_room && now > disturbed_until_;
 }
 
 Duration QuietPeriods::retransmission_wait() const {

@@ -4,15 +4,16 @@
 // cluster has looked healthy for `Allowances::settle`, and at most until every timeout has expired. A quiet period starts then,
 // and only the next disturbance ends it: whatever goes wrong in it is the cluster's own doing.
 //
-// A fault kind that this file does not know counts as the worst case. A run never has a quiet period if its load is close to
-// the capacity of its hardware, if a timeout is close to a normal response time, after corruption or lost metadata, or if
-// its target does not know its hardware. All times are on the target's clock.
+// A fault kind that this file does not know counts as the worst case. There is no quiet period while the load is close to the
+// capacity of the hardware or a timeout to a normal response time, or on a target that does not know its hardware.
+// All times are on the target's clock.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <optional>
 #include <set>
+#include <string_view>
 #include <utility>
 
 #include "base/time.h"
@@ -28,6 +29,7 @@ struct Allowances {
   Duration replication{};    // one request that also waits for followers, which may be in a long poll or a backoff
   Duration settle{};         // from a healthy look of the cluster until no retry or timer from before is pending
   Duration aftermath_max{};  // from the end of a disturbance until every timeout has expired
+  std::string_view tight_timeout{};  // the setting that leaves no room, if any
 };
 
 class QuietPeriods {
@@ -50,6 +52,12 @@ class QuietPeriods {
   // Whether a fault has made disk requests fail, at any time so far.
   [[nodiscard]] bool had_disk_errors() const { return disk_errors_; }
   [[nodiscard]] bool had_disk_errors(std::uint32_t node) const { return disk_error_nodes_.contains(node); }
+  // Likewise, but without the faults that only damage files.
+  [[nodiscard]] bool had_io_errors(std::uint32_t node) const { return io_error_nodes_.contains(node); }
+  [[nodiscard]] const std::set<FaultKind>& injected_kinds() const { return injected_kinds_; }
+  [[nodiscard]] bool had_fault(FaultKind kind) const { return injected_kinds_.contains(kind); }
+  // Only for the kinds that are injected on a running node.
+  [[nodiscard]] bool had_fault(FaultKind kind, std::uint32_t node) const { return targets_.contains({kind, node}); }
   // Whether a fault has corrupted a disk, or wiped that of a controller or a ZooKeeper server, at any time so far.
   [[nodiscard]] bool had_data_destroyed() const { return data_destroyed_; }
   // Whether a request_error fault has sent this error to this client, at any time so far.
@@ -59,7 +67,10 @@ class QuietPeriods {
   [[nodiscard]] const Allowances& allowances() const { return allowances_; }
 
   // ---- inputs ----
-  void set_allowances(const Allowances& allowances) { allowances_ = allowances; }
+  void set_allowances(const Allowances& allowances) {
+    allowances_ = allowances;
+    if (!allowances.has_room) since_.reset();
+  }
   // `probe` returns whether a disturbance has begun that was not reported yet. Each query about a quiet period calls it.
   void set_probe(std::function<bool()> probe) { probe_ = std::move(probe); }
   // A fault is injected. With `lasts` zero it lasts until the heal, unless its kind is instantaneous.
@@ -91,6 +102,9 @@ class QuietPeriods {
   std::optional<Instant> healthy_since_;
   std::optional<Instant> silent_from_;  // the first fault since the last quiet period that may have dropped packets
   std::set<std::uint32_t> disk_error_nodes_;
+  std::set<std::uint32_t> io_error_nodes_;
+  std::set<FaultKind> injected_kinds_;
+  std::set<std::pair<FaultKind, std::uint32_t>> targets_;
   std::set<std::pair<std::uint32_t, protocol::ErrorCode>> injected_errors_;
   Instant disturbed_until_{};
   Instant delayed_until_{};

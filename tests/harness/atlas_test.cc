@@ -499,7 +499,7 @@ TEST_F(UncleanAtlasTest, AnUncleanElectionIsExcusedUntilTheLeaderOfBeforeKnowsOf
 // What a group is and has committed is demanded for as long as a sound replica has it: then each of these is noticed.
 struct GroupAtlasTest : AtlasTest {
   explicit GroupAtlasTest(const std::string& of_brokers = "") : AtlasTest{"", of_brokers} {
-    histories.place_group("billing", histories.partition_id(offsets_topic, 7));
+    groups.place("billing", histories.partition_id(offsets_topic, 7));
   }
   void given(std::string_view member, std::int32_t generation, const std::vector<PartitionId>& partitions) {
     groups.one_owner.given(histories, "billing", member, generation, partitions, at_second(40), joined);
@@ -558,7 +558,7 @@ TEST_F(GroupAtlasTest, ChecksStartAgainForMembersThatJoinAfterALoss) {
 
 TEST_F(GroupAtlasTest, ChecksStartAgainAfterTheGroupIsDeleted) {
   given("a", 9, {});
-  histories.group_deleted("billing", at_second(3));
+  groups.deleted("billing", at_second(3));
   joined = at_second(4);
   given("a", 1, {});
   EXPECT_TRUE(checks.findings().empty());

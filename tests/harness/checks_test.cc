@@ -317,14 +317,6 @@ TEST_F(ChecksTest, ReadThatReachesIntoAWaiverIsCheckedBelowIt) {
   EXPECT_THAT(broken(), testing::Contains("acknowledged_survive"));
 }
 
-TEST_F(ChecksTest, DeletionThatAReplicaMissedHoldsUntilTheNextLeader) {
-  history().note_deletion_by_leader({5, at(1), at(1)}, 0);
-  EXPECT_TRUE(history().deleted(at(2), 4));
-  EXPECT_FALSE(history().deleted(at(2), 5));
-  history().note_leader(at(3), 1);
-  EXPECT_FALSE(history().deleted(at(4), 4));
-}
-
 TEST_F(ChecksTest, LossMayUndoOnlyAnEarlierDeletion) {
   history().note_deletion({5, at(1), at(1)});
   lose({0}, at(2));

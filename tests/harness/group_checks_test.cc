@@ -8,6 +8,8 @@
 #include <chrono>
 #include <optional>
 
+#include "harness/features/api/history/api_waivers.h"
+
 namespace squall::scenarios {
 namespace {
 
@@ -48,7 +50,8 @@ class GroupChecksTest : public testing::Test {
                                    .generation = generation,
                                    .offset = offset,
                                    .asked = moment(asked),
-                                   .at = moment(asked + 1)});
+                                   .at = moment(asked + 1),
+                                   .joined = moment(asked)});
   }
   // `count` records, acknowledged from offset 0 on.
   void write(std::uint32_t count) {
@@ -243,20 +246,83 @@ TEST_F(GroupChecksTest, ARecordThatNobodyProcessedIsNoticedAtTheEnd) {
   EXPECT_THAT(checks.findings()[0].what, HasSubstr("offset 1 of orders/0"));
 }
 
-TEST_F(GroupChecksTest, DeliveryIsWaivedOnlyWhileALossIsPermitted) {
-  write(10);
-  history.partition(first).excuse(5, end_of_time);
-  groups.delivered.processed(billing, first, 0, 5);
-  groups.delivered.committed(history, billing, first, 8, moment(2));
+struct GroupInsideWaiver : GroupChecksTest {
+  GroupInsideWaiver() {
+    groups.place("billing", stored);
+    write(10);
+  }
+  // Any rule that waives no group check can stand for the loss.
+  void lose(PartitionId partition, std::int64_t from) {
+    history.permit_loss(checks.waivers(), deletion_not_awaited_waiver, partition, {from}, {moment(3), "a loss"}, end_of_time);
+  }
+
+  PartitionId stored = history.partition_id("__consumer_offsets", 7);
+};
+using GroupOutsideWaiver = GroupInsideWaiver;
+
+TEST_F(GroupInsideWaiver, group_state_lost) {
+  commit(3, 1, 2);
+  lose(stored, 0);
+  history.end_loss(stored, moment(4));
+  found(-1, 7);
   EXPECT_THAT(broken(), IsEmpty());
-  history.partition(first).end_excuse(moment(3));
-  history.partition(first).note(5, 0, 5, Slot::acknowledged);
-  groups.delivered.committed(history, billing, first, 8, moment(4));
+  EXPECT_EQ(checks.counts(commits_kept_check).anomalies, 1U);
+}
+
+TEST_F(GroupOutsideWaiver, group_state_lost) {
+  commit(3, 1, 2);
+  lose(stored, 0);
+  history.end_loss(stored, moment(4));
+  commit(4, 5, 6);
+  found(3, 7);
+  EXPECT_THAT(broken(), ElementsAre("commits_kept"));
+}
+
+TEST_F(GroupInsideWaiver, group_deleted) {
+  commit(3, 1, 2);
+  groups.deleted("billing", moment(3));
+  found(-1, 7);
+  EXPECT_THAT(broken(), IsEmpty());
+  EXPECT_EQ(checks.counts(commits_kept_check).anomalies, 1U);
+}
+
+TEST_F(GroupOutsideWaiver, group_deleted) {
+  commit(3, 1, 2);
+  groups.deleted("billing", moment(3));
+  commit(4, 5, 6);
+  found(3, 7);
+  EXPECT_THAT(broken(), ElementsAre("commits_kept"));
+}
+
+TEST_F(GroupInsideWaiver, group_records_lost) {
+  lose(first, 5);
+  groups.delivered.processed(billing, first, 0, 5);
+  groups.delivered.committed(history, billing, first, 8, moment(5));
+  EXPECT_THAT(broken(), IsEmpty());
+  EXPECT_TRUE(groups.delivered.at(moment(5)).is_waived("not_processed", {"orders", 0, {5, 6}}));
+}
+
+TEST_F(GroupOutsideWaiver, group_records_lost) {
+  lose(first, 5);
+  groups.delivered.processed(billing, first, 0, 4);
+  groups.delivered.committed(history, billing, first, 8, moment(5));
+  EXPECT_THAT(broken(), ElementsAre("delivered_at_least_once"));
+}
+
+TEST_F(GroupInsideWaiver, latest_offset_reset) {
+  groups.delivered.reset_to_latest(history, billing, first, 5);
+  groups.delivered.committed(history, billing, first, 5, moment(5));
+  EXPECT_THAT(broken(), IsEmpty());
+}
+
+TEST_F(GroupOutsideWaiver, latest_offset_reset) {
+  groups.delivered.reset_to_latest(history, billing, first, 5);
+  groups.delivered.committed(history, billing, first, 6, moment(5));
   EXPECT_THAT(broken(), ElementsAre("delivered_at_least_once"));
 }
 
 TEST_F(GroupChecksTest, CommitMayReachAResetPositionButNotExceedIt) {
-  groups.commits.position_reset(first, 10);
+  groups.commits.position_reached(first, 10);
   commit(10, 1, 2);
   found(10, 3);
   EXPECT_THAT(broken(), IsEmpty());

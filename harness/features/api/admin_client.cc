@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <map>
-#include <set>
-#include <span>
 #include <utility>
 
 #include "client/admin.h"
@@ -13,9 +11,9 @@
 #include "harness/features/api/conformance/group_round.h"
 #include "harness/features/api/conformance/record_round.h"
 #include "harness/features/api/conformance/topic_requests.h"
+#include "harness/features/api/deletion_watch.h"
 #include "harness/features/api/rare_requests.h"
-#include "harness/features/quorum/history/metadata_durable.h"
-#include "harness/features/quorum/history/metadata_linearizable.h"
+#include "harness/features/api/topic_audit.h"
 #include "harness/features/records/history/history_checks.h"
 #include "harness/features/security/access_client.h"
 #include "harness/targets/node_inspector.h"
@@ -29,11 +27,13 @@ namespace {
 // Makes, changes and deletes topics of its own, named after its workload and node, so that it alone knows what they must be.
 class AdminClient {
  public:
-  AdminClient(Cluster& cluster, ClusterModel& model, const AdminChecks& checks, ImpactMeter& impact, ClientNode& node,
-              runtime::World& world)
+  AdminClient(Cluster& cluster, ClusterModel& model, const AdminChecks& checks, DeletionWatch& deletions, ImpactMeter& impact,
+              ClientNode& node, runtime::World& world)
       : cluster_{cluster},
         model_{model},
         checks_{checks},
+        deletions_{deletions},
+        node_{node},
         world_{world},
         plan_{cluster.plan.workloads[node.workload]},
         random_{world.fork_random("workload")},
@@ -59,7 +59,7 @@ class AdminClient {
       timer_.discard();
     }
     // What is still there must be what was acknowledged.
-    if (may_list_stale_topics()) wait_for_the_news();
+    if (audit_.may_list_stale_topics()) wait_for_the_news();
     for (int attempt = 0; attempt < 20 && !describe(Listing::at_end); ++attempt) pause(std::chrono::milliseconds{250});
     admin_.close();
   }
@@ -77,9 +77,13 @@ class AdminClient {
   [[nodiscard]] std::uint64_t unanswered_forwards() const {
     return cluster_.inspector == nullptr ? 0 : cluster_.inspector->unanswered_forwards();
   }
-  // Whether a second copy of the last request may exist. As in Kafka, a broker forwards a request again if it gets no response,
-  // and the client does not notice.
-  [[nodiscard]] bool may_be_duplicated() const { return admin_.sendings() != 1 || unanswered_forwards() != forwards_before_; }
+  // As in Kafka, a broker forwards a request again if it gets no response, and the client does not notice.
+  [[nodiscard]] AdminResponse observed(const client::Outcome* outcome, Instant sent) const {
+    return {.code = outcome == nullptr ? std::nullopt : std::optional{outcome->code},
+            .may_be_duplicated = admin_.sendings() != 1 || unanswered_forwards() != forwards_before_,
+            .nearly_timed_out = world_.now() - started_ >= plan_.request_timeout * 9 / 10,  // the clocks may drift
+            .sent = sent};
+  }
 
   void do_one(AdminOperation operation) {
     forwards_before_ = unanswered_forwards();
@@ -130,13 +134,6 @@ class AdminClient {
   void succeeded() {
     timer_.finish(true);
     ++model_.tally.operations;
-    const bool nearly_timed_out = world_.now() - started_ >= plan_.request_timeout * 9 / 10;  // the clocks may drift
-    if (nearly_timed_out) unpublished_end_ = std::max(unpublished_end_, cluster_.metadata_written());
-  }
-  // A single KRaft node publishes a committed change before it responds, unless it fails or the request times out first.
-  [[nodiscard]] bool may_list_stale_topics() const {
-    return cluster_.plan.is_cluster() || cluster_.plan.ensemble > 0 || !cluster_.servers.front().serving ||
-           (unpublished_end_ && cluster_.view().metadata_end() < *unpublished_end_);
   }
   void failed() {
     timer_.finish(false);
@@ -148,30 +145,19 @@ class AdminClient {
     make(fmt::format("{}-{}", prefix_, ++made_));
   }
 
-  // Tells what became of a change of a topic. An answer to a request that was sent once is the answer to that one.
-  void tell(const std::string& name, TopicChange change, const client::Result<std::vector<client::Outcome>>& outcomes,
-            Instant begun) {
-    changed_at_[name] = cluster_.now();
-    MetadataLinearizable& check = checks_.linearizable;
-    const auto refusal = change == TopicChange::create ? protocol::ErrorCode::topic_already_exists
-                                                       : protocol::ErrorCode::unknown_topic_or_partition;
-    const bool done = outcomes && outcomes->size() == 1 && outcomes->front().done();
-    const bool refused = outcomes && outcomes->size() == 1 && outcomes->front().code == refusal;
-    const bool indefinite = !outcomes || (outcomes->size() == 1 && is_indefinite_failure(outcomes->front().code));
-    if (may_be_duplicated() || indefinite) {
-      check.unanswered(name, change);
-      unanswered_.emplace(name, change);
-    }
-    if (done) check.done(name, change, cluster_.now());
-    if (refused) check.refused(name, change, begun, cluster_.now());
+  // A retry after a lost response is rejected because the first attempt has taken effect.
+  [[nodiscard]] bool took_effect(const AdminResponse& response, protocol::ErrorCode rejection) const {
+    return response.is_done() || (admin_.sendings() > 1 && response.code == rejection);
   }
 
-  // Whether it was done, by this sending or by one before it. A request that was sent once and is refused was judged by a
-  // controller that was deposed without knowing it: what is true the next listing says.
-  [[nodiscard]] bool took_effect(const client::Result<std::vector<client::Outcome>>& outcomes,
-                                 protocol::ErrorCode refusal) const {
-    if (!outcomes || outcomes->size() != 1) return false;
-    return outcomes->front().done() || (admin_.sendings() > 1 && outcomes->front().code == refusal);
+  [[nodiscard]] AdminResponse send_creation(const std::string& name, std::int32_t partitions, DrawnConfig config) {
+    const std::array topics{client::NewTopic{
+        .name = name, .partitions = partitions, .replication_factor = replication_, .configs = std::move(config)}};
+    const Instant sent = cluster_.now();
+    const auto outcomes = admin_.create_topics(topics, deadline());
+    const AdminResponse response = observed(outcomes && outcomes->size() == 1 ? &outcomes->front() : nullptr, sent);
+    audit_.created(name, partitions, response);
+    return response;
   }
 
   // With a [store], each record soon moves there, so that the deletion of a topic has objects to remove.
@@ -183,28 +169,12 @@ class AdminClient {
   void make(const std::string& name) {
     const auto partitions = static_cast<std::int32_t>(1 + random_.below(4));
     checks_.durable.uncertain(name);
-    const std::array topics{client::NewTopic{
-        .name = name, .partitions = partitions, .replication_factor = replication_, .configs = new_topic_config()}};
-    const Instant begun = cluster_.now();
-    const auto outcomes = admin_.create_topics(topics, deadline());
-    tell(name, TopicChange::create, outcomes, begun);
-    // ZooKeeper mode lists a new partition only once it has a leader, so a listing may precede the rest of this creation.
-    if (cluster_.plan.ensemble > 0 && may_come_late(name, TopicChange::create)) checks_.durable.widening(name, partitions);
-    // A retry after a lost answer finds the topic that the first try made: it is ours either way.
-    if (!took_effect(outcomes, protocol::ErrorCode::topic_already_exists)) {
+    if (!took_effect(send_creation(name, partitions, new_topic_config()), protocol::ErrorCode::topic_already_exists)) {
       unknown_.push_back(name);
       return failed();
     }
-    // A rejection may come from stale metadata, so only a success is an acknowledgement.
-    if (outcomes->front().done() && !may_come_late(name, TopicChange::remove)) checks_.durable.created(name, partitions);
     topics_.push_back({.name = name, .partitions = partitions, .retention = std::nullopt});
     succeeded();
-  }
-
-  // A sending that got no answer may wait somewhere, in the buffers of a dead process or of a broker that forwards it, and be
-  // carried out after a change that was acknowledged since.
-  [[nodiscard]] bool may_come_late(const std::string& name, TopicChange change) const {
-    return unanswered_.contains({name, change});
   }
 
   // Makes a topic that was deleted once more, or tries to make one that is there.
@@ -217,17 +187,13 @@ class AdminClient {
     }
     if (topics_.empty()) return;
     Owned& topic = topics_[random_.below(topics_.size())];
-    const std::array again{client::NewTopic{
-        .name = topic.name, .partitions = topic.partitions, .replication_factor = replication_, .configs = {}}};
-    const Instant begun = cluster_.now();
-    const auto outcomes = admin_.create_topics(again, deadline());
-    tell(topic.name, TopicChange::create, outcomes, begun);
+    const AdminResponse response = send_creation(topic.name, topic.partitions, {});
     // A deletion whose response was lost may have taken effect.
-    if (!outcomes || outcomes->front().done() || is_indefinite_failure(outcomes->front().code)) {
+    if (!response.code || response.is_done() || is_indefinite_failure(*response.code)) {
       topic.retention.reset();
       checks_.durable.config_uncertain(topic.name, "retention.ms");
     }
-    outcomes ? succeeded() : failed();
+    response.code ? succeeded() : failed();
   }
 
   // Deletes a topic that has records and a consumer, and creates it again at once.
@@ -277,21 +243,11 @@ class AdminClient {
     const std::array names{name};
     const Instant begun = cluster_.now();
     const auto outcomes = admin_.delete_topics(names, deadline());
-    tell(name, TopicChange::remove, outcomes, begun);
-    // In ZooKeeper mode, the topic may be stored but not yet announced. A listing without it then proves no deletion.
-    const bool is_deleted = outcomes && outcomes->size() == 1 && outcomes->front().done();
-    if (cluster_.plan.ensemble > 0 && !is_deleted) may_grow_late_.insert(name);
-    if (!took_effect(outcomes, protocol::ErrorCode::unknown_topic_or_partition)) {
-      unknown_.push_back(name);
-      return failed();
-    }
-    if (may_come_late(name, TopicChange::create)) {
-      unknown_.push_back(name);
-    } else {
-      if (outcomes->front().done()) checks_.durable.deleted(name);
-      gone_.push_back(name);
-    }
-    succeeded();
+    const AdminResponse response = observed(outcomes && outcomes->size() == 1 ? &outcomes->front() : nullptr, begun);
+    audit_.deleted(name, response);
+    const bool is_gone = took_effect(response, protocol::ErrorCode::unknown_topic_or_partition);
+    (is_gone ? gone_ : unknown_).push_back(name);
+    is_gone ? succeeded() : failed();
   }
 
   void grow() {
@@ -300,17 +256,9 @@ class AdminClient {
     const std::int32_t total = topic.partitions + 1;
     checks_.durable.uncertain(topic.name);
     const auto outcome = admin_.create_partitions(topic.name, total, deadline());
-    changed_at_[topic.name] = cluster_.now();
-    // A late request may apply to a later topic of the same name.
-    if (!outcome || is_indefinite_failure(outcome->code) || may_be_duplicated()) {
-      checks_.durable.widening(topic.name, total);
-    }
-    if (!outcome || !outcome->done()) {
-      may_grow_late_.insert(topic.name);
-      return failed();  // the next listing says how many there are
-    }
+    audit_.grown(topic.name, total, observed(outcome ? &*outcome : nullptr, {}));
+    if (!outcome || !outcome->done()) return failed();  // the next listing says how many there are
     topic.partitions = total;
-    if (!may_come_late(topic.name, TopicChange::remove)) checks_.durable.created(topic.name, total);
     succeeded();
   }
 
@@ -338,13 +286,9 @@ class AdminClient {
     checks_.durable.config_uncertain(topic.name, "retention.ms");
     const std::array changes{client::ConfigChange{"retention.ms", client::AlterOperation::set, value}};
     const auto outcome = admin_.alter_configs(client::ConfigResource::topic, topic.name, changes, deadline());
-    const bool done = outcome && outcome->done();
-    if (!done || may_be_duplicated()) may_alter_late_.insert(topic.name);
-    if (!done) return failed();
-    if (!may_alter_late_.contains(topic.name)) {
-      topic.retention = value;
-      checks_.durable.configured(topic.name, "retention.ms", value);
-    }
+    audit_.configured(topic.name, "retention.ms", value, observed(outcome ? &*outcome : nullptr, {}));
+    if (!outcome || !outcome->done()) return failed();
+    topic.retention = value;
     succeeded();
   }
 
@@ -358,40 +302,6 @@ class AdminClient {
     return candidates[random_.below(candidates.size())];
   }
 
-  [[nodiscard]] bool has_removed_replica_before(const PartitionHistory& history, std::span<const NodeId> assigned,
-                                                Offset start) const {
-    return std::ranges::any_of(cluster_.servers, [&](const ServerNode& server) {
-      const ServerInspector* process = cluster_.inspect(server);
-      if (process == nullptr || std::ranges::count(assigned, server.plan->id) > 0) return false;
-      const auto known = process->partition(history.topic(), history.partition());
-      if (!known || std::ranges::count(known->replicas, server.plan->id) == 0) return false;
-      return std::ranges::any_of(process->replicas(), [&](const ReplicaStatus& replica) {
-        return replica.topic == history.topic() && replica.partition == history.partition() && replica.log_start < start;
-      });
-    });
-  }
-
-  // As in Kafka, DeleteRecords does not wait for a fenced replica, which may later serve the deleted records.
-  // Nor does it wait for a broker that has not yet learned that its replica was reassigned.
-  [[nodiscard]] bool has_replica_before(const PartitionHistory& history, Offset start) const {
-    const auto partition = cluster_.view().partition(history.topic(), history.partition());
-    if (partition && has_removed_replica_before(history, partition->replicas, start)) return true;
-    if (partition && partition->replicas.size() == 1) return false;
-    if (cluster_.inspector == nullptr) {
-      return !partition || partition->in_sync.size() < partition->replicas.size() ||
-             std::ranges::any_of(
-                 cluster_.servers, [](const ServerNode& one) { return one.is_current_broker() && !one.serving; });
-    }
-    return !partition || std::ranges::any_of(cluster_.servers, [&](const ServerNode& server) {
-      if (std::ranges::count(partition->replicas, server.plan->id) == 0) return false;
-      const ServerInspector* process = cluster_.inspect(server);
-      return process == nullptr || std::ranges::none_of(process->replicas(), [&](const ReplicaStatus& replica) {
-               return replica.topic == history.topic() && replica.partition == history.partition() &&
-                      replica.log_start >= start;
-             });
-    });
-  }
-
   void delete_records() {
     const auto chosen = declared_partition();
     if (!chosen) return;
@@ -401,27 +311,11 @@ class AdminClient {
     const std::int64_t before =
         low + 1 + static_cast<std::int64_t>(random_.below(static_cast<std::uint64_t>(history.end() - low)));
     history.allow_deletion_below(before);
-    const client::TopicPartition partition{history.topic(), PartitionIndex{history.partition()}};
-    const Instant sent = cluster_.now();
-    const auto led = cluster_.view().partition(history.topic(), history.partition());
-    // Whether only the leader of this epoch serves clients. A broker that is two epochs behind may yet lead the one between.
-    const bool has_one_source =
-        led && led->leader != no_node && !cluster_.plan.may_read_from_followers() &&
-        !cluster_.view().has_deposed_leader(history.topic(), history.partition()) &&
-        !cluster_.view().has_replica_before(history.topic(), history.partition(), led->leader_epoch - 1);
-    const auto start = admin_.delete_records(partition, Offset{before}, deadline());
-    if (start) {
-      // A higher low watermark comes from another deletion, which may not be durable yet.
-      const std::int64_t below = std::min(start->value(), before);
-      if (model_.quiet.covers(sent) || !has_replica_before(history, *start)) {
-        history.note_deletion({below, sent, cluster_.now()});
-      } else if (has_one_source && cluster_.inspector != nullptr) {
-        history.note_deletion_by_leader({below, sent, cluster_.now()}, led->leader_epoch.value());
-      }
-      succeeded();
-    } else {
-      failed();
-    }
+    deletions_.sent(node_.node, *chosen);
+    const auto start = admin_.delete_records(named(*chosen), Offset{before}, deadline());
+    // A higher low watermark comes from another deletion, which may not be durable yet.
+    start ? deletions_.acknowledged(node_.node, std::min(start->value(), before)) : deletions_.failed(node_.node);
+    start ? succeeded() : failed();
   }
 
   [[nodiscard]] client::TopicPartition named(PartitionId id) const {
@@ -509,69 +403,25 @@ class AdminClient {
     }
   }
 
-  // Whether every broker has replayed all the metadata that the active controller has written.
-  [[nodiscard]] bool are_brokers_current() const {
-    if (!cluster_.plan.is_cluster() || cluster_.znodes_decide || !model_.quiet.since()) return false;
-    const std::optional<Offset> end = cluster_.metadata_written();
-    return end && cluster_.brokers_have_heard(*end);
-  }
-
-  // Brokers serve metadata from their own images. So during the run, a listing must show a change only if no fault is active,
-  // and if the brokers were current at `sent` or the change has had time to reach them.
-  void compare_propagated(const std::vector<client::TopicInfo>& listed, Instant sent, bool were_current) {
-    const Instant changed_by = were_current ? sent : sent - model_.quiet.allowances().settle;
-    if (cluster_.plan.migration || !model_.quiet.covers(changed_by)) return;
-    for (const auto& [name, at] : changed_at_) {
-      const bool may_change =
-          may_come_late(name, TopicChange::create) || may_come_late(name, TopicChange::remove) || may_grow_late_.contains(name);
-      if (at > changed_by || may_change) continue;
-      const auto found = std::ranges::find(listed, name, &client::TopicInfo::name);
-      std::optional<std::int32_t> partitions;
-      if (found != listed.end()) partitions = static_cast<std::int32_t>(found->partitions.size());
-      checks_.durable.listed_during_run(name, partitions, cluster_.now());
-    }
-  }
-
-  // Compares what the cluster lists with what was acknowledged. False if it did not answer.
+  // Returns false if a response is missing.
   [[nodiscard]] bool describe(Listing listing) {
-    const Instant sent = cluster_.now();
-    const bool may_be_stale = may_list_stale_topics();
-    const bool were_current = are_brokers_current();
+    audit_.listing_sent();
     const auto listed = admin_.list_topics(deadline());
-    if (!listed) {
-      failed();
-      return false;
-    }
-    if ((may_be_stale || may_list_stale_topics()) && (cluster_.sending || listing == Listing::during_run)) {
-      compare_propagated(*listed, sent, were_current);
-      succeeded();
-      return true;
-    }
-    const auto compare = [&](const std::string& name) -> std::optional<std::int32_t> {
-      const auto found = std::ranges::find(*listed, name, &client::TopicInfo::name);
-      std::optional<std::int32_t> partitions;
-      if (found != listed->end()) partitions = static_cast<std::int32_t>(found->partitions.size());
-      checks_.durable.listed(name, partitions, cluster_.now());
-      // What got no answer may come after this listing, too: a link that was cut for long sends again seconds after the heal.
-      if (may_come_late(name, partitions ? TopicChange::remove : TopicChange::create) || may_grow_late_.contains(name)) {
-        checks_.durable.uncertain(name);
-      }
-      return partitions;
-    };
-    for (Owned& topic : topics_) topic.partitions = compare(topic.name).value_or(topic.partitions);
-    for (const std::string& name : gone_) static_cast<void>(compare(name));
+    listed ? succeeded() : failed();
+    if (!listed) return false;
+    std::map<std::string, std::int32_t> partitions;
+    for (const client::TopicInfo& topic : *listed) partitions[topic.name] = static_cast<std::int32_t>(topic.partitions.size());
+    if (!audit_.listed(partitions, !cluster_.sending && listing == Listing::at_end)) return true;
     for (const std::string& name : std::exchange(unknown_, {})) {
-      if (const auto partitions = compare(name)) {
-        topics_.push_back({.name = name, .partitions = *partitions, .retention = std::nullopt});
-      } else {
-        gone_.push_back(name);
-      }
+      partitions.contains(name) ? topics_.push_back({.name = name, .retention = std::nullopt}) : gone_.push_back(name);
     }
-    succeeded();
-    return compare_configs();
+    for (Owned& topic : topics_) {
+      if (partitions.contains(topic.name)) topic.partitions = partitions[topic.name];
+    }
+    return describe_configs();
   }
 
-  [[nodiscard]] bool compare_configs() {
+  [[nodiscard]] bool describe_configs() {
     for (const Owned& topic : topics_) {
       if (!topic.retention) continue;
       const auto entries = admin_.describe_configs(client::ConfigResource::topic, topic.name, deadline());
@@ -586,23 +436,21 @@ class AdminClient {
   Cluster& cluster_;
   ClusterModel& model_;
   AdminChecks checks_;
+  DeletionWatch& deletions_;
+  const ClientNode& node_;
+  TopicAudit audit_{cluster_, model_.quiet, checks_.durable, checks_.linearizable, node_.name};
   runtime::World& world_;
   const WorkloadPlan& plan_;
   Random random_;
   std::string prefix_;
   std::int16_t replication_;  // of its own topics
   std::vector<Owned> topics_;
-  std::set<std::string> may_grow_late_;
-  std::set<std::string> may_alter_late_;       // by name, because a request may outlive its topic
-  std::map<std::string, Instant> changed_at_;  // when the last request to create, delete or grow a topic ended
   std::vector<std::string> gone_;
   std::vector<std::string> unknown_;
-  std::set<std::pair<std::string, TopicChange>> unanswered_;
   std::uint64_t made_ = 0;
-  std::uint64_t forwards_before_ = 0;      // `unanswered_forwards` when the current operation started
-  std::int32_t width_ = 0;                 // partitions of the declared topic, once it was widened
-  Instant started_{};                      // of the current operation
-  std::optional<Offset> unpublished_end_;  // the metadata log's end after the last success that nearly timed out
+  std::uint64_t forwards_before_ = 0;  // `unanswered_forwards` when the current operation started
+  std::int32_t width_ = 0;             // partitions of the declared topic, once it was widened
+  Instant started_{};                  // of the current operation
   client::Admin admin_;
   std::optional<conformance::ApiClient> conformance_;
   conformance::UnusedTopics unused_;
@@ -614,9 +462,9 @@ class AdminClient {
 
 }  // namespace
 
-void run_admin(Cluster& cluster, ClusterModel& model, const AdminChecks& checks, ImpactMeter& impact, ClientNode& node,
-               runtime::World& world) {
-  AdminClient{cluster, model, checks, impact, node, world}.run();
+void run_admin(Cluster& cluster, ClusterModel& model, const AdminChecks& checks, DeletionWatch& deletions, ImpactMeter& impact,
+               ClientNode& node, runtime::World& world) {
+  AdminClient{cluster, model, checks, deletions, impact, node, world}.run();
 }
 
 }  // namespace squall::scenarios

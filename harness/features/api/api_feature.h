@@ -3,19 +3,16 @@
 
 #include <memory>
 
-#include "runtime/world.h"
+#include "harness/features/api/deletion_watch.h"
+#include "harness/features/api/service/damage_waivers.h"
 
 namespace squall::scenarios {
 
-class CheckList;
 class ClusterRun;
 class HistoryChecks;
 class ImpactMeter;
 class MetadataDurable;
 class MetadataLinearizable;
-struct ClientNode;
-struct Cluster;
-struct ClusterModel;
 
 // The checks to which an admin client reports.
 struct AdminChecks {
@@ -25,8 +22,8 @@ struct AdminChecks {
   MetadataLinearizable& linearizable;
 };
 
-void run_admin(Cluster& cluster, ClusterModel& model, const AdminChecks& checks, ImpactMeter& impact, ClientNode& node,
-               runtime::World& world);
+void run_admin(Cluster& cluster, ClusterModel& model, const AdminChecks& checks, DeletionWatch& deletions, ImpactMeter& impact,
+               ClientNode& node, runtime::World& world);
 
 class ApiFeature {
  public:
@@ -35,6 +32,11 @@ class ApiFeature {
 
  private:
   struct Watches;
+  void sample(ClusterRun& run);
+
+  DamageWaivers damage_;
+  DeletionWatch deletions_;
+  bool had_room_ = true;
   std::unique_ptr<Watches> watches_;  // from the start of the workloads to the stop of the cluster
 };
 

@@ -184,17 +184,15 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
           });
     };
     if (partition_.log().log_start_offset().value() < end) audit_->log_ends_at(end, has_record_from);
-    const PartitionHistory* const history = model_.history.find(offsets_topic, partition_.name().partition.value());
-    if (history == nullptr) return;
-    // A broker with stale metadata may load in an old epoch, and need not have what later leaders acknowledged.
-    std::int64_t acknowledged = 0;
+    // The atlas does not follow the partitions that only test requests use.
+    if (model_.history.find(offsets_topic, partition_.name().partition.value()) == nullptr) return;
     for (const auto& [epoch, last] : process_.shared.acknowledged[partition_.key()]) {
-      if (epoch < partition_.leader_epoch() && last.at > history->excused_until())
-        acknowledged = std::max(acknowledged, last.offset);
+      // A broker with stale metadata may load in an old epoch, and need not have what later leaders acknowledged.
+      if (epoch >= partition_.leader_epoch()) break;
+      expect(checks_.matches_log.during(last.at), last.offset <= end, "acknowledged_lost",
+             "the coordinator loads a log that ends at offset {}, but records up to offset {} were acknowledged", end,
+             last.offset);
     }
-    expect(checks_.matches_log, acknowledged <= end, "acknowledged_lost",
-           "the coordinator loads a log that ends at offset {}, but records up to offset {} were acknowledged", end,
-           acknowledged);
   }
 
   void check_rejection(protocol::ErrorCode error) {
@@ -236,7 +234,7 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
     process_.shared.transactions.offsets_expired(group);
   }
 
-  void group_deleted(const std::string& group) override { model_.history.group_deleted(group, cluster_.now()); }
+  void group_deleted(const std::string& group) override { process_.shared.groups.deleted(group, cluster_.now()); }
 
   void classic_member_evicted(const std::string& group, const std::string& client_id) override {
     process_.shared.groups.released.evicted(group, client_id);

@@ -11,11 +11,11 @@
 #include "harness/engine/client_settings.h"
 #include "harness/engine/client_versions.h"
 #include "harness/features/groups/groups_feature.h"
-#include "harness/features/groups/member_events.h"
 #include "harness/features/groups/member_misbehaviour.h"
 #include "harness/features/groups/stray_requests.h"
 #include "harness/features/records/reader.h"
 #include "harness/verdict/impact/meter.h"
+#include "runtime/events.h"
 
 namespace squall::scenarios {
 namespace {
@@ -24,6 +24,42 @@ constexpr Duration member_polls_for = std::chrono::milliseconds{500};
 constexpr Duration rest_after_error = std::chrono::milliseconds{100};
 constexpr Duration slow_work = std::chrono::milliseconds{50};  // for the records of one poll
 constexpr int poison_deaths = 3;                               // then somebody looks into it, and the record is skipped
+
+// "orders/0,orders/1"
+std::string event_partition_list(std::span<const client::TopicPartition> partitions) {
+  std::string list;
+  for (const client::TopicPartition& one : partitions) {
+    list += fmt::format("{}{}/{}", list.empty() ? "" : ",", one.topic, one.partition.value());
+  }
+  return list;
+}
+
+void emit_assigned(runtime::World& world, std::string_view group, std::int32_t generation,
+                   std::span<const client::TopicPartition> partitions) {
+  if (partitions.empty()) return;
+  const std::string list = event_partition_list(partitions);
+  world.emit(runtime::EventName::partitions_assigned,
+             {{"group", group}, {"generation", std::int64_t{generation}}, {"partitions", std::string_view{list}}});
+}
+
+void emit_revoked(runtime::World& world, std::string_view group, std::span<const client::TopicPartition> partitions,
+                  bool lost) {
+  if (partitions.empty()) return;
+  const std::string list = event_partition_list(partitions);
+  world.emit(runtime::EventName::partitions_revoked,
+             {{"group", group}, {"partitions", std::string_view{list}}, {"lost", std::int64_t{lost ? 1 : 0}}});
+}
+
+void emit_committed(runtime::World& world, std::string_view group, std::int32_t generation,
+                    std::span<const client::GroupOffset> offsets) {
+  for (const client::GroupOffset& one : offsets) {
+    world.emit(runtime::EventName::offset_committed, {{"group", group},
+                                                      {"generation", std::int64_t{generation}},
+                                                      {"topic", std::string_view{one.partition.topic}},
+                                                      {"partition", std::int64_t{one.partition.partition.value()}},
+                                                      {"offset", one.offset.value()}});
+  }
+}
 
 class GroupClient final : public client::RebalanceListener {
  public:
@@ -99,13 +135,12 @@ class GroupClient final : public client::RebalanceListener {
                                            .offset = found.offset == no_offset ? -1 : found.offset.value(),
                                            .asked = simulated(asked),
                                            .at = cluster_.now(),
-                                           .joined = joined_});
+                                           .joined = group_.protocol == "consumer" ? cluster_.now() : joined_});
   }
 
   void on_committing(const client::Membership& as, std::span<const client::GroupOffset> offsets) override {
     for (const client::GroupOffset& one : offsets) {
       checks_.commits.sent(told(as, one));
-      if (!plan_.from_earliest) continue;  // who begins at the end again after a crash has left something out
       checks_.delivered.committed(model_.history, group_.name, id(one.partition), one.offset.value(), cluster_.now());
     }
   }
@@ -125,8 +160,7 @@ class GroupClient final : public client::RebalanceListener {
   bool before_request(const client::GroupRequest& request) override {
     using Kind = client::GroupRequest::Kind;
     if (request.kind == Kind::find_coordinator) return true;
-    if ((request.kind == Kind::join && request.as.member_id.empty()) ||
-        (request.kind == Kind::consumer_heartbeat && request.as.generation == 0)) {
+    if (request.kind == Kind::join || (request.kind == Kind::consumer_heartbeat && request.as.generation == 0)) {
       joined_ = cluster_.now();
     }
     if (request.kind == Kind::sync && !request.members.empty()) misbehaviour_.stall(group_.assign_time);
@@ -349,6 +383,12 @@ class GroupClient final : public client::RebalanceListener {
   [[nodiscard]] bool work(std::span<const client::ConsumedRecord> records) {
     if (records.empty()) return true;
     reader_->observe(records);
+    for (std::size_t at = 0; at < records.size(); ++at) {
+      if (at + 1 < records.size() && records[at + 1].partition == records[at].partition) continue;
+      const PartitionId partition = id(*records[at].partition);
+      checks_.commits.position_reached(
+          partition, std::max(records[at].record.offset.value() + 1, model_.history.partition(partition).end()));
+    }
     const auto deadly = std::ranges::find_if(records, [this](const client::ConsumedRecord& one) { return kills(one); });
     reader_->set_busy(true);
     process(records.first(static_cast<std::size_t>(deadly - records.begin())));
@@ -412,7 +452,8 @@ class GroupClient final : public client::RebalanceListener {
   void position_found(const client::TopicPartition& partition, Offset found) {
     if (!reader_) return;  // the member is exiting
     if (rewinding_.erase(partition) > 0) return reader_->moved(partition);
-    checks_.commits.position_reset(id(partition), found.value());
+    checks_.commits.position_reached(id(partition), found.value());
+    if (!plan_.from_earliest) checks_.delivered.reset_to_latest(model_.history, group_.name, id(partition), found.value());
     checks_.delivered.begins(group_.name, id(partition), found.value());
     // Only what a broker really deleted is waived, whatever offset the lookup returned.
     PartitionHistory& history = model_.history.partition(id(partition));
@@ -447,7 +488,7 @@ class GroupClient final : public client::RebalanceListener {
   Commit old_commit_;      // the last one under an earlier membership
   std::string name_;       // of the member: as long as it is one, or for ever if it is static
   std::string member_id_;  // as the coordinator knows it
-  Instant joined_{};       // when it last asked to join as a new member
+  Instant joined_{};       // when it last sent a JoinGroup, or a ConsumerGroupHeartbeat that joins
   std::uint32_t stays_ = 0;
   std::optional<Instant> stopped_since_;
   std::set<client::TopicPartition> rewinding_;

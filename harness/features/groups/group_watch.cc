@@ -8,6 +8,7 @@
 #include "broker/config/config_keys.h"
 #include "client/group_consumer.h"
 #include "harness/engine/client_versions.h"
+#include "harness/features/groups/history/groups_waivers.h"
 #include "protocol/messages/api_key.h"
 #include "raft/metadata/metadata_image.h"
 
@@ -94,15 +95,10 @@ void GroupWatch::start() {
 }
 
 std::size_t GroupWatch::partitions_of(const Group& group) const {
-  const std::vector<std::size_t> clients = clients_of(group);
   const auto image = cluster_.newest_image();
   std::size_t count = 0;
   for (const TopicPlan* topic : group.topics) {
-    const auto reads_it = [&](std::size_t at) {
-      const ClientNode& client = *cluster_.clients[at];
-      return !client.finished && cluster_.plan.workloads[client.workload].uses(topic->name);
-    };
-    if (std::ranges::none_of(clients, reads_it)) continue;
+    if (!has_reader(group, topic->name)) continue;
     const auto now = image == nullptr ? nullptr : image->find(topic->name);
     count += now == nullptr ? static_cast<std::size_t>(topic->partitions) : now->partitions.size();
   }
@@ -196,9 +192,9 @@ void GroupWatch::healed() {
   const bool widened = std::ranges::any_of(cluster_.plan.workloads, [](const WorkloadPlan& one) {
     return std::ranges::find(one.operations, AdminOperation::widen_topic) != one.operations.end();
   });
-  const bool power_fails = std::ranges::any_of(cluster_.plan.faults, [](const FaultSpec& one) {
-    return one.kind == FaultKind::power_cut || one.kind == FaultKind::wipe || one.kind == FaultKind::replace_voter;
-  });
+  const QuietPeriods& faults = model_.quiet;
+  const bool power_fails =
+      faults.had_fault(FaultKind::power_cut) || faults.had_fault(FaultKind::wipe) || faults.had_fault(FaultKind::replace_voter);
   Duration bound{};
   for (const WorkloadPlan& workload : cluster_.plan.workloads) {
     if (!workload.group) continue;
@@ -263,33 +259,53 @@ void GroupWatch::waited_for_repairs(Duration time) {
 }
 
 bool GroupWatch::settled() const {
-  return std::ranges::none_of(groups_, [this](const Group& group) { return unrest(group).has_value(); });
+  return std::ranges::all_of(groups_, [this](const Group& group) {
+    waive_liveness(group);
+    return !unrest(group) || checks_.settle.is_waived("not_stable", {.group = group.measures.name});
+  });
 }
 
 void GroupWatch::judge_rest() {
   for (const Group& group : groups_) {
+    waive_liveness(group);
     const auto why = unrest(group);
     checks_.settle.expect(!why, "not_stable", {.group = group.measures.name}, "group \"{}\" is not stable after the heal: {}",
                           group.measures.name, why.value_or(""));
   }
 }
 
-bool GroupWatch::processes_all(const Group& group, const Waiting& one) const {
-  bool to_the_end = false;
-  for (const WorkloadPlan& workload : cluster_.plan.workloads) {
-    if (!workload.group || workload.group->name != group.measures.name) continue;
-    if (!workload.uses(checks_.history.partition(one.id).topic())) continue;
-    if (!workload.from_earliest) return false;
-    to_the_end |= !workload.stop;
+bool GroupWatch::has_reader(const Group& group, const std::string& topic) const {
+  return std::ranges::any_of(clients_of(group), [&](std::size_t at) {
+    const ClientNode& client = *cluster_.clients[at];
+    return !client.finished && cluster_.plan.workloads[client.workload].uses(topic);
+  });
+}
+
+// A failing partition also fails the polls for a member's other partitions.
+void GroupWatch::waive_liveness(const Group& group) const {
+  const std::string& name = group.measures.name;
+  WaiverLedger& ledger = checks_.list.waivers();
+  for (const PartitionId id : model_.atlas.lost_partitions()) {
+    const PartitionHistory& lost = checks_.history.partition(id);
+    const bool stores_group = lost.topic() == offsets_topic && lost.partition() == cluster_.plan.offsets_partition_of(name);
+    if (!stores_group && std::ranges::count(group.partitions, id, &Waiting::id) == 0) continue;
+    ledger.open(stores_group ? group_coordinator_offline_waiver : group_input_offline_waiver, {.group = name},
+                {cluster_.now(), lost.name() + " was damaged beyond repair"});
   }
-  return to_the_end;
+  for (const TopicPlan* topic : group.topics) {
+    if (!has_reader(group, topic->name))
+      ledger.open(members_stopped_waiver, {.topic = topic->name, .group = name},
+                  {cluster_.now(), "its last member has stopped"});
+  }
 }
 
 bool GroupWatch::is_drained(const Group& group) const {
+  waive_liveness(group);
   return std::ranges::all_of(group.partitions, [&](const Waiting& one) {
     const PartitionHistory& partition = checks_.history.partition(one.id);
     const std::int64_t frontier = checks_.delivered.frontier(group.measures.name, one.id);
-    return !processes_all(group, one) || frontier >= partition.end() || partition.excused(cluster_.now(), frontier);
+    const Subject next = group_subject(partition, group.measures.name, {frontier, frontier + 1});
+    return frontier >= partition.end() || checks_.delivered.is_waived("not_processed", next);
   });
 }
 
@@ -297,7 +313,9 @@ bool GroupWatch::drained() {
   bool all = true;
   for (Group& group : groups_) {
     const bool done = is_drained(group);
-    if (done && !group.measures.drain) group.measures.drain = cluster_.now() - ended_at_;
+    // A group that may be blocked has no drain time.
+    if (done && !group.measures.drain && !checks_.delivered.is_waived("not_processed", {.group = group.measures.name}))
+      group.measures.drain = cluster_.now() - ended_at_;
     all = all && done;
   }
   return all;
@@ -306,7 +324,6 @@ bool GroupWatch::drained() {
 void GroupWatch::judge_end() {
   for (const Group& group : groups_) {
     for (const Waiting& one : group.partitions) {
-      if (!processes_all(group, one)) continue;
       checks_.delivered.ended(checks_.history, group.measures.name, one.id, cluster_.now());
     }
   }

@@ -12,12 +12,14 @@
 #include "harness/features/groups/group_measures.h"
 #include "harness/features/groups/history/group_checks.h"
 #include "harness/features/groups/settle_deadline.h"
+#include "harness/model/cluster_model.h"
 
 namespace squall::scenarios {
 
 class GroupWatch {
  public:
-  GroupWatch(const Cluster& cluster, GroupChecks& checks) : cluster_{cluster}, checks_{checks} {}
+  GroupWatch(const Cluster& cluster, const ClusterModel& model, GroupChecks& checks)
+      : cluster_{cluster}, model_{model}, checks_{checks} {}
 
   [[nodiscard]] bool has_groups() const;
   // The topics are there, the workloads begin.
@@ -62,8 +64,8 @@ class GroupWatch {
     std::int32_t generation = -1;
   };
 
-  // Those that read the topic of `one` began at its beginning, and some of them stay.
-  [[nodiscard]] bool processes_all(const Group& group, const Waiting& one) const;
+  [[nodiscard]] bool has_reader(const Group& group, const std::string& topic) const;
+  void waive_liveness(const Group& group) const;
   [[nodiscard]] std::vector<std::size_t> clients_of(const Group& group) const;
   // Of the topics that it has members for, as they are now: they may have been widened.
   [[nodiscard]] std::size_t partitions_of(const Group& group) const;
@@ -78,6 +80,7 @@ class GroupWatch {
   [[nodiscard]] bool is_drained(const Group& group) const;
 
   const Cluster& cluster_;
+  const ClusterModel& model_;
   GroupChecks& checks_;
   std::vector<Group> groups_;
   std::optional<Instant> last_;

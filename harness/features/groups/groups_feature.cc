@@ -33,7 +33,7 @@ GroupsFeature::GroupsFeature(ClusterRun& run, ImpactMeter& impact, HistoryChecks
     : run_{run},
       checks_{run.checks, run.model.history},
       members_{checks_, records, impact},
-      watch_{run.cluster, checks_},
+      watch_{run.cluster, run.model, checks_},
       coordinators_{run.cluster, run.model, checks_, transactions} {
   run.observe_groups = [this](NodeIndex node) { return coordinators_.process_started(node); };
   Hooks& hooks = run.hooks;
@@ -59,12 +59,12 @@ void GroupsFeature::track() {
   for (const WorkloadPlan& workload : plan.workloads) {
     if (!workload.group) continue;
     const std::string& name = workload.group->name;
-    run_.model.history.place_group(name, run_.model.track(offsets_topic, plan.offsets_partition_of(name)));
+    checks_.place(name, run_.model.track(offsets_topic, plan.offsets_partition_of(name)));
   }
 }
 
 void GroupsFeature::stabilise() {
-  if (!watch_.has_groups() || !run_.model.atlas.lost_partitions().empty()) return;
+  if (!watch_.has_groups()) return;
   for (int restarts = -1; restarts != watch_.deadline_restarts();) {
     restarts = watch_.deadline_restarts();
     run_.driver.run_until("groups stabilise", watch_.settle_by(), [this] { return watch_.settled(); });
@@ -73,11 +73,13 @@ void GroupsFeature::stabilise() {
 }
 
 void GroupsFeature::drain() {
-  if (!watch_.has_groups() || !run_.model.atlas.lost_partitions().empty()) return;
+  if (!watch_.has_groups()) return;
   watch_.ended();
   // A partition with permitted loss counts as drained at once, but a run should not end before it has read any record.
   const Tally& tally = run_.model.tally;
-  const auto has_read = [&] { return tally.records_read > 0 || tally.records_acked == 0; };
+  const auto has_read = [&] {
+    return tally.records_read > 0 || tally.records_acked == 0 || !run_.model.atlas.lost_partitions().empty();
+  };
   const auto is_done = [&] { return watch_.drained() && has_read(); };
   // A backlog in a slow object store can take a download for each batch.
   const bool has_slow_polls = run_.cluster.plan.store || polls_wait_for_followers(run_.cluster.plan);

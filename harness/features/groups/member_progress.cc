@@ -28,7 +28,7 @@ void MemberProgress::member_timed_out(const std::string& group, const std::strin
 
 void MemberProgress::membership_work(const std::string& group) {
   const std::optional<Instant> quiet_since = quiet_.since();
-  if (!quiet_since) return;
+  if (check_.skips("endless_rebalance", {.group = group}) || !quiet_since) return;
   Instant cause = std::max(*quiet_since, cluster_changed_);
   std::int64_t members = 0;
   for (const auto& client : cluster_.clients) {

@@ -16,7 +16,9 @@ namespace squall::scenarios {
 class MemberProgress {
  public:
   MemberProgress(const Cluster& cluster, const QuietPeriods& quiet, CheckList& checks)
-      : cluster_{cluster}, quiet_{quiet}, check_{checks, group_members_progress_check} {}
+      : cluster_{cluster}, quiet_{quiet}, check_{checks, group_members_progress_check} {
+    check_.needs("a rebalance in a quiet period, of a group whose timeouts exceed a normal response time");
+  }
 
   // As in `AuditHost`.
   void member_timed_out(const std::string& group, const std::string& client_id, const MemberTimeout& timeout);

@@ -103,7 +103,11 @@ void Reader::observe_run(std::span<const client::ConsumedRecord> records) {
   const bool may_be_new_leader = news.leader_epoch == no_epoch || news.leader_epoch != watched.told_in;
   // As in Kafka, a broker reports a new log start before it is durable. Only an acknowledged deletion must survive a restart.
   const PartitionHistory& history = model_.history.partition(watched.id);
-  if (may_be_new_leader && !history.deleted(records.front().fetch_sent, watched.session.log_start - 1)) {
+  const auto stays_deleted = [&](Instant sent, std::int64_t offset) {
+    return history.deleted(sent, offset) && !Check{checks_.list(), *find_check("watermarks_monotonic")}.during(sent).is_waived(
+                                                "deleted_record_read", history.subject({offset, offset + 1}));
+  };
+  if (may_be_new_leader && !stays_deleted(records.front().fetch_sent, watched.session.log_start - 1)) {
     watched.session.log_start = -1;
   }
   if (watched.replicated && may_be_new_leader) {

@@ -7,6 +7,7 @@
 
 #include "base/reached.h"
 #include "broker/config/config.h"
+#include "harness/features/security/security_waivers.h"
 #include "harness/scenario/plan/security.h"
 #include "harness/targets/node_inspector.h"
 #include "protocol/compression.h"
@@ -177,7 +178,7 @@ bool AccessClient::delete_password() {
 // ---- attempts ----
 
 void AccessClient::judge(Permitted permitted, bool succeeded, const std::string& action) {
-  if (permitted == Permitted::maybe || model_.atlas.metadata_destroyed()) return;
+  if (permitted == Permitted::maybe) return;
   granted_.expect(succeeded == (permitted == Permitted::always), permitted == Permitted::always ? "denied" : "no_grant",
                   {.item = user_}, [&] {
                     if (succeeded) return fmt::format("{} let {} {} without a grant", broker_name_, user_, action);
@@ -280,17 +281,17 @@ void AccessClient::try_quota() {
   const Instant sent = cluster_.now();
   const auto bytes = static_cast<std::size_t>(window * metered_bytes_per_second);
   const auto response = produce_one_record(**link, topic_, bytes, world_, deadline());
-  if (!response || model_.atlas.metadata_destroyed()) return;
+  if (!response) return;
   const Duration throttle = std::chrono::milliseconds{response->throttle_time_ms};
   const bool answered = (*link)->call(protocol::MetadataRequest{}, deadline() + throttle).has_value();
-  const bool clocks_drift = std::ranges::count(cluster_.plan.faults, FaultKind::clock_drift, &FaultSpec::kind) > 0;
   const Duration waited = cluster_.now() - sent;
-  quotas_.expect(throttle > Duration{} && (!answered || clocks_drift || waited >= throttle), "not_throttled", {.item = user_},
-                 [&] {
-                   return fmt::format(
-                       "{} throttled {} for {} and served it again after {}, although it had sent {} s of its quota at once",
-                       broker_name_, user_, show(throttle), show(waited), window);
-                 });
+  const Subject subject{.node = broker_name_, .item = user_};
+  quotas_.expect(throttle > Duration{}, "not_throttled", subject,
+                 "{} did not throttle {}, which had sent {} s of its quota at once", broker_name_, user_, window);
+  if (!answered) return;
+  waive_drifting_throttles(cluster_, model_.quiet, quotas_.list().waivers());
+  quotas_.expect(waited >= throttle, "served_early", subject, "{} throttled {} for {}, but served it after {}", broker_name_,
+                 user_, show(throttle), show(waited));
 }
 
 // ---- connections ----

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <functional>
 
 #include "client/admin.h"
@@ -10,6 +11,7 @@
 #include "harness/engine/credentials.h"
 #include "harness/engine/operator/running_step.h"
 #include "harness/features/api/history/service_checks.h"
+#include "harness/features/security/security_waivers.h"
 #include "harness/scenario/plan/security.h"
 
 namespace squall::scenarios {
@@ -76,14 +78,15 @@ bool create_users(Cluster& cluster, runtime::World& world, Instant deadline, std
   return true;
 }
 
-// Any other fault may keep a server from reading its key store in time, or move a clock.
-bool expiry_is_certain(const RunningStep& step) {
-  return step.cluster.plan.clock_skew == Duration{} &&
-         std::ranges::all_of(step.cluster.plan.faults, [&](const FaultSpec& fault) {
-           using enum FaultKind;
-           return &fault == &step.spec || fault.kind == reset || fault.kind == reconnect_storm || fault.kind == crash ||
-                  fault.kind == restart || fault.kind == kill_client;
-         });
+// What may have kept a server from reading its key store in time, or moved its clock. Empty if nothing has.
+std::string expiry_delay(const RunningStep& step) {
+  if (step.cluster.plan.clock_skew != Duration{}) return "the nodes started with skewed clocks";
+  for (const FaultKind kind : step.model.quiet.injected_kinds()) {
+    using enum FaultKind;
+    if (std::ranges::count(std::array{expire_certificate, reset, reconnect_storm, crash, restart, kill_client}, kind) == 0)
+      return fmt::format("{} was injected", fault_info(kind).name);
+  }
+  return {};
 }
 
 bool accepts_connection(RunningStep& step, const ServerNode& broker) {
@@ -114,10 +117,16 @@ StepResult run_expire_certificate(const Check& granted, RunningStep& step, std::
   const Instant renewal = expiry + expired_for;
   for (const NodeIndex node : targets) {
     const ServerNode& server = cluster.servers[node];
-    if (!server.is_current_broker() || !expiry_is_certain(step)) continue;
+    if (!server.is_current_broker()) continue;
     const bool accepted = accepts_connection(step, server);
-    granted.expect(!accepted || server.certificate_expires != expiry, "expired_certificate", {.server = server.plan->id},
-                   [&] { return fmt::format("{} accepted a new connection after its certificate had expired", server.name); });
+    if (std::string delay = expiry_delay(step); !delay.empty())
+      granted.list()
+          .waivers()
+          .open(certificate_expiry_delayed_waiver, {.server = server.plan->id}, {expiry, std::move(delay)})
+          .until = renewal;
+    granted.during(expiry).expect(
+        !accepted || server.certificate_expires != expiry, "expired_certificate", {.server = server.plan->id},
+        [&] { return fmt::format("{} accepted a new connection after its certificate had expired", server.name); });
   }
   step.sleep(std::max(renewal - cluster.now(), Duration{}));
 

@@ -101,26 +101,29 @@ TEST_F(ApiClientTest, FaultExplainsARetriableErrorButNotAWrongSuccess) {
   EXPECT_EQ(violations_after_code(protocol::ErrorCode::none, protocol::ErrorCode::invalid_record), 1U);
 }
 
-TEST_F(ApiClientTest, DamageWaivesOnlyRoundsThatUseTheLog) {
-  const auto damage = [this](const std::string& log) {
-    model.atlas.damaged_at(NodeId{1}, {.log = log, .kind = StoredDamage::Kind::removed}, Offset{0}, cluster.now());
-  };
-  const auto violations_with = [&](const std::function<std::string(conformance::ApiClient&)>& log) {
-    return violations_after([&](conformance::ApiClient& api) {
-      damage(log(api));
+struct RoundInsideWaiver : ApiClientTest {
+  void fail_round(const std::string& damaged_log, bool uses_groups = false) {
+    violations_after([&](conformance::ApiClient& api) {
+      api.set_uses_groups(uses_groups);
+      lose_file(NodeId{1}, damaged_log.empty() ? api.new_name() + "-0" : damaged_log);
       api.expect(false, "is wrong");
     });
-  };
-  EXPECT_EQ(violations_with([](auto& api) { return api.new_name() + "-0"; }), 0U);
-  EXPECT_EQ(violations_with([](auto& api) {
-              api.set_uses_groups(true);
-              return "__consumer_offsets-0";
-            }),
-            0U);
-  // The first round's topic does not exist, and this round uses no group.
-  EXPECT_EQ(violations_with([](auto&) { return "orders-0"; }), 1U);
+  }
+};
+using RoundOutsideWaiver = RoundInsideWaiver;
+
+TEST_F(RoundInsideWaiver, damaged_test_log) {
+  fail_round("");
+  fail_round("__consumer_offsets-0", true);
   model.atlas.damaged(NodeId{2});
-  EXPECT_EQ(violations_with([](auto&) { return "orders-1"; }), 1U) << "the place of that corruption is unknown";
+  fail_round("orders-0");
+  expect_permitted("api_conforms");
+}
+
+TEST_F(RoundOutsideWaiver, damaged_test_log) {
+  fail_round("__consumer_offsets-0", true);
+  fail_round("orders-0");
+  EXPECT_EQ(counts("api_conforms").violations, 1U);
 }
 
 TEST_F(ApiClientTest, HeldViolationCountsOnlyIfConfirmed) {

@@ -36,6 +36,19 @@ struct LoadedRun {
     return text;
   }
 
+  void expect_permitted(std::string_view check) const {
+    EXPECT_EQ(findings(), "");
+    EXPECT_GT(counts(check).anomalies, 0U);
+  }
+  // Only the atlas learns of it.
+  void lose_file(NodeId server, const std::string& log) {
+    model.quiet.fault(FaultKind::lose_file, cluster.now(), Duration{1});
+    model.atlas.damaged_at(server,
+                           {.log = log, .kind = StoredDamage::Kind::removed, .is_on_disk = [this] { return is_damaged; }},
+                           Offset{0}, cluster.now());
+  }
+
+  bool is_damaged = true;
   Scenario scenario;
   RunOptions options;
   SimulatorTarget target{options};

@@ -73,23 +73,6 @@ TEST_F(QuietPeriodsTest, FaultWithoutADurationLastsUntilTheHeal) {
   EXPECT_TRUE(quiet.since());
 }
 
-TEST_F(QuietPeriodsTest, NeverResumesAfterCorruption) {
-  quiet.fault(FaultKind::bit_rot, at(3), Duration{});
-  quiet.healed(at(4));
-  pass(5, 200);
-  EXPECT_FALSE(quiet.since());
-}
-
-TEST_F(QuietPeriodsTest, ResumesAfterAWipeUnlessItCostMetadata) {
-  quiet.fault(FaultKind::wipe, at(3), seconds{1});
-  pass(5, 100);
-  EXPECT_TRUE(quiet.since());
-  quiet.fault(FaultKind::wipe, at(101), seconds{1});
-  quiet.metadata_wiped();
-  pass(103, 200);
-  EXPECT_FALSE(quiet.since());
-}
-
 TEST_F(QuietPeriodsTest, UnreportedDisturbanceEndsItAtOnce) {
   quiet.set_probe([] { return true; });
   EXPECT_FALSE(quiet.covers(at(2)));

@@ -9,7 +9,6 @@
 #include "broker/config/config.h"
 #include "harness/engine/faults/power_cut_survey.h"
 #include "harness/features/api/service/exchange_watch.h"
-#include "harness/features/api/service/reported_damage.h"
 #include "harness/features/api/service/stability_watch.h"
 #include "harness/features/replication/cluster_watch.h"
 #include "harness/features/zookeeper/znode_reporter.h"
@@ -68,6 +67,8 @@ struct CalmRun : LoadedRun {
 };
 
 struct ServiceTest : testing::Test, CalmRun {
+  explicit ServiceTest(const Setting& setting = {}) : CalmRun{setting} {}
+
   // broker-1 sends `response` to the producer's node.
   template <class Response>
   void respond(const Response& response, Duration waited = {}) {
@@ -91,10 +92,12 @@ struct ServiceTest : testing::Test, CalmRun {
   void fail_produce(protocol::ErrorCode code, Duration waited = {}) {
     protocol::ProduceResponse response;
     response.responses.emplace_back().partition_responses.emplace_back().error_code = static_cast<std::int16_t>(code);
+    response.responses.back().name = "orders";
     respond(response, waited);
   }
 
-  ExchangeWatch watch{cluster, model, run.checks};
+  DamageWaivers damage{cluster, model, run.checks.waivers()};
+  ExchangeWatch watch{cluster, model, run.checks, damage};
   StabilityWatch stability{cluster, model, run.checks};
   ClusterWatch replicas{cluster, model, run.checks};
 };
@@ -171,27 +174,15 @@ TEST_F(ServiceTest, StoreTimeoutOrDeletedObjectExplainsOnlyReadsOfItsPartitionDu
 
   pass(std::chrono::seconds{31});
   fail_read(1, "not_found");
-  (void)target.fault_statistics().inject("pause", "broker-2", cluster.now());
-  (void)target.fault_statistics().inject("partition", "broker-1", cluster.now());
+  model.quiet.fault_target(FaultKind::pause, 1);
+  model.quiet.fault_target(FaultKind::partition, 0);
   fail_read(0, "unavailable", "the request timed out");
   EXPECT_FALSE(accepts(topic)) << "no fault has delayed broker-1";
-  (void)target.fault_statistics().inject("pause", "broker-1", cluster.now());
-  fail_read(0, "unavailable", "connection refused");
+  model.quiet.fault_target(FaultKind::pause, 0);
+  fail_read(0, "corrupt");
   EXPECT_FALSE(accepts(topic));
   fail_read(0, "unavailable", "the request timed out");
   EXPECT_TRUE(accepts(topic));
-}
-
-TEST_F(ServiceTest, DamageExplainsOnlyErrorsOfItsServer) {
-  const auto damage = [this](NodeId server) {
-    model.quiet.fault(FaultKind::lose_file, cluster.now(), {});
-    model.atlas.damaged_at(server, {.log = "orders-0", .kind = StoredDamage::Kind::removed}, Offset{0}, cluster.now());
-    fail_produce(protocol::ErrorCode::kafka_storage_error);
-    fail_produce(protocol::ErrorCode::unknown_server_error);
-    return counts("responses_valid").violations;
-  };
-  EXPECT_EQ(damage(NodeId{2}), 2U);
-  EXPECT_EQ(damage(NodeId{1}), 2U);
 }
 
 TEST_F(ServiceTest, ProducerIdBlocksMustNotOverlap) {
@@ -466,15 +457,85 @@ TEST(PowerCutSurveyTest, KeepsTheUnchangedPrefix) {
   EXPECT_FALSE(compare_logs(before, {batch(2), batch(4)}).intact);
 }
 
-TEST(ReportedDamage, ExplainsOnlyItsServerUntilTheRepair) {
+struct ServiceInsideWaiver : ServiceTest {
+  ServiceInsideWaiver() : ServiceTest{{.controllers = 3}} {}
+  void wipe(NodeIndex server) { model.atlas.struck(Harm::stored, cluster.servers[server].plan->id, cluster.now()); }
+};
+using ServiceOutsideWaiver = ServiceInsideWaiver;
+
+TEST_F(ServiceInsideWaiver, damaged_log_errors) {
+  lose_file(NodeId{1}, "orders-0");
+  fail_produce(protocol::ErrorCode::kafka_storage_error);
+  fail_produce(protocol::ErrorCode::unknown_server_error);
+  expect_permitted("responses_valid");
+}
+
+TEST_F(ServiceOutsideWaiver, damaged_log_errors) {
+  lose_file(NodeId{2}, "orders-0");
+  lose_file(NodeId{1}, "orders-1");
+  model.quiet.fault_target(FaultKind::lose_file, 0);
+  fail_produce(protocol::ErrorCode::kafka_storage_error);
+  EXPECT_EQ(counts("responses_valid").violations, 1U);
+}
+
+TEST_F(ServiceTest, NeitherADiskSizeNorTheServersOwnReportExplainsAStorageError) {
+  cluster.plan.disk_size = 1 << 30;
   const std::array<runtime::EventField, 1> fields{{{"partition", "orders-0"}}};
-  const Instant later = Instant{} + std::chrono::seconds{5};
-  ReportedDamage damage;
-  damage.note({.at = {}, .node = 1, .node_name = {}, .name = runtime::EventName::log_damaged, .fields = fields});
-  EXPECT_TRUE(damage.explains(1, later));
-  EXPECT_FALSE(damage.explains(2, later));
-  damage.note({.at = {}, .node = 1, .node_name = {}, .name = runtime::EventName::log_repaired, .fields = fields});
-  EXPECT_FALSE(damage.explains(1, later));
+  damage.event(event(runtime::EventName::log_damaged, fields));
+  fail_produce(protocol::ErrorCode::kafka_storage_error);
+  EXPECT_EQ(counts("responses_valid").violations, 1U);
+}
+
+TEST_F(ServiceTest, ChecksAndQuietPeriodsResumeAfterARepair) {
+  lose_file(NodeId{1}, "orders-0");
+  pass(std::chrono::seconds{20});
+  EXPECT_FALSE(model.quiet.since());
+  is_damaged = false;
+  pass(std::chrono::seconds{25});
+  EXPECT_TRUE(model.quiet.since());
+  fail_produce(protocol::ErrorCode::kafka_storage_error);
+  EXPECT_EQ(counts("responses_valid").violations, 1U);
+}
+
+TEST_F(ServiceInsideWaiver, metadata_copy_lost) {
+  wipe(3);
+  for (int time = 0; time < 2; ++time) respond(protocol::AllocateProducerIdsResponse{.producer_id_len = 10});
+  expect_permitted("responses_valid");
+}
+
+TEST_F(ServiceOutsideWaiver, metadata_copy_lost) {
+  wipe(0);
+  for (int time = 0; time < 2; ++time) respond(protocol::AllocateProducerIdsResponse{.producer_id_len = 10});
+  EXPECT_EQ(counts("responses_valid").violations, 1U);
+}
+
+TEST_F(ServiceInsideWaiver, service_without_metadata) {
+  wipe(3);
+  wipe(4);
+  fail_produce(protocol::ErrorCode::unknown_server_error);
+  expect_permitted("responses_valid");
+}
+
+TEST_F(ServiceOutsideWaiver, service_without_metadata) {
+  wipe(3);
+  fail_produce(protocol::ErrorCode::unknown_server_error);
+  EXPECT_EQ(counts("responses_valid").violations, 1U);
+}
+
+TEST(InsideWaiver, no_headroom) {
+  CalmRun loaded{{.rate = "'100000/s'\nrecords = 10"}};
+  loaded.target.request_stop(0);
+  loaded.pass(std::chrono::seconds{1});
+  EXPECT_EQ(loaded.findings(), "");
+  EXPECT_GT(loaded.counts("stable_when_quiet").waived, 0U);
+}
+
+TEST(OutsideWaiver, no_headroom) {
+  CalmRun planned{{.rate = "'100000/s'\nrecords = 10\nstart = '900ms'"}};
+  const Check stable{planned.run.checks, stable_when_quiet_check};
+  EXPECT_GT(stable.compared(), 0U);
+  stable.at(planned.cluster.begun + milliseconds{700}).fail("server_down", {}, "before the load starts");
+  EXPECT_EQ(stable.violations(), 1U);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "broker/config/config.h"
+#include "harness/features/api/history/api_waivers.h"
 #include "protocol/api.h"
 #include "protocol/internal_topics.h"
 #include "raft/metadata/metadata_image.h"
@@ -41,7 +42,7 @@ bool ApiClient::connect_to(NodeId broker) {
   broker_ = &*server;
   round_start_ = cluster.now();
   damage_at_start_ = count_damage();
-  began_with_damage_ = has_damaged_log();
+  has_damaged_log() ? waive_round() : check_.list().waivers().close(damaged_test_log_waiver, {.node = name_}, cluster.now());
   auto opened = client::Connection::open(world, cluster.target.endpoint(server->node, ListenerKind::client),
                                          cluster.cluster_options(name_, plan.request_timeout, &node_).connection);
   if (!opened) return false;
@@ -79,8 +80,7 @@ bool ApiClient::may_be_transient(Code code) const {
     case Code::coordinator_load_in_progress:
     case Code::coordinator_not_available:
     case Code::not_coordinator: return true;
-    case Code::kafka_storage_error:
-      return model.quiet.had_disk_errors() || model.quiet.had_data_destroyed() || cluster.plan.disk_size.has_value();
+    case Code::kafka_storage_error: return model.quiet.had_disk_errors() || model.quiet.had_data_destroyed();
     case Code::not_controller:
     case Code::not_leader_or_follower:
     case Code::leader_not_available:
@@ -113,23 +113,24 @@ bool ApiClient::may_use_log(std::string_view log) const {
 
 // The atlas does not follow the repair of this client's topics, so their damage lasts until they are deleted.
 bool ApiClient::has_damaged_log() const {
-  return std::ranges::any_of(model.atlas.damaged_replicas(), [this](const auto& replica) {
-    const auto& [log, server] = replica;
-    if (!may_use_log(log) || !model.atlas.is_unrepaired(server, log)) return false;
-    const auto image = cluster.newest_image();
-    return image == nullptr || image->find(std::string_view{log}.substr(0, log.rfind('-'))) != nullptr;
-  });
+  return !model.atlas.unlocated_damage().empty() ||
+         std::ranges::any_of(model.atlas.damaged_replicas(), [this](const auto& replica) {
+           const auto& [log, server] = replica;
+           if (!may_use_log(log) || !model.atlas.is_unrepaired(server, log)) return false;
+           const auto image = cluster.newest_image();
+           return image == nullptr || image->find(std::string_view{log}.substr(0, log.rfind('-'))) != nullptr;
+         });
 }
 
 std::size_t ApiClient::count_damage() const {
-  return static_cast<std::size_t>(std::ranges::count_if(model.atlas.damaged_replicas(),
+  return model.atlas.unlocated_damage().size() +
+         static_cast<std::size_t>(std::ranges::count_if(model.atlas.damaged_replicas(),
                                                         [this](const auto& replica) { return may_use_log(replica.first); }));
 }
 
-// Without its metadata, or with a corrupt log that the round uses, a broker may respond with anything.
-bool ApiClient::is_waived() const {
-  return model.atlas.metadata_destroyed() || !model.atlas.unlocated_damage().empty() || began_with_damage_ ||
-         count_damage() != damage_at_start_;
+void ApiClient::waive_round() {
+  check_.list().waivers().open(damaged_test_log_waiver, {.node = name_},
+                               {cluster.now(), "a fault damaged a log that its test requests use"});
 }
 
 bool ApiClient::passed() {
@@ -146,7 +147,8 @@ void ApiClient::violated(std::string_view problem) {
 }
 
 void ApiClient::release_violations(bool confirmed) {
-  if (held_ && confirmed && !is_waived()) check_.fail(held_->first, round_subject(), held_->second);
+  if (count_damage() != damage_at_start_) waive_round();
+  if (held_ && confirmed) check_.fail(held_->first, round_subject(), held_->second);
   held_.reset();
   holding_ = false;
 }

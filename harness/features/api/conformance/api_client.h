@@ -126,7 +126,7 @@ class ApiClient {
   [[nodiscard]] bool may_use_log(std::string_view log) const;
   [[nodiscard]] bool has_damaged_log() const;
   [[nodiscard]] std::size_t count_damage() const;
-  [[nodiscard]] bool is_waived() const;
+  void waive_round();
 
   Check check_;
   const ClientNode& node_;
@@ -141,7 +141,6 @@ class ApiClient {
   std::int16_t api_ = 0;            // of the last request
   std::int16_t version_ = 0;
   std::size_t damage_at_start_ = 0;  // `count_damage` when the round began
-  bool began_with_damage_ = false;
   bool uses_groups_ = false;
   bool ended_ = false;
   bool holding_ = false;

@@ -41,7 +41,7 @@ template <class Partition>
 void check_new_partition(ApiClient& api, const AdminTopic& topic, const Partition& partition) {
   const std::int32_t index = partition.partition_index;
   if (!api.expect(index >= 0 && index < topic.partitions(), "returned partition {} of {}", index, topic.partitions())) return;
-  if (!api.is_quiet() || api.model.quiet.had_disk_errors() || api.cluster.plan.disk_size) return;
+  if (!api.is_quiet() || api.model.quiet.had_disk_errors()) return;
   const std::vector<std::int32_t>& wanted = topic.replicas[static_cast<std::size_t>(index)];
   const std::vector<std::int32_t>& replicas = partition.replica_nodes;
   api.expect(replicas.size() == topic.replication && (wanted.empty() || replicas == wanted) &&

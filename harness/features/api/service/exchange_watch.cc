@@ -23,15 +23,14 @@ namespace {
 using protocol::ApiKey;
 using KafkaError = protocol::ErrorCode;
 
-// Whether a key or a value of any setting contains `word`, at the start or after an operator step.
+// Whether a key or a value of any setting contains `word` at the start.
 bool settings_mention(const Plan& plan, std::string_view word) {
   const auto in = [word](const DrawnConfig& config) {
     return std::ranges::any_of(config,
                                [word](const auto& one) { return one.first.contains(word) || one.second.contains(word); });
   };
   return in(plan.config) || in(plan.broker_config) ||
-         std::ranges::any_of(plan.topics, [&](const TopicPlan& topic) { return in(topic.config); }) ||
-         std::ranges::any_of(plan.faults, [](const FaultSpec& fault) { return !fault.step.config.empty(); });
+         std::ranges::any_of(plan.topics, [&](const TopicPlan& topic) { return in(topic.config); });
 }
 
 // The quiet periods and allowances are those of the source cluster, without a WAN.
@@ -67,17 +66,16 @@ bool is_from_transactional_client(Cluster& cluster, const Exchange& exchange) {
 
 // A client may keep asking for a topic that an admin client has deleted, or has failed to create.
 bool reports_only_absent_topics(const Cluster& cluster, const ResponseSummary& summary) {
-  const auto is_absent = [&cluster](const std::string& topic) {
-    if (std::ranges::count(cluster.plan.topics, topic, &TopicPlan::name) > 0) return false;
-    return !cluster.plan.is_cluster() || !cluster.view().partition(topic, 0);  // a single node's view has every topic
-  };
-  return summary.unknown_topics.size() == summary.errors.size() && std::ranges::all_of(summary.unknown_topics, is_absent);
+  return std::ranges::all_of(summary.errors, [&](const ResponsePart& error) {
+    if (error.code != KafkaError::unknown_topic_or_partition ||
+        std::ranges::count(cluster.plan.topics, error.topic, &TopicPlan::name) > 0)
+      return false;
+    return !cluster.plan.is_cluster() || !cluster.view().partition(error.topic, 0);  // a single node's view has every topic
+  });
 }
 
-bool may_have_lost_metadata(const ClusterModel& model) {
-  return model.quiet.had_data_destroyed() &&
-         (model.atlas.may_lose_metadata() || model.atlas.metadata_destroyed() || model.atlas.are_znodes_lost());
-}
+// Other requests may be forwarded, and fail on the controller's disk.
+bool is_served_locally(ApiKey api) { return api == ApiKey::produce || api == ApiKey::fetch || api == ApiKey::list_offsets; }
 
 // A throttled connection is not read, so its requests wait without a fault.
 bool may_be_over_quota(Cluster& cluster, const Exchange& exchange) {
@@ -112,7 +110,7 @@ Duration store_read_time(const Plan& plan) {
 
 }  // namespace
 
-ExchangeWatch::ExchangeWatch(Cluster& cluster, ClusterModel& model, CheckList& checks)
+ExchangeWatch::ExchangeWatch(Cluster& cluster, ClusterModel& model, CheckList& checks, DamageWaivers& damage)
     : cluster_{cluster},
       model_{model},
       responses_{checks, responses_valid_check},
@@ -122,6 +120,7 @@ ExchangeWatch::ExchangeWatch(Cluster& cluster, ClusterModel& model, CheckList& c
       appended_(cluster.servers.size()),
       remote_read_at_(cluster.servers.size()),
       cache_waits_(cluster.servers.size()),
+      damage_{damage},
       may_compact_{settings_mention(cluster.plan, "compact")},
       may_throttle_{settings_mention(cluster.plan, "throttled")} {}
 
@@ -140,6 +139,14 @@ Subject ExchangeWatch::subject_of(const Exchange& exchange) const {
   return {.server = server == nullptr ? no_node : server->plan->id, .node = cluster_.node_names[exchange.client]};
 }
 
+Subject ExchangeWatch::subject_of(const Exchange& exchange, const ResponsePart& part) const {
+  Subject subject = subject_of(exchange);
+  subject.topic = part.topic.empty() ? damage_.topic_name(part.topic_id) : part.topic;
+  subject.partition = part.partition;
+  if (!is_served_locally(exchange.api)) subject.item = DamageWaivers::control_requests;
+  return subject;
+}
+
 void ExchangeWatch::event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
   if (event.node >= cluster_.servers.size()) return;
@@ -147,11 +154,7 @@ void ExchangeWatch::event(const runtime::ProductEvent& event) {
     case high_watermark_moved: return note_progress(committed_, event, 0);
     case records_appended: return note_progress(appended_, event, 1);
     case remote_read: return note_remote_read(event);
-    case log_damaged:
-    case log_repaired:
-    case log_refilled:
-    case records_lost: return reported_damage_.note(event);
-    case remote_read_failed: return remote_read_failures_.note(cluster_, event);
+    case remote_read_failed: return remote_read_failures_.note(model_.quiet, event);
     case log_truncated:
     case log_recovered:
     case log_removed:
@@ -212,7 +215,8 @@ void ExchangeWatch::answered(const Exchange& exchange) {
   Route& route = routes_[std::uint64_t{exchange.client} << 40U | std::uint64_t{exchange.server} << 16U | api];
   const ResponseSummary* summary = reader_.read(exchange);
   if (summary != nullptr) {
-    responses_.expect(summary->defect.empty() || model_.quiet.had_data_destroyed(), "malformed_response", subject_of(exchange),
+    if (!summary->defect.empty() || summary->producer_ids > 0) damage_.update();
+    responses_.expect(summary->defect.empty(), "malformed_response", subject_of(exchange, summary->defective),
                       [&] { return fmt::format("{} got a response with {}", text_of(exchange), summary->defect); });
     if (!summary->errors.empty() && !may_be_invalid(exchange)) judge_errors(exchange, *summary, route);
     if (summary->producer_ids > 0 && !is_from_transactional_client(cluster_, exchange)) judge_producer_ids(exchange, *summary);
@@ -240,42 +244,40 @@ bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {
          model_.quiet.covers(exchange.sent);
 }
 
-bool ExchangeWatch::is_explained(const Exchange& exchange, ErrorCause cause, KafkaError code) const {
-  if (cause == ErrorCause::request || cause == ErrorCause::change) return true;
-  if (is_store_failure(cluster_, model_, exchange, code)) return true;
-  if (code == KafkaError::kafka_storage_error && !model_.quiet.covers(exchange.sent) &&
-      remote_read_failures_.explain(cluster_, exchange))
+bool ExchangeWatch::is_explained(const Exchange& exchange, ErrorCause cause, const ResponsePart& error) const {
+  if (cause == ErrorCause::request || cause == ErrorCause::change || is_store_failure(cluster_, model_, exchange, error.code))
     return true;
-  if (code == KafkaError::kafka_storage_error && reported_damage_.explains(exchange.server, exchange.sent)) return true;
-  if (is_transaction_outcome(exchange.api, code) && is_from_transactional_client(cluster_, exchange)) return true;
-  if (code == KafkaError::invalid_record && may_compact_) return true;  // a compacted topic rejects records without a key
-  // Other requests may be forwarded, and fail on the controller's disk.
-  const bool is_local =
-      exchange.api == ApiKey::produce || exchange.api == ApiKey::fetch || exchange.api == ApiKey::list_offsets;
-  const ServerNode* const server = is_local ? cluster_.server_at(exchange.server) : nullptr;
-  if (model_.atlas.may_serve_damage(server == nullptr ? no_node : server->plan->id, exchange.sent)) return true;
-  if (cause == ErrorCause::server_defect) return model_.atlas.metadata_destroyed();
-  if (may_have_lost_metadata(model_)) return true;
-  const bool disk_failed = is_local ? model_.quiet.had_disk_errors(exchange.server) : model_.quiet.had_disk_errors();
-  return cause == ErrorCause::disk && (disk_failed || cluster_.plan.disk_size.has_value());
+  if (is_transaction_outcome(exchange.api, error.code) && is_from_transactional_client(cluster_, exchange)) return true;
+  // A compacted topic rejects records without a key.
+  if (error.code == KafkaError::invalid_record) return may_compact_ || has_reconfigured(cluster_);
+  if (cause != ErrorCause::disk) return false;
+  const bool reads = exchange.api == ApiKey::fetch || exchange.api == ApiKey::list_offsets;
+  if (reads && !model_.quiet.covers(exchange.sent) && remote_read_failures_.explain(cluster_, exchange, error)) return true;
+  return std::ranges::any_of(cluster_.servers, [&](const ServerNode& server) {
+    if (is_served_locally(exchange.api) && server.node != exchange.server) return false;
+    return server.dir_failed ? model_.quiet.had_disk_errors(server.node) : model_.quiet.had_io_errors(server.node);
+  });
 }
 
 void ExchangeWatch::judge_errors(const Exchange& exchange, const ResponseSummary& summary, Route& route) {
   const Instant now = cluster_.now();
   std::optional<KafkaError> stale;
-  for (const KafkaError code : summary.errors) {
+  for (const ResponsePart& error : summary.errors) {
+    const KafkaError code = error.code;
     const ErrorCause cause = cause_of(exchange.api, code, sender_of(exchange));
     if (cause == ErrorCause::change) stale = code;
-    responses_.expect(is_explained(exchange, cause, code), "unexpected_error", subject_of(exchange), [&] {
-      return fmt::format("{} failed with {}, {}", text_of(exchange), protocol::to_string(code),
-                         cause == ErrorCause::disk        ? "but no fault has made that disk fail"
-                         : cause == ErrorCause::lost_data ? "but no fault has destroyed stored data"
-                                                          : "which this request must never get");
+    const bool explained = is_explained(exchange, cause, error);
+    if (!explained) damage_.update();
+    const char* const kind = cause == ErrorCause::disk        ? "storage_error"
+                             : cause == ErrorCause::lost_data ? "data_error"
+                                                              : "forbidden_error";
+    responses_.during(exchange.sent).expect(explained, kind, subject_of(exchange, error), [&] {
+      return fmt::format("{} failed with {}", text_of(exchange), protocol::to_string(code));
     });
   }
   const Instant stable_from = metadata_changed_ + model_.quiet.allowances().replication;
   if (!stale || now < stable_from || !model_.quiet.covers(exchange.sent)) return;
-  if (reports_only_absent_topics(cluster_, summary)) return;
+  if (exchange.api == ApiKey::metadata && reports_only_absent_topics(cluster_, summary)) return;
   if (route.stale_since < stable_from || !model_.quiet.covers(route.stale_since)) {
     route.stale_errors = 0;
     route.stale_since = now;
@@ -289,7 +291,6 @@ void ExchangeWatch::judge_errors(const Exchange& exchange, const ResponseSummary
 }
 
 void ExchangeWatch::judge_producer_ids(const Exchange& exchange, const ResponseSummary& summary) {
-  if (may_have_lost_metadata(model_)) return;
   auto& given = exchange.api == ApiKey::init_producer_id ? producer_ids_ : producer_id_blocks_;
   const std::int64_t first = summary.first_producer_id;
   const std::int64_t end = first + summary.producer_ids;
@@ -306,7 +307,9 @@ void ExchangeWatch::judge_producer_ids(const Exchange& exchange, const ResponseS
 // of the current long poll and one more. If its timeout expires first, it returns NOT_LEADER_OR_FOLLOWER instead.
 Duration ExchangeWatch::confirmation_wait(const Exchange& exchange, const ResponseSummary* summary) const {
   if (exchange.api != ApiKey::produce) return {};
-  const auto has = [&](KafkaError code) { return summary != nullptr && std::ranges::count(summary->errors, code) > 0; };
+  const auto has = [&](KafkaError code) {
+    return summary != nullptr && std::ranges::count(summary->errors, code, &ResponsePart::code) > 0;
+  };
   // These outcomes do not show a sequence gap, and only API test clients send one without a fault.
   const bool may_hide_gap = (summary == nullptr || has(KafkaError::not_leader_or_follower)) && may_be_invalid(exchange);
   if (!has(KafkaError::out_of_order_sequence_number) && !may_hide_gap) return {};
@@ -319,7 +322,9 @@ Duration ExchangeWatch::confirmation_wait(const Exchange& exchange, const Respon
 
 // A Fetch may wait for as long as its sender wants. The wait of a forwarded request is judged on its way to the broker.
 void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSummary* summary) {
-  if (exchange.api == ApiKey::fetch || !model_.quiet.covers(exchange.sent) || may_be_over_quota(cluster_, exchange)) return;
+  if (exchange.api == ApiKey::fetch || timely_.skips("slow_response", {}) || !model_.quiet.covers(exchange.sent) ||
+      may_be_over_quota(cluster_, exchange))
+    return;
   const Allowances& allowances = model_.quiet.allowances();
   const bool needs_followers = exchange.api == ApiKey::produce || exchange.api == ApiKey::delete_records;
   // Other requests may wait for a long poll of the metadata log.
@@ -342,7 +347,9 @@ void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSum
   // Brokers also read __remote_log_metadata as consumers. The request starts with the client id.
   const bool from_follower = sender_of(exchange) == SenderKind::server &&
                              !(cluster_.plan.store && as_text(exchange.request).contains("remote-metadata-consumer"));
-  if (!wants_large_response(exchange) || (from_follower && may_throttle_) || fetch_min_bytes(exchange).value_or(2) > 1) return;
+  if (!wants_large_response(exchange) || (from_follower && (may_throttle_ || has_reconfigured(cluster_))) ||
+      fetch_min_bytes(exchange).value_or(2) > 1)
+    return;
   // A read_committed Fetch waits for the last stable offset.
   if (is_from_transactional_client(cluster_, exchange) || may_be_over_quota(cluster_, exchange)) return;
   const ServerInspector* server = cluster_.inspector->server(exchange.server);
@@ -419,7 +426,7 @@ void ExchangeWatch::judge_repetition(const Exchange& exchange, const ResponseSum
   bounded_.expect(took >= repeats_max * least_period(exchange), "no_backoff", subject_of(exchange), [&] {
     const bool failed = summary != nullptr && !summary->errors.empty();
     return fmt::format("{} got the same response {} times within {}{}", text_of(exchange), repeats_max, show_rounded(took),
-                       failed ? fmt::format(": {}", protocol::to_string(summary->errors.front())) : "");
+                       failed ? fmt::format(": {}", protocol::to_string(summary->errors.front().code)) : "");
   });
 }
 

@@ -10,9 +10,9 @@
 #include "base/name_map.h"
 #include "harness/engine/cluster.h"
 #include "harness/features/api/history/service_checks.h"
+#include "harness/features/api/service/damage_waivers.h"
 #include "harness/features/api/service/error_rules.h"
 #include "harness/features/api/service/remote_read_failures.h"
-#include "harness/features/api/service/reported_damage.h"
 #include "harness/features/api/service/response_reader.h"
 #include "harness/model/cluster_model.h"
 
@@ -26,7 +26,7 @@ class ExchangeWatch final : public ExchangeListener {
   static constexpr std::int64_t stale_errors_max = 12;
 
   // The servers are configured. Needs an inspector.
-  ExchangeWatch(Cluster& cluster, ClusterModel& model, CheckList& checks);
+  ExchangeWatch(Cluster& cluster, ClusterModel& model, CheckList& checks, DamageWaivers& damage);
 
   void event(const runtime::ProductEvent& event);
   void answered(const Exchange& exchange) override;
@@ -64,7 +64,8 @@ class ExchangeWatch final : public ExchangeListener {
   [[nodiscard]] SenderKind sender_of(const Exchange& exchange) const;
   [[nodiscard]] std::string text_of(const Exchange& exchange) const;
   [[nodiscard]] Subject subject_of(const Exchange& exchange) const;
-  [[nodiscard]] bool is_explained(const Exchange& exchange, ErrorCause cause, protocol::ErrorCode code) const;
+  [[nodiscard]] Subject subject_of(const Exchange& exchange, const ResponsePart& part) const;
+  [[nodiscard]] bool is_explained(const Exchange& exchange, ErrorCause cause, const ResponsePart& error) const;
   void judge_errors(const Exchange& exchange, const ResponseSummary& summary, Route& route);
   void judge_producer_ids(const Exchange& exchange, const ResponseSummary& summary);
   // `summary` is null if there was no response, or if it was not captured.
@@ -93,7 +94,7 @@ class ExchangeWatch final : public ExchangeListener {
   std::vector<NameMap<Instant>> remote_read_at_;  // by server and partition
   std::vector<CacheWaits> cache_waits_;           // by server
   RemoteReadFailures remote_read_failures_;
-  ReportedDamage reported_damage_;
+  DamageWaivers& damage_;
   Instant metadata_changed_{};
   bool may_compact_;
   bool may_throttle_;

@@ -120,8 +120,12 @@ bool HandoverWatch::judge_shutdown(Shutdown& shutdown) {
 }
 
 void HandoverWatch::sample() {
-  if (!cluster_.plan.is_cluster() || !quiet_.allowances().has_room || quiet_.had_data_destroyed()) return;
-  if (!cluster_.plan.migration) judge_dead_brokers();
+  if (!cluster_.plan.is_cluster() || !quiet_.allowances().has_room) return;
+  // A migration leaves brokers with either kind of session.
+  if (std::ranges::all_of(cluster_.servers, [this](const ServerNode& one) {
+        return one.absent || !one.plan->is_controller || cluster_.ensemble.empty();
+      }))
+    judge_dead_brokers();
   find_shutdown();
   for (const ServerNode& server : cluster_.servers) incarnations_[server.node] = cluster_.target.incarnation(server.node);
   if (shutdown_ && judge_shutdown(*shutdown_)) shutdown_.reset();

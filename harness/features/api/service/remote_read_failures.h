@@ -7,16 +7,17 @@
 #include <string>
 
 #include "harness/engine/cluster.h"
-#include "harness/targets/exchange.h"
+#include "harness/features/api/service/response_reader.h"
+#include "harness/model/quiet_periods.h"
 
 namespace squall::scenarios {
 
 class RemoteReadFailures {
  public:
   // `event` is a server's remote-read-failed.
-  void note(Cluster& cluster, const runtime::ProductEvent& event);
-  // Whether every KAFKA_STORAGE_ERROR in the response is explained.
-  [[nodiscard]] bool explain(Cluster& cluster, const Exchange& exchange) const;
+  void note(const QuietPeriods& quiet, const runtime::ProductEvent& event);
+  // Whether the KAFKA_STORAGE_ERROR of this partition is explained.
+  [[nodiscard]] bool explain(Cluster& cluster, const Exchange& exchange, const ResponsePart& partition) const;
 
  private:
   struct Failure {

@@ -39,14 +39,51 @@
 namespace squall::scenarios {
 namespace {
 
-// Kafka's schemas use only a few names for the lists that hold error codes.
+// Empty for a part that is well formed.
 template <class Part>
-void collect_errors(const Part& part, std::vector<protocol::ErrorCode>& errors) {
-  if constexpr (requires { part.error_code; }) {
-    if (part.error_code != 0) errors.push_back(static_cast<protocol::ErrorCode>(part.error_code));
+std::string_view defect_of(const Part& part, [[maybe_unused]] std::int16_t version) {
+  // KIP-951: a client takes the hint only if its epoch is newer than the one that it knows.
+  if constexpr (requires { part.base_offset; } || requires { part.diverging_epoch; }) {
+    if (part.current_leader.leader_id >= 0 && part.current_leader.leader_epoch < 0) return "a leader hint that has no epoch";
   }
-  [[maybe_unused]] const auto visit = [&errors](const auto& list) {
-    for (const auto& item : list) collect_errors(item, errors);
+  if constexpr (requires { part.base_offset; }) {  // Produce
+    if (part.error_code == 0 && part.base_offset < 0) return "neither an error nor an offset";
+  } else if constexpr (requires { part.diverging_epoch; }) {  // Fetch
+    if (part.diverging_epoch.end_offset >= 0 && part.diverging_epoch.epoch < 0) return "a diverging offset that has no epoch";
+    if (part.last_stable_offset > part.high_watermark) return "a last stable offset above the high watermark";
+  } else if constexpr (requires { part.isr_nodes; }) {  // Metadata
+    constexpr std::int16_t first_with_epochs = 7;
+    if (part.leader_id >= 0 && part.leader_epoch < 0 && version >= first_with_epochs) return "a leader that has no epoch";
+    if (part.leader_id >= 0 && std::ranges::count(part.isr_nodes, part.leader_id) != 1)
+      return "a leader that is not in its ISR";
+  } else if constexpr (requires { part.end_offset; }) {  // OffsetForLeaderEpoch
+    if (part.end_offset >= 0 && part.leader_epoch < 0) return "an end offset that has no epoch";
+  }
+  return {};
+}
+
+// Kafka's schemas use only a few names for topics, partitions and the lists that hold error codes.
+template <class Part>
+void collect_errors(const Part& part, ResponseSummary& summary, std::string_view topic = {}, Uuid topic_id = {}) {
+  std::int32_t index = -1;
+  if constexpr (requires { topic = part.name; }) topic = part.name;
+  if constexpr (requires { part.name.has_value(); }) topic = part.name ? std::string_view{*part.name} : topic;
+  if constexpr (requires { part.topic; }) topic = part.topic;
+  if constexpr (requires { part.topic_name; }) topic = part.topic_name;
+  if constexpr (requires { part.topic_id; }) topic_id = part.topic_id;
+  if constexpr (requires { part.index; }) index = part.index;
+  if constexpr (requires { part.partition; }) index = part.partition;
+  if constexpr (requires { part.partition_index; }) index = part.partition_index;
+  if constexpr (requires { part.error_code; }) {
+    if (part.error_code != 0)
+      summary.errors.push_back({static_cast<protocol::ErrorCode>(part.error_code), std::string{topic}, topic_id, index});
+  }
+  if (const std::string_view defect = defect_of(part, summary.version); !defect.empty()) {
+    summary.defect = defect;
+    summary.defective = {{}, std::string{topic}, topic_id, index};
+  }
+  [[maybe_unused]] const auto visit = [&](const auto& list) {
+    for (const auto& item : list) collect_errors(item, summary, topic, topic_id);
   };
   if constexpr (requires { part.topics; }) visit(part.topics);
   if constexpr (requires { part.responses; }) visit(part.responses);
@@ -62,53 +99,9 @@ void collect_errors(const Part& part, std::vector<protocol::ErrorCode>& errors) 
 template <class Response>
 void collect_details(const Response&, ResponseSummary&) {}
 
-// KIP-951: a client takes the hint only if its epoch is newer than the one that it knows.
-template <class Partition>
-void check_leader_hint(const Partition& partition, ResponseSummary& summary) {
-  if (partition.current_leader.leader_id >= 0 && partition.current_leader.leader_epoch < 0) {
-    summary.defect = "a leader hint that has no epoch";
-  }
-}
-
-void collect_details(const protocol::ProduceResponse& response, ResponseSummary& summary) {
-  for (const auto& topic : response.responses) {
-    for (const auto& partition : topic.partition_responses) {
-      check_leader_hint(partition, summary);
-      if (partition.error_code == 0 && partition.base_offset < 0) summary.defect = "neither an error nor an offset";
-    }
-  }
-}
-
-void collect_details(const protocol::MetadataResponse& response, ResponseSummary& summary) {
-  constexpr std::int16_t first_with_epochs = 7;
-  for (const auto& topic : response.topics) {
-    if (topic.name && topic.error_code == protocol::to_wire(protocol::ErrorCode::unknown_topic_or_partition)) {
-      summary.unknown_topics.emplace_back(*topic.name);
-    }
-    for (const auto& partition : topic.partitions) {
-      if (partition.leader_id < 0) continue;
-      if (partition.leader_epoch < 0 && summary.version >= first_with_epochs) summary.defect = "a leader that has no epoch";
-      if (std::ranges::count(partition.isr_nodes, partition.leader_id) != 1) summary.defect = "a leader that is not in its ISR";
-    }
-  }
-}
-
-void collect_details(const protocol::OffsetForLeaderEpochResponse& response, ResponseSummary& summary) {
-  for (const auto& topic : response.topics) {
-    for (const auto& partition : topic.partitions) {
-      if (partition.end_offset >= 0 && partition.leader_epoch < 0) summary.defect = "an end offset that has no epoch";
-    }
-  }
-}
-
 void collect_details(const protocol::FetchResponse& response, ResponseSummary& summary) {
   for (const auto& topic : response.responses) {
     for (const auto& partition : topic.partitions) {
-      check_leader_hint(partition, summary);
-      if (partition.diverging_epoch.end_offset >= 0 && partition.diverging_epoch.epoch < 0)
-        summary.defect = "a diverging offset that has no epoch";
-      if (partition.last_stable_offset > partition.high_watermark)
-        summary.defect = "a last stable offset above the high watermark";
       protocol::BatchCursor cursor{partition.records.bytes};
       if (protocol::RecordBatchView batch; cursor.next(batch)) {
         summary.records.push_back({topic.topic_id, partition.partition_index, batch.next_offset().value() - 1});
@@ -132,13 +125,13 @@ const ResponseSummary* summarise(const Exchange& exchange, Response& response, R
   summary.version = exchange.version;
   summary.errors.clear();
   summary.records.clear();
-  summary.unknown_topics.clear();
+  if (!summary.defect.empty()) summary.defective = {};
   summary.producer_ids = 0;
   protocol::Reader reader{exchange.response};
   if (protocol::response_header_version(exchange.api, exchange.version) > 0) reader.skip_tagged_fields();
   summary.defect = decode(reader, exchange.version, response).has_value() ? "" : "bytes that cannot be decoded";
   if (!summary.defect.empty()) return &summary;
-  collect_errors(response, summary.errors);
+  collect_errors(response, summary);
   collect_details(response, summary);
   return &summary;
 }

@@ -20,13 +20,21 @@ struct FetchedRecords {
   std::int64_t last_offset = 0;  // of the first batch
 };
 
+// The part of a response that has an error or a defect. A response identifies a topic by its name or by its id.
+struct ResponsePart {
+  protocol::ErrorCode code = protocol::ErrorCode::none;
+  std::string topic{};
+  Uuid topic_id{};
+  std::int32_t partition = -1;
+};
+
 struct ResponseSummary {
   std::int16_t version = 0;
-  std::string_view defect;                  // completes "a response with ..."; empty if it is well formed
-  std::vector<protocol::ErrorCode> errors;  // of the response, and of its topics and partitions
+  std::string_view defect;  // completes "a response with ..."; empty if it is well formed
+  ResponsePart defective;
+  std::vector<ResponsePart> errors;  // of the response, and of its topics and partitions
   std::vector<FetchedRecords> records;
-  std::vector<std::string> unknown_topics;  // that a Metadata response reports as missing
-  std::int64_t first_producer_id = 0;       // given out by InitProducerId or AllocateProducerIds
+  std::int64_t first_producer_id = 0;  // given out by InitProducerId or AllocateProducerIds
   std::int64_t producer_ids = 0;
 };
 

@@ -33,15 +33,14 @@ Subject StabilityWatch::subject_of(const runtime::ProductEvent& event) const {
 
 void StabilityWatch::forbid_when_quiet(const runtime::ProductEvent& event, std::string_view code) {
   const std::optional<Instant> since = model_.quiet.since();
-  stable_.expect(!since, code, subject_of(event), [&] {
-    return fmt::format("{} reported \"{}\", but no fault has been active since {}", event.node_name, runtime::to_string(event),
-                       show_time(*since));
-  });
+  if (!since) return;
+  stable_.fail(code, subject_of(event),
+               fmt::format("{} reported \"{}\", but no fault has been active since {}", event.node_name,
+                           runtime::to_string(event), show_time(*since)));
 }
 
 void StabilityWatch::forbid_without_disk_fault(const runtime::ProductEvent& event) {
-  const bool explained = model_.quiet.had_disk_errors(event.node) || model_.quiet.had_data_destroyed();
-  responses_.expect(explained, "storage_failure", subject_of(event), [&] {
+  responses_.expect(model_.quiet.had_disk_errors(event.node), "storage_failure", subject_of(event), [&] {
     return fmt::format("{} reported \"{}\", but no fault has made its disks fail", event.node_name, runtime::to_string(event));
   });
 }
@@ -102,7 +101,9 @@ void StabilityWatch::follow_workloads() {
   const Instant until = cluster_.now() + model_.quiet.allowances().aftermath_max + std::chrono::seconds{1};
   for (const auto& client : cluster_.clients) {
     const WorkloadPlan& workload = cluster_.plan.workloads[client->workload];
-    if (client->finished || (workload.kind != WorkloadKind::admin && workload.kind != WorkloadKind::znodes)) continue;
+    if (client->finished || !has_started(cluster_, workload) ||
+        (workload.kind != WorkloadKind::admin && workload.kind != WorkloadKind::znodes))
+      continue;
     writes_until_ = cluster_.now() + model_.quiet.allowances().settle;
     if (std::ranges::any_of(workload.operations, moves)) moves_until_ = until;
   }
@@ -155,7 +156,7 @@ void StabilityWatch::judge_idle_writes() {
 
 void StabilityWatch::sample() {
   follow_workloads();
-  if (!model_.quiet.since()) return;
+  if (stable_.skips("server_down", {}) || !model_.quiet.since()) return;
   judge_servers();
   judge_idle_writes();
 }

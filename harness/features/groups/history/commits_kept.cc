@@ -48,7 +48,7 @@ void CommitsKept::done(const History& history, const GroupCommit& commit) {
       return one.is_ordered && one.sent >= intact_since && one.generation > commit.generation && one.done < found->sent;
     });
     if (newer != writes.end() && found->is_ordered) {
-      at(commit.at).fail("old_generation", {.group = commit.group},
+      at(commit.at).fail("old_generation", group_subject(history.partition(commit.partition), commit.group),
                          fmt::format("a member of generation {} of group \"{}\" commits offset {} for {}, where generation {} "
                                      "had committed before",
                                      commit.generation, commit.group, commit.offset, history.partition(commit.partition).name(),
@@ -71,21 +71,27 @@ Instant CommitsKept::overwritten_until(const Register& writes, std::int32_t gene
   return latest;
 }
 
-void CommitsKept::position_reset(PartitionId partition, std::int64_t offset) {
-  highest_reset_[partition] = std::max(highest_reset_[partition], offset);
+void CommitsKept::position_reached(PartitionId partition, std::int64_t offset) {
+  highest_position_[partition] = std::max(highest_position_[partition], offset);
 }
 
 void CommitsKept::found(const History& history, const CommitFound& found) {
-  const Instant intact_since = history.group_intact_since(found.group);
-  if (std::min(found.joined, found.asked) < intact_since) return;
   const PartitionHistory& partition = history.partition(found.partition);
-  if (found.offset > std::max(partition.end(), highest_reset_[found.partition]) && partition.excused_from() == INT64_MAX) {
+  if (found.offset > std::max(partition.end(), highest_position_[found.partition])) {
     return at(found.at).fail(
-        "beyond_log", {.group = found.group},
+        "beyond_log", group_subject(partition, found.group),
         fmt::format("group \"{}\" resumes at offset {} of {}, which is beyond every offset that a client has seen", found.group,
                     found.offset, partition.name()));
   }
   const Register& writes = groups_[std::string{found.group}][found.partition];
+  // Until a commit follows a deletion or a permitted loss, the comparison is with the commits before it, and so spans the
+  // waiver.
+  Instant intact_since = history.group_intact_since(found.group);
+  Instant since = std::min(found.joined, found.asked);
+  if (overwritten_until(writes, found.generation, found.asked, intact_since) == Instant{}) intact_since = since = {};
+  const Check check = during(since, found.at);
+  // No loss can create a commit.
+  const char* const code = writes.empty() ? "commit_invented" : "commit_lost";
   const Instant over = overwritten_until(writes, found.generation, found.asked, intact_since);
   // The latest generation that had committed: what one before it sent was done until then, or refused.
   std::int32_t latest = -1;
@@ -93,8 +99,6 @@ void CommitsKept::found(const History& history, const CommitFound& found) {
     if (one.is_ordered && one.sent >= intact_since && one.done < found.asked && one.generation <= found.generation)
       latest = std::max(latest, one.generation);
   }
-  // After a permitted loss any earlier commit may be the current one, until a new commit replaces it.
-  if (latest < 0 && intact_since != Instant{}) return pass("commit_lost", {.group = found.group});
   const auto expiry = expired_.find({std::string{found.group}, found.partition});
   const bool none_done = latest < 0 || (expiry != expired_.end() && expiry->second >= over);
   const auto may_stand = [&](const Write& one) {
@@ -103,12 +107,14 @@ void CommitsKept::found(const History& history, const CommitFound& found) {
   if (found.offset < 0
           ? none_done
           : std::ranges::any_of(writes, [&](const Write& one) { return one.offset == found.offset && may_stand(one); })) {
-    return pass("commit_lost", {.group = found.group});
+    return check.pass(code, group_subject(partition, found.group));
   }
   const auto last = std::ranges::find_if(writes.rbegin(), writes.rend(), may_stand);
-  at(found.at).fail("commit_lost", {.group = found.group},
-                    fmt::format("group \"{}\" finds offset {} committed for {}, but had committed {}", found.group,
-                                found.offset, partition.name(), last == writes.rend() ? -1 : last->offset));
+  const std::int64_t committed = last == writes.rend() ? -1 : last->offset;
+  check.fail(code,
+             group_subject(partition, found.group, {std::min(found.offset, committed), std::max(found.offset, committed) + 1}),
+             fmt::format("group \"{}\" finds offset {} committed for {}, but had committed {}", found.group, found.offset,
+                         partition.name(), committed));
 }
 
 }  // namespace squall::scenarios

@@ -15,6 +15,11 @@
 
 namespace squall::scenarios {
 
+[[nodiscard]] inline Subject group_subject(const PartitionHistory& partition, std::string_view group,
+                                           SubjectRange offsets = {}) {
+  return {.topic = partition.topic(), .partition = partition.partition(), .offsets = offsets, .group = group};
+}
+
 struct GroupCommit {
   std::string_view group;
   PartitionId partition = 0;
@@ -32,7 +37,7 @@ struct CommitFound {
   std::int64_t offset = -1;  // -1: none
   Instant asked{};           // not after it was
   Instant at{};
-  Instant joined{};  // when the member last asked to join as a new one
+  Instant joined{};  // since when `generation` is known to be valid
 };
 
 inline const CheckInfo commits_kept_check{
@@ -52,8 +57,8 @@ class CommitsKept final : public Check {
   void refused(const GroupCommit& commit);
   // The coordinator deletes the offset on request, or because its retention has ended (KIP-211).
   void expired(std::string_view group, PartitionId partition, Instant at) { expired_[{std::string{group}, partition}] = at; }
-  // A member has reset its position. No client may have seen the records before it, for example with acks=1.
-  void position_reset(PartitionId partition, std::int64_t offset);
+  // A member has reached this position. The history may lack the records before it, after acks=1 or a permitted loss.
+  void position_reached(PartitionId partition, std::int64_t offset);
   // The coordinator has accepted this commit from an evicted classic member that does not own the partition. As in Kafka, such
   // a member rejoins a consumer group under its old id and gets the latest epoch, so its epoch does not order the commit.
   void accepted_from_former_owner(const GroupCommit& commit);
@@ -78,7 +83,7 @@ class CommitsKept final : public Check {
 
   std::map<std::string, std::map<PartitionId, Register>, std::less<>> groups_;
   std::map<std::pair<std::string, PartitionId>, Instant> expired_;
-  std::map<PartitionId, std::int64_t> highest_reset_;
+  std::map<PartitionId, std::int64_t> highest_position_;
   std::map<std::pair<std::string, PartitionId>, std::int64_t> highest_sent_;
 };
 

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "harness/features/groups/history/groups_waivers.h"
+
 namespace squall::scenarios {
 
 DeliveredAtLeastOnce::Progress& DeliveredAtLeastOnce::progress(std::string_view group, PartitionId partition) {
@@ -44,37 +46,36 @@ void DeliveredAtLeastOnce::processed(std::string_view group, PartitionId partiti
   seen.frontier = seen.processed.first_absent(seen.frontier);
 }
 
-std::optional<std::string> DeliveredAtLeastOnce::missing(const PartitionHistory& partition, const Progress& seen,
-                                                         std::int64_t end, Instant at) {
-  end = std::min(end, partition.end());
-  for (std::int64_t offset = std::max(seen.frontier, partition.deletable_below()); offset < end; ++offset) {
-    // A loss that reuses offsets leaves no gap: a member skips only offsets that the group has processed before.
-    if (partition.excused(at, offset)) break;
-    const Slot slot = partition.slot(offset);
-    if ((slot.flags & Slot::acknowledged) == 0) continue;
-    if (!seen.processed.contains(offset) && partition.first_required(offset) == offset) {
-      return describe(partition, slot.client, slot.sequence, offset);
-    }
-  }
-  return std::nullopt;
+void DeliveredAtLeastOnce::reset_to_latest(const History& history, std::string_view group, PartitionId partition,
+                                           std::int64_t offset) {
+  const std::int64_t from = frontier(group, partition);
+  if (offset <= from) return;
+  const Subject skipped = group_subject(history.partition(partition), group, {from, offset});
+  list().waivers().open(latest_offset_reset_waiver, skipped,
+                        {list().now(), "a member reset its position to the latest offset"});
+  if (skips("reset", skipped)) deleted_below(group, partition, offset);
 }
 
-void DeliveredAtLeastOnce::committed(const History& history, std::string_view group, PartitionId partition, std::int64_t offset,
-                                     Instant at) {
-  if (const auto record = missing(history.partition(partition), progress(group, partition), offset, at)) {
-    return during(at, at).fail("commit_skips_record", {.group = group},
-                               fmt::format("group \"{}\" commits offset {}, but has not processed {}", group, offset, *record));
-  }
-  pass({}, {.group = group});
-}
-
-void DeliveredAtLeastOnce::ended(const History& history, std::string_view group, PartitionId partition, Instant at) {
+void DeliveredAtLeastOnce::compare(const History& history, std::string_view group, PartitionId partition,
+                                   std::optional<std::int64_t> commit, Instant at) {
   const PartitionHistory& known = history.partition(partition);
-  if (const auto record = missing(known, progress(group, partition), known.end(), at)) {
-    return during(at, at).fail("not_processed", {.group = group},
-                               fmt::format("group \"{}\" has not processed {} within the time limit", group, *record));
+  const Progress& seen = progress(group, partition);
+  const Check check = during(at, at);
+  const char* const code = commit ? "commit_skips_record" : "not_processed";
+  const std::int64_t end = std::min(commit.value_or(INT64_MAX), known.end());
+  for (std::int64_t offset = std::max(seen.frontier, known.deletable_below()); offset < end; ++offset) {
+    const Subject record = group_subject(known, group, {offset, offset + 1});
+    // The run has not waited for a group whose next record is waived.
+    if (!commit && check.skips(code, record)) return;
+    const Slot slot = known.slot(offset);
+    if ((slot.flags & Slot::acknowledged) == 0 || seen.processed.contains(offset) || known.first_required(offset) != offset)
+      continue;
+    const std::string what = describe(known, slot.client, slot.sequence, offset);
+    return check.fail(code, record,
+                      commit ? fmt::format("group \"{}\" commits offset {}, but has not processed {}", group, *commit, what)
+                             : fmt::format("group \"{}\" has not processed {} within the time limit", group, what));
   }
-  pass({}, {.group = group});
+  check.pass(code, group_subject(known, group, {0, end}));
 }
 
 std::int64_t DeliveredAtLeastOnce::frontier(std::string_view group, PartitionId partition) const {

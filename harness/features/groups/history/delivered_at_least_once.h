@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "harness/features/groups/history/commits_kept.h"
 #include "harness/model/history.h"
 #include "harness/model/offset_ranges.h"
 #include "harness/verdict/check.h"
@@ -27,13 +28,19 @@ class DeliveredAtLeastOnce final : public Check {
   void begins(std::string_view group, PartitionId partition, std::int64_t offset);
   // The records below `offset` were deleted on purpose: the group is not waited for there.
   void deleted_below(std::string_view group, PartitionId partition, std::int64_t offset);
+  // A member without a valid position has moved to the latest offset.
+  void reset_to_latest(const History& history, std::string_view group, PartitionId partition, std::int64_t offset);
   // A member has received the record at `next`. The frontier moves past the earlier records that compaction may have removed.
   void skip_compacted(const History& history, std::string_view group, PartitionId partition, std::int64_t next);
   // A member has processed [from, to).
   void processed(std::string_view group, PartitionId partition, std::int64_t from, std::int64_t to);
-  void committed(const History& history, std::string_view group, PartitionId partition, std::int64_t offset, Instant at);
+  void committed(const History& history, std::string_view group, PartitionId partition, std::int64_t offset, Instant at) {
+    compare(history, group, partition, offset, at);
+  }
   // The workloads are over, and the group had time to come to the end.
-  void ended(const History& history, std::string_view group, PartitionId partition, Instant at);
+  void ended(const History& history, std::string_view group, PartitionId partition, Instant at) {
+    compare(history, group, partition, std::nullopt, at);
+  }
 
   // The first offset that the group has not processed.
   [[nodiscard]] std::int64_t frontier(std::string_view group, PartitionId partition) const;
@@ -52,9 +59,8 @@ class DeliveredAtLeastOnce final : public Check {
   };
 
   [[nodiscard]] Progress& progress(std::string_view group, PartitionId partition);
-  // The first acknowledged record below `end` that the group has not processed.
-  [[nodiscard]] std::optional<std::string> missing(const PartitionHistory& partition, const Progress& seen, std::int64_t end,
-                                                   Instant at);
+  void compare(const History& history, std::string_view group, PartitionId partition, std::optional<std::int64_t> commit,
+               Instant at);
 
   std::map<std::string, Group, std::less<>> groups_;
 };

@@ -37,8 +37,10 @@ void Journal::event(const runtime::ProductEvent& event) {
   switch (event.name) {
     case leader_elected:
       if (number("epoch") == 0) return;
-      return keep("election", fmt::format("elected leader in epoch {}{}; its log ends at offset {}", number("epoch"),
-                                          number("unclean") == 1 ? unclean_election_text : "", number("log_end")));
+      keep("election", fmt::format("elected leader in epoch {}{}; its log ends at offset {}", number("epoch"),
+                                   number("unclean") == 1 ? " by an unclean election" : "", number("log_end")));
+      entries_.back().is_unclean_election = number("unclean") == 1;
+      return;
     case isr_shrunk: return keep("isr", fmt::format("ISR shrinks to size {}", number("in_sync")));
     case isr_expanded: return keep("isr", fmt::format("ISR expands to size {}", number("in_sync")));
     case log_truncated: return keep("truncation", fmt::format("truncates its log to offset {}", number("offset")));

@@ -17,10 +17,10 @@ class Journal {
   struct Entry {
     std::string subject;  // `orders-0`, `group "billing"` or `cluster`
     ExplanationStep step;
+    bool is_unclean_election = false;
   };
   static constexpr std::string_view full_disks = "(full disks)";  // a subject that may explain any other
   static constexpr std::size_t entries_max = 50'000;              // then old deletions are dropped, or else the oldest entries
-  static constexpr std::string_view unclean_election_text = " by an unclean election";
 
   void add(std::string subject, ExplanationStep step);
   void forget_entries() { entries_.clear(); }

@@ -52,7 +52,7 @@ std::optional<FinalLog> read_final_log(ClusterRun& run, const Journal& journal, 
   const std::string subject = fmt::format("{}-{}", name.topic, name.index);
   for (const Journal::Entry& entry : journal.entries()) {
     if (entry.step.kind != "election" || entry.subject != subject) continue;
-    log.elections.push_back({entry.step.at, entry.step.text.contains(Journal::unclean_election_text)});
+    log.elections.push_back({entry.step.at, entry.is_unclean_election});
   }
   return log;
 }

@@ -167,6 +167,24 @@ TEST(Generator, StorageFaultsCombineWithTieringCompactionAndTransactions) {
   EXPECT_EQ(combinations.size(), 8U);
 }
 
+TEST(Generator, ALinkCombinesWithTheOtherFeatures) {
+  std::set<std::string_view> missing{"\n[store]\n",
+                                     "\n[security]\n",
+                                     "\n[migration]\n",
+                                     "\ntable = ",
+                                     "\ntransactions = ",
+                                     "\ngroup = ",
+                                     "wipe = { node = \"destination(",
+                                     "power_cut = { node = \"destination("};
+  for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+    const std::string text = generate({.seed = seed, .run_seed = seed, .required = "link"}).text;
+    const auto scenario = scenarios::parse_scenario(text, "generated", "generated");
+    EXPECT_TRUE(scenario) << seed << ": " << scenario.error().to_string();
+    std::erase_if(missing, [&](std::string_view part) { return text.contains(part); });
+  }
+  EXPECT_THAT(missing, IsEmpty());
+}
+
 TEST(Generator, FollowersOnSlowDisksFetchSeveralBatchesPerSync) {
   const auto value_of = [](const std::string& text, const std::string& key) {
     const std::string start = "\"" + key + "\" = ";

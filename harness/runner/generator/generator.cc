@@ -6,6 +6,7 @@
 #include "harness/features/api/generator/api_generator.h"
 #include "harness/features/compaction/generator/compaction_generator.h"
 #include "harness/features/groups/generator/groups_generator.h"
+#include "harness/features/link/generator/link_generator.h"
 #include "harness/features/quorum/generator/quorum_generator.h"
 #include "harness/features/records/generator/records_generator.h"
 #include "harness/features/replication/generator/replication_generator.h"
@@ -14,7 +15,6 @@
 #include "harness/features/tiered/generator/tiered_generator.h"
 #include "harness/features/transactions/generator/transactions_generator.h"
 #include "harness/features/zookeeper/generator/zookeeper_generator.h"
-#include "harness/runner/generator/link_scenario.h"
 #include "harness/runner/generator/shared_parts.h"
 #include "harness/search/generator/faults.h"
 
@@ -51,6 +51,7 @@ constexpr auto features = std::to_array<Feature>({
     {"operator", add_operator_steps},
     {"API", add_api_clients},
     {"security", add_security},
+    {"link", add_link},
 });
 
 // By the value of Mode.
@@ -65,14 +66,11 @@ constexpr auto focus_names = std::to_array<std::string_view>(
 GeneratedScenario generate(const Recipe& recipe) {
   const Choices choices{recipe};
   Draft draft;
-  draft.required = recipe.required;
+  // A second cluster doubles the cost of a run, so few have one.
+  draft.required = recipe.required == "all" && choices.percent("has link", 3) ? "link" : recipe.required;
   draft.actions.assign(common_actions().begin(), common_actions().end());
-  if (recipe.required == "link" || (recipe.required == "all" && choices.percent("has link", 3))) {
-    add_link_scenario(draft, choices, recipe.extra_faults);
-  } else {
-    for (const Feature& feature : features) feature.add(draft, choices.in(feature.name));
-    add_faults(draft, choices, recipe.extra_faults);
-  }
+  for (const Feature& feature : features) feature.add(draft, choices.in(feature.name));
+  add_faults(draft, choices, recipe.extra_faults);
   draft.run.word("seeds", std::to_string(recipe.run_seed));
   const std::string title = "Generated faults, aimed at " + std::string{focus_names[static_cast<std::size_t>(draft.focus)]};
   return {std::string{mode_names[static_cast<std::size_t>(draft.mode)]}, write_toml(draft.document(title))};

@@ -16,6 +16,8 @@ Focus sample_focus(Mode mode, std::string_view required, const Choices& choices)
   if (required == "tiered") {
     return choices.weighted<Focus>("focus", {{replication, mode == Mode::kraft ? 6 : 0}, {storage, 2}, {transactions, 2}});
   }
+  if (required == "link")
+    return choices.weighted<Focus>("focus", {{groups, 7}, {transactions, 7}, {compaction, 3}, {replication, 3}});
   if (mode != Mode::migration && mode != Mode::ensemble) {
     if (choices.percent("on transactions", 12)) return transactions;
     if (choices.percent("on compaction", 10)) return compaction;
@@ -108,6 +110,8 @@ void add_topology(Draft& draft, const Choices& choices) {
   }
   const bool must_tier = draft.required == "tiered";
   if (must_tier) draft.mode = choices.weighted<Mode>("mode", {{kraft, 9}, {single_node, 1}});
+  if (draft.required == "link")
+    draft.mode = choices.weighted<Mode>("mode", {{kraft, 20}, {single_node, 6}, {zookeeper_mode, 3}, {migration, 1}});
   draft.focus = sample_focus(draft.mode, draft.required, choices);
   sample_nodes(draft, choices);
   const std::int64_t damage_percent = draft.required == "all" ? 12 : 25;

@@ -73,7 +73,6 @@ void ClusterRun::update_model(const runtime::ProductEvent& event) {
     case log_cleaned:
       return model.atlas.compacted(event.text("partition").value_or(""), Offset{event.number("to").value_or(0)});
     case leader_elected:
-    case log_damaged:
     case log_start_moved: return update_partition(event);
     default: return;
   }
@@ -87,7 +86,6 @@ void ClusterRun::update_partition(const runtime::ProductEvent& event) {
   const ServerNode& server = *cluster.server_at(event.node);
   PartitionHistory& history = model.history.partition(*id);
   const std::int64_t offset = event.number("offset").value_or(0);
-  if (event.name == log_damaged) return model.atlas.reports_damage(*id, server.plan->id);
   // Only a deletion that the scenario permits may explain anything.
   if (event.name == log_start_moved)
     return history.note_log_start(cluster.plan.has_retention(history.topic()) ? offset

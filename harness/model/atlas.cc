@@ -101,7 +101,7 @@ bool Atlas::another_is_clean(PartitionId id, const PartitionView& partition, Nod
 }
 
 WaiverCause Atlas::cause(NodeId server, std::string_view what, Instant at) const {
-  return {at, fmt::format("{} {}", std::ranges::find(plan_.servers, server, &ServerPlan::id)->name, what)};
+  return {at, fmt::format("{} {}", plan_of(server).name, what)};
 }
 
 void Atlas::excuse(PartitionId id, std::int64_t floor, const WaiverRule& rule, WaiverCause why, Instant until) {
@@ -111,11 +111,6 @@ void Atlas::excuse(PartitionId id, std::int64_t floor, const WaiverRule& rule, W
   for (auto at = unclean_.lower_bound({id, no_node}); at != unclean_.end() && at->first.first == id; ++at) {
     at->second.floor = std::min(at->second.floor, floor);
   }
-}
-
-bool Atlas::is_controller(NodeId server) const {
-  const auto plan = std::ranges::find(plan_.servers, server, &ServerPlan::id);
-  return plan == plan_.servers.end() || plan->is_controller;
 }
 
 bool Atlas::has_deposed_leader(PartitionId id) const {
@@ -137,31 +132,10 @@ bool Atlas::may_serve_lost_records(PartitionId id) const {
          view_->has_replica_before(history.topic(), history.partition(), lossy->second);
 }
 
-void Atlas::waive_corrupt(PartitionId id) {
-  damaged_.insert(id);
-  excuse(id, 0, corrupt_disk_served_waiver, {checks_.now(), "a fault corrupted a disk"});
-}
-
-void Atlas::lose_metadata_with(NodeId server) {
-  if (!is_controller(server)) return;
-  lost_controllers_.insert(server);
-  if (2 * static_cast<std::int64_t>(lost_controllers_.size()) < plan_.controller_count()) return;
-  is_metadata_destroyed_ = true;
-  for (const auto& listener : on_destroyed_) listener();
-  // With its metadata a topic may be gone, and be made anew.
+void Atlas::lose_topics(NodeId server) {
   for (PartitionId id = 0; id < history_.size(); ++id) {
-    damaged_.insert(id);
-    excuse(id, 0, topic_lost_waiver, cause(server, "lost its metadata, which left no intact majority", checks_.now()));
+    lose_for_good(id, 0, topic_lost_waiver, cause(server, "lost its metadata, which left no intact majority", checks_.now()));
   }
-}
-
-void Atlas::forget_metadata_of(NodeId server) {
-  for (const auto& listener : on_forgotten_) listener(std::ranges::find(plan_.servers, server, &ServerPlan::id)->name);
-}
-
-void Atlas::znodes_lost(bool is_corrupt) {
-  are_znodes_lost_ = true;
-  for (const auto& listener : on_znodes_lost_) listener(is_corrupt);
 }
 
 void Atlas::starts_epoch(PartitionId id, LeaderEpoch epoch) {
@@ -188,9 +162,7 @@ void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean, cons
                   LeaderEpoch epoch) {
   damaged_replica_leads(id, leader, unclean, now);
   const auto partition = seen(id);
-  if (damaged_.contains(id)) return;
-  if (unlocated_damage_.contains(leader)) return waive_corrupt(id);
-  if (!partition) return;
+  if (!partition || is_wholly_lost(id)) return;
   PartitionHistory& history = history_.partition(id);
   // A reassignment may have left one replica of several.
   if (partition->replicas.size() < 2 && plan_.replication_of(history.topic()) < 2) return;
@@ -295,8 +267,7 @@ void Atlas::look(Instant now) {
 
 bool Atlas::has_last_copy(Harm harm, const ServerPlan& server, Instant now) {
   if (harm == Harm::none) return false;
-  const std::int64_t lost = std::ssize(lost_controllers_) + (lost_controllers_.contains(server.id) ? 0 : 1);
-  if (harm == Harm::stored && server.is_controller && 2 * lost >= plan_.controller_count()) return true;
+  if (harm == Harm::stored && majority_needs(server.id)) return true;
   for (PartitionId id = 0; id < history_.size(); ++id) {
     const PartitionView* const partition = seen(id);
     if (partition == nullptr || std::ranges::count(partition->replicas, server.id) == 0) continue;
@@ -309,16 +280,9 @@ bool Atlas::has_last_copy(Harm harm, const ServerPlan& server, Instant now) {
 
 void Atlas::struck(Harm harm, NodeId server, Instant now, const std::function<Survivors()>& cut_power) {
   if (harm == Harm::none) return;
-  const auto plan = std::ranges::find(plan_.servers, server, &ServerPlan::id);
-  // Who may not vote does not wait for its disk: of what it has replayed a power cut may take the end.
-  const bool forgets = plan != plan_.servers.end() && (harm == Harm::stored || !plan->is_controller);
-  if (forgets) forgetful_servers_.insert(server);
-  if (forgets) forget_metadata_of(server);
-  if (harm == Harm::stored) {
-    wipes_.insert(server);
-    controller_wiped_ = controller_wiped_ || is_controller(server);
-    lose_metadata_with(server);
-  }
+  // Only voters flush metadata before they replay it.
+  if (harm == Harm::stored || !plan_of(server).is_controller) forget_metadata_of(server);
+  if (harm == Harm::stored && wipe_metadata(server)) lose_topics(server);
   // The server may be the only one that has the newest metadata.
   for (PartitionId id = 0; id < history_.size(); ++id) (void)seen(id);
   const Survivors survivors = cut_power ? cut_power() : Survivors{};
@@ -379,27 +343,6 @@ void Atlas::harm_replica(PartitionId id, NodeId server, Harm harm, const Survivo
   const std::vector<NodeId> waited_for = partition ? partition->in_sync : std::vector<NodeId>{server};
   for (const NodeId one : waited_for) excused_until_[one].insert(id);
   excused_until_[server].insert(id);
-}
-
-void Atlas::damaged(NodeId server) {
-  damaged_servers_.insert(server);
-  unlocated_damage_.insert(server);
-  controller_corrupted_ = controller_corrupted_ || is_controller(server);
-  has_misleading_controller_ = has_misleading_controller_ || is_controller(server);
-  lose_metadata_with(server);
-  for (PartitionId id = 0; id < history_.size(); ++id) {
-    const auto partition = seen(id);
-    if (partition && std::ranges::find(partition->replicas, server) == partition->replicas.end()) continue;
-    // A follower's corruption reaches no client until it is elected.
-    const bool only_follows = partition && partition->leader != server && partition->leader != no_node &&
-                              !has_deposed_leader(id) && !plan_.may_read_from_followers();
-    if (!only_follows) waive_corrupt(id);
-  }
-}
-
-void Atlas::reports_damage(PartitionId id, NodeId server) {
-  const auto partition = seen(id);
-  if (partition && partition->leader == server && unlocated_damage_.contains(server)) waive_corrupt(id);
 }
 
 void Atlas::recovered(NodeId server, Instant now) {

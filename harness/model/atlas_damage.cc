@@ -1,4 +1,6 @@
-// The fault atlas for corruption and lost files whose place is known. Nothing is waived while peers can repair the replica.
+// The loss that corrupt and removed files permit. A record stays guaranteed while a peer can repair it.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 #include <string>
@@ -14,94 +16,55 @@ namespace {
 
 bool lists_node(const std::vector<NodeId>& nodes, NodeId node) { return std::ranges::count(nodes, node) > 0; }
 
-}  // namespace
-
-std::optional<Duration> Atlas::scrub_interval() const {
-  constexpr std::int64_t interval_ms_max = 60'000;
-  constexpr std::int64_t rate_min = 1 << 20;
-  const auto setting = [this](std::string_view key, std::int64_t otherwise) {
-    const auto text = plan_.broker_value(key);
-    return text ? parse_quantity(*text, Unit::count).value_or(otherwise) : otherwise;
-  };
-  const std::int64_t interval_ms = setting("squall.log.scrub.interval.ms", INT64_MAX);
-  if (interval_ms > interval_ms_max || setting("squall.log.scrub.bytes.per.second", rate_min) < rate_min) return std::nullopt;
-  return std::chrono::milliseconds{interval_ms};
+std::string damage_text(const StoredDamage& damage) {
+  if (damage.kind == StoredDamage::Kind::removed) return "lost files of " + damage.log;
+  if (damage.kind == StoredDamage::Kind::lost_write) return "lost a write to " + damage.log;
+  return fmt::format("got bit rot in the batch at offset {} of {}", damage.batch_start, damage.log);
 }
 
-void Atlas::damaged_at(NodeId server, StoredDamage damage, Offset committed, Instant now) {
+}  // namespace
+
+void Atlas::damaged(NodeId server) {
+  unlocated_batches_.insert(server);
+  corrupt_disk(server, checks_.now());
+}
+
+void Atlas::corrupt_disk(NodeId server, Instant now) {
   damaged_servers_.insert(server);
-  damaged_replicas_.emplace(damage.log, server);
-  DamagedLog log{.server = server, .damage = std::move(damage)};
-  // A start in progress may still truncate a corrupt batch. It may also have opened a removed file already, and keep using it.
-  log.was_restarted = starting_.contains(server) && log.damage.kind != StoredDamage::Kind::removed;
-  if (log.damage.log == raft::metadata_log_name) {
-    controller_corrupted_ = controller_corrupted_ || is_controller(server);
-    forgetful_servers_.insert(server);
-    metadata_damaged_.insert(server);
-    if (log.damage.is_outside_batches) undetectable_metadata_damage_.insert(server);
-    if (is_controller(server) && (log.damage.is_in_epoch || log.damage.is_outside_batches)) has_misleading_controller_ = true;
-    lose_metadata_with(server);
-  } else if (const auto name = log::parse_directory_name(log.damage.log);
-             name && history_.find(name->topic, name->partition.value()) != nullptr) {
-    log.partition = history_.partition_id(name->topic, name->partition.value());
-    was_damaged_.insert(*log.partition);
-  } else {
-    // The atlas does not follow the replicas of the admin clients' own topics.
-    beyond_repair_.insert(log.damage.log);
-    has_copyable_damage_ = has_copyable_damage_ || log.damage.kind == StoredDamage::Kind::offset_or_epoch;
-  }
-  const bool is_corrupt = log.damage.kind != StoredDamage::Kind::removed;
-  if (log.damage.kind == StoredDamage::Kind::offset_or_epoch) {
-    log.harm_if_served = "a replica served a corrupt base offset or leader epoch, which no CRC covers";
-  } else if (log.damage.kind == StoredDamage::Kind::lost_write) {
-    log.harm_if_served = "a replica served clients after a phantom or misdirected write to its files";
-  } else if (is_corrupt && log.damage.batch_end > committed) {
-    log.harm_if_served = "a leader's batch was corrupted before it was replicated";
-  } else if (is_corrupt && !scrub_interval()) {
-    log.harm_if_served = "a corrupt replica served clients, and the scrubber does not run within the scenario";
-  }
-  damaged_logs_.push_back(std::move(log));
+  unlocated_damage_.insert(server);
+  for (const WaiverRule* rule : {&corrupt_disk_waiver, &repair_not_guaranteed_waiver})
+    checks_.waivers().open(*rule, {.server = server}, cause(server, "got a corrupt file", now));
+  if (corrupt_metadata(server, {})) lose_topics(server);
   review_damage(now);
 }
 
-void Atlas::metadata_repaired(NodeId server) {
-  if (wipes(server) == 0 && !has_undetectable_metadata_damage(server)) lost_controllers_.erase(server);
-}
-
-void Atlas::compacted(std::string_view log, Offset end) {
-  Offset& known = compacted_ends_.try_emplace(std::string{log}, end).first->second;
-  known = std::max(known, end);
-}
-
-// In KRaft mode, the broker then replaces the whole replica.
-bool Atlas::is_compacted_elsewhere(const DamagedLog& log) const {
-  if (plan_.ensemble == 0) return false;
-  const auto compacted = compacted_ends_.find(log.damage.log);
-  return compacted != compacted_ends_.end() && log.damage.batch_end != no_offset && log.damage.batch_start < compacted->second;
-}
-
-std::string_view Atlas::harm_if_served(const DamagedLog& log) const {
-  if (!log.is_on_disk()) return {};
-  if (!log.harm_if_served.empty() || !is_compacted_elsewhere(log)) return log.harm_if_served;
-  return "in ZooKeeper mode, a replica served a corrupt batch, and compaction may have changed the other replicas' copies";
-}
-
-// Adjacent corrupt batches are repaired as one range, and no peer serves a batch below the log start. In KRaft mode, the broker
-// then replaces the whole replica.
-void Atlas::log_starts_at(NodeId server, std::string_view log, Offset start) {
-  if (plan_.ensemble == 0) return;
-  const auto is_corrupt = [&](const DamagedLog& one) {
-    return one.server == server && one.damage.log == log && one.partition && one.damage.batch_end != no_offset &&
-           one.is_on_disk();
-  };
-  for (const DamagedLog& first : damaged_logs_) {
-    if (!is_corrupt(first) || first.damage.batch_start > start || first.damage.batch_end <= start) continue;
-    const auto precedes = [&](const DamagedLog& one) {
-      return is_corrupt(one) && one.damage.batch_end == first.damage.batch_start;
-    };
-    if (std::ranges::none_of(damaged_logs_, precedes)) continue;
-    give_up_repair(first, "in ZooKeeper mode, a corrupt range begins below the log start, where no peer serves it");
+void Atlas::damaged_at(NodeId server, StoredDamage damage, Offset committed, Instant now) {
+  if (damage.kind == StoredDamage::Kind::auxiliary_file) return corrupt_disk(server, now);
+  damaged_servers_.insert(server);
+  damaged_replicas_.emplace(damage.log, server);
+  const WaiverCause why = cause(server, damage_text(damage), now);
+  DamagedLog log{.server = server, .damage = std::move(damage), .fault = why.event};
+  log.was_committed = log.damage.batch_end <= committed;
+  // A start in progress may still truncate a corrupt batch. It may also have opened a removed file already, and keep using it.
+  log.was_restarted = log.may_be_truncated = starting_.contains(server) && log.damage.kind != StoredDamage::Kind::removed;
+  const Subject replica = log_subject(log.damage.log, server);
+  if (log.damage.log == raft::metadata_log_name) {
+    const bool has_no_crc = log.damage.is_outside_batches;
+    if (corrupt_metadata(server,
+                         {.is_located = true, .is_undetectable = has_no_crc, .misleads = has_no_crc || log.damage.is_in_epoch}))
+      lose_topics(server);
+  } else if (history_.find(replica.topic, replica.partition) != nullptr) {
+    const PartitionId id = history_.partition_id(replica.topic, replica.partition);
+    log.partition = id;
+    was_damaged_.insert(id);
+    if (const PartitionView* const partition = seen(id)) log.holders = partition->in_sync;
+    checks_.waivers().open(damaged_replica_waiver, replica, why);  // the server's observer closes it
+  } else {
+    // The atlas does not follow the replicas of the admin clients' own topics.
+    waive_replicas(log.damage.log, why);
   }
+  damaged_logs_.push_back(std::move(log));
+  review_damage(now);
 }
 
 void Atlas::launched(NodeId server) {
@@ -109,98 +72,87 @@ void Atlas::launched(NodeId server) {
   if (had_metadata_damage(server)) forget_metadata_of(server);
   for (DamagedLog& log : damaged_logs_) {
     if (log.server != server) continue;
-    log.was_restarted = true;
+    log.was_restarted = log.has_new_process = true;
+    log.may_be_truncated = log.may_be_truncated || flushes_stopped_at_.contains(server);
     log.served.reset();
+    end_unreadable(log, checks_.now());
   }
 }
 
-bool Atlas::is_damaged(PartitionId id, NodeId server) const {
-  return unlocated_damage_.contains(server) ||
-         std::ranges::any_of(damaged_logs_, [&](const DamagedLog& log) { return log.partition == id && log.server == server; });
+void Atlas::end_unreadable(DamagedLog& log, Instant now) {
+  if (log.unreadable != nullptr && log.partition)
+    history_.end_loss(*log.partition, now, std::exchange(log.unreadable, nullptr));
 }
 
-bool Atlas::has_damage(std::string_view log, NodeId server) const {
-  return unlocated_damage_.contains(server) || beyond_repair_.contains(log) ||
-         std::ranges::any_of(damaged_logs_, [&](const DamagedLog& one) {
-           return one.server == server && one.damage.log == log && one.is_on_disk();
-         });
+void Atlas::waive_replicas(const std::string& log, const WaiverCause& why) {
+  beyond_repair_.insert(log);
+  for (const WaiverRule* rule : {&damage_copied_waiver, &repair_not_guaranteed_waiver})
+    checks_.waivers().open(*rule, log_subject(log), why);
 }
 
-int Atlas::faults_on(NodeId server, std::string_view log) const {
-  return static_cast<int>(damaged_replicas_.count({std::string{log}, server}));
+// The log may be truncated at a corrupt batch, or keep a gap there. A wrong base offset can also replace earlier records.
+void Atlas::give_up_repair(const DamagedLog& log, const WaiverRule& rule, Instant now) {
+  const PartitionId id = *log.partition;
+  const std::int64_t floor =
+      log.damage.kind == StoredDamage::Kind::detectable ? std::max(log.damage.batch_start, Offset{0}).value() : 0;
+  if (!beyond_repair_.contains(log.damage.log)) waive_replicas(log.damage.log, {now, log.fault});
+  if (have_reads_ended_) return;
+  lost_partitions_.insert(id);
+  lose_for_good(id, floor, rule, {now, log.fault});
 }
 
-bool Atlas::was_damaged(NodeId server, std::string_view log) const {
-  return unlocated_damage_.contains(server) || faults_on(server, log) > 0;
+void Atlas::lose_for_good(PartitionId id, std::int64_t floor, const WaiverRule& rule, WaiverCause why) {
+  std::int64_t& lowest = damaged_.try_emplace(id, INT64_MAX).first->second;
+  if (floor >= lowest) return;
+  lowest = floor;
+  history_.partition(id).excuse_deletions(0);
+  excuse(id, floor, rule, std::move(why));
 }
 
-bool Atlas::was_damaged_anywhere(std::string_view log) const {
-  return std::ranges::any_of(damaged_servers_, [&](NodeId server) { return was_damaged(server, log); });
-}
-
-bool Atlas::may_serve_damage(NodeId server, Instant since) const {
-  // Without an intact copy, lost records and producer state can cause errors on every server.
-  if (!unlocated_damage_.empty() || !lost_partitions_.empty() || has_copyable_damage_) return true;
-  const auto matches = [server](NodeId one) { return server == no_node || one == server; };
-  const auto is_permanent = [&](const auto& replica) {
-    return matches(replica.second) && beyond_repair_.contains(replica.first);
-  };
-  // A replica that went offline serves again shortly after its files are repaired.
-  const auto is_recent = [&](const auto& repair) { return matches(repair.first) && since < repair.second + stale_for; };
-  return std::ranges::any_of(damaged_logs_, matches, &DamagedLog::server) ||
-         std::ranges::any_of(damaged_replicas_, is_permanent) || std::ranges::any_of(repaired_at_, is_recent);
-}
-
-bool Atlas::is_unrepaired(NodeId server, std::string_view log) const {
-  const auto is_this = [&](const DamagedLog& one) { return one.server == server && one.damage.log == log; };
-  if (unlocated_damage_.contains(server) || beyond_repair_.contains(log) || std::ranges::any_of(damaged_logs_, is_this))
-    return true;
-  const auto name = log::parse_directory_name(log);
-  if (unlocated_damage_.empty() || !name || log == raft::metadata_log_name) return false;
-  // The atlas does not know the replicas of a partition without a history.
-  return history_.find(name->topic, name->partition.value()) == nullptr ||
-         damaged_.contains(history_.partition_id(name->topic, name->partition.value()));
-}
-
-std::vector<std::pair<NodeId, StoredDamage>> Atlas::repairable_corruption() const {
-  std::vector<std::pair<NodeId, StoredDamage>> found;
-  for (const DamagedLog& log : damaged_logs_) {
-    // A batch that has moved within a compaction gap leaves a valid log, so the broker cannot find the corruption.
-    const auto compacted = compacted_ends_.find(log.damage.log);
-    if (log.damage.fits_gap && compacted != compacted_ends_.end() && log.damage.batch_start < compacted->second) continue;
-    const bool is_corrupt = log.damage.kind != StoredDamage::Kind::removed && log.is_on_disk() && !is_compacted_elsewhere(log);
-    if (is_corrupt && log.partition && !damaged_.contains(*log.partition)) found.emplace_back(log.server, log.damage);
-  }
-  return found;
-}
-
-bool Atlas::may_have_corruption_in_removed_file() const {
-  return std::ranges::any_of(damaged_logs_, [&](const DamagedLog& corrupt) {
-    if (corrupt.damage.kind == StoredDamage::Kind::removed || !corrupt.partition || corrupt.is_on_disk()) return false;
-    return std::ranges::any_of(damaged_logs_, [&](const DamagedLog& log) {
-      return log.damage.kind == StoredDamage::Kind::removed && log.is_on_disk() && log.server == corrupt.server &&
-             log.partition == corrupt.partition;
-    });
+// A replica that has left the ISR still has the batch. The broker waits for it, unless it may accept the loss by itself.
+bool Atlas::has_intact_copy(const DamagedLog& log, const PartitionView& partition) const {
+  const PartitionId id = *log.partition;
+  if (log.damage.kind != StoredDamage::Kind::detectable || !log.was_committed || log.may_be_truncated || is_compacted(log) ||
+      damaged_.contains(id) || may_elect_uncleanly(history_.partition(id).topic()))
+    return false;
+  return std::ranges::any_of(log.holders, [&](NodeId holder) {
+    return lists_node(partition.replicas, holder) && faults_on(holder, log.damage.log) == 0 &&
+           !unlocated_damage_.contains(holder) && !unclean_.contains({id, holder});
   });
 }
 
-void Atlas::give_up_repair(const DamagedLog& log, std::string_view reason) {
-  beyond_repair_.insert(log.damage.log);
-  lost_partitions_.insert(*log.partition);
-  if (damaged_.insert(*log.partition).second)
-    excuse(*log.partition, 0, no_intact_replica_waiver, {checks_.now(), std::string{reason}});
+void Atlas::review_log(DamagedLog& log, const PartitionView* partition, bool is_electable, bool may_serve, Instant now) {
+  using enum StoredDamage::Kind;
+  const PartitionId id = *log.partition;
+  const StoredDamage& damage = log.damage;
+  if (partition == nullptr ||
+      (is_electable && !another_is_clean(id, *partition, log.server, now) && !has_intact_copy(log, *partition)))
+    return give_up_repair(log, no_intact_replica_waiver, now);
+  if (!may_serve || damage.kind == removed || !log.is_on_disk()) return;
+  if (damage.kind == lost_write) return give_up_repair(log, lost_write_served_waiver, now);
+  if (damage.kind == offset_or_epoch && (!log.has_new_process || is_compacted(log)))
+    return give_up_repair(log, corrupt_header_served_waiver, now);
+  if (!log.was_committed) return give_up_repair(log, unreplicated_batch_corrupt_waiver, now);
+  // Replicas with the same corrupt batch share one waiver, so the repair of another may have ended it.
+  if (log.has_new_process || have_reads_ended_ || (log.unreadable != nullptr && log.unreadable->until == end_of_time)) return;
+  log.unreadable = &history_.permit_loss(checks_.waivers(), corrupt_batch_waiver, id,
+                                         {damage.batch_start.value(), damage.batch_end.value()}, {now, log.fault});
+}
+
+// The server may serve the partition. It rebuilds a corrupt index or checkpoint, at worst from a clean replica.
+void Atlas::review_disk(PartitionId id, NodeId server, const PartitionView* partition, Instant now) {
+  if (!unlocated_batches_.contains(server) && partition != nullptr && another_is_clean(id, *partition, server, now)) return;
+  const WaiverCause why = cause(server, "may serve the partition with a corrupt file", now);
+  checks_.waivers().open(damage_copied_waiver, history_.partition(id).subject(), why);
+  lose_for_good(id, 0, corrupt_disk_served_waiver, why);
 }
 
 void Atlas::damaged_replica_leads(PartitionId id, NodeId leader, bool unclean, Instant now) {
-  const PartitionView* const partition = seen(id);
-  for (const DamagedLog& log : damaged_logs_) {
-    if (log.partition != id || log.server != leader) continue;
-    if (unclean || partition == nullptr || !another_is_clean(id, *partition, leader, now)) {
-      give_up_repair(log, no_intact_replica);
-    } else if (!harm_if_served(log).empty()) {
-      give_up_repair(log, harm_if_served(log));
-    }
+  const PartitionView* const partition = unclean ? nullptr : seen(id);
+  for (DamagedLog& log : damaged_logs_) {
+    if (log.partition == id && log.server == leader) review_log(log, partition, true, true, now);
   }
+  if (unlocated_damage_.contains(leader)) review_disk(id, leader, partition, now);
 }
 
 // A start may have removed the damage together with good records. The replica is then complete only once it has caught up.
@@ -222,26 +174,26 @@ void Atlas::review_damage(Instant now) {
   for (const DamagedLog& log : damaged_logs_) {
     if (log.damage.kind == StoredDamage::Kind::removed && log.is_on_disk()) restorable.emplace(log.server, log.damage.log);
   }
-  std::erase_if(damaged_logs_, [&](const DamagedLog& log) {
-    if (restorable.contains({log.server, log.damage.log}) || !is_repaired(log, now)) return false;
-    repaired_at_[log.server] = now;
-    return true;
-  });
-  for (const DamagedLog& log : damaged_logs_) {
+  for (auto log = damaged_logs_.begin(); log != damaged_logs_.end();) {
+    const bool is_gone = !restorable.contains({log->server, log->damage.log}) && is_repaired(*log, now);
+    if (is_gone) end_unreadable(*log, now);
+    log = is_gone ? damaged_logs_.erase(log) : log + 1;
+  }
+  const auto may_serve = [this](PartitionId id, const PartitionView* partition, NodeId server) {
+    return partition == nullptr || partition->leader == server || has_deposed_leader(id) || plan_.may_read_from_followers();
+  };
+  for (DamagedLog& log : damaged_logs_) {
     if (!log.partition) continue;
-    const PartitionId id = *log.partition;
-    const PartitionView* const partition = seen(id);
-    if (partition == nullptr) {
-      give_up_repair(log, no_intact_replica);
-      continue;
-    }
-    const bool is_electable = lists_node(partition->in_sync, log.server) || lists_node(partition->eligible, log.server) ||
-                              partition->leader == no_node;
-    const bool may_serve = partition->leader == log.server || has_deposed_leader(id) || plan_.may_read_from_followers();
-    if (is_electable && !another_is_clean(id, *partition, log.server, now)) {
-      give_up_repair(log, no_intact_replica);
-    } else if (may_serve && !harm_if_served(log).empty()) {
-      give_up_repair(log, harm_if_served(log));
+    const PartitionView* const partition = seen(*log.partition);
+    const bool is_electable = partition == nullptr || partition->leader == no_node ||
+                              lists_node(partition->in_sync, log.server) || lists_node(partition->eligible, log.server);
+    review_log(log, partition, is_electable, may_serve(*log.partition, partition, log.server), now);
+  }
+  for (const NodeId server : unlocated_damage_) {
+    for (PartitionId id = 0; id < history_.size(); ++id) {
+      const PartitionView* const partition = seen(id);
+      if (is_wholly_lost(id) || (partition != nullptr && !lists_node(partition->replicas, server))) continue;
+      if (may_serve(id, partition, server) || partition->leader == no_node) review_disk(id, server, partition, now);
     }
   }
 }

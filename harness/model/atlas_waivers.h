@@ -28,5 +28,28 @@ inline const WaiverRule corrupt_disk_served_waiver{"corrupt_disk_served", Waiver
                                                    "a fault corrupted the disk of a replica"};
 inline const WaiverRule no_intact_replica_waiver{"no_intact_replica", WaiverBasis::fault, record_loss_checks,
                                                  "a replica was corrupt or lacked files, and no intact one was in sync"};
+inline const WaiverRule unreplicated_batch_corrupt_waiver{"unreplicated_batch_corrupt", WaiverBasis::fault, record_loss_checks,
+                                                          "a leader's batch was corrupted before it was replicated"};
+inline const WaiverRule corrupt_header_served_waiver{
+    "corrupt_header_served", WaiverBasis::fault, record_loss_checks,
+    "a replica served a corrupt base offset or leader epoch, which no CRC covers"};
+inline const WaiverRule lost_write_served_waiver{"lost_write_served", WaiverBasis::fault, record_loss_checks,
+                                                 "a replica served clients after a phantom or misdirected write to its files"};
+inline const WaiverRule corrupt_batch_waiver{"corrupt_batch", WaiverBasis::fault, record_loss_checks,
+                                             "a running broker serves a corrupt batch until its scrubber finds it"};
+
+// The checks that rely on the files of a partition's replica.
+inline constexpr std::string_view log_file_checks =
+    "isr_has_committed logs_never_diverge durability_claims_true producer_state_matches_log compaction_valid "
+    "high_watermark_monotonic/truncated replicas_equal";
+
+inline const WaiverRule damaged_replica_waiver{"damaged_replica", WaiverBasis::fault, log_file_checks,
+                                               "a damaged replica is not checked until it is repaired"};
+inline const WaiverRule damage_copied_waiver{"damage_copied", WaiverBasis::fault, log_file_checks,
+                                             "any replica may have copied a corrupt or incomplete log"};
+inline const WaiverRule corrupt_disk_waiver{"corrupt_disk", WaiverBasis::fault, log_file_checks,
+                                            "any file of the server may be corrupt"};
+inline const WaiverRule repair_not_guaranteed_waiver{"repair_not_guaranteed", WaiverBasis::fault, "recovers/isr_incomplete",
+                                                     "a replica was damaged, and its repair is not guaranteed"};
 
 }  // namespace squall::scenarios

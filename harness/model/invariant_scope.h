@@ -35,6 +35,8 @@ struct InvariantScope {
   std::function<ReplicaDamage(NodeId, std::string_view log)> replica_damage = [](NodeId, std::string_view) {
     return ReplicaDamage{};
   };
+  // Whether a fault has made disk requests of the node with this index fail.
+  std::function<bool(std::uint32_t node)> had_disk_errors = [](std::uint32_t) { return false; };
   // Whether any file of the server may be corrupt.
   std::function<bool(NodeId)> has_unlocated_damage = [](NodeId) { return false; };
   // Called when the checks stop because the committed metadata is no longer known.
@@ -50,8 +52,7 @@ struct InvariantScope {
   // Whether a timer that was set at `start` and was due after `delay` must have run and synced by now: it is long overdue, and
   // no fault has been active since `start`.
   std::function<bool(Instant start, Duration delay)> is_overdue = [](Instant, Duration) { return false; };
-  // The offset below which clients may have requested the deletion of a partition's records. Empty if that is not known, or if
-  // an operator may change its retention.
+  // The offset below which clients may have requested the deletion of a partition's records. Empty if that is not known.
   std::function<std::optional<Offset>(std::string_view topic, std::int32_t partition)> deletable_below =
       [](std::string_view, std::int32_t) { return std::nullopt; };
   // A topic's settings, as the scenario gives them. Empty for an admin client's own topic, or if an operator may change them.

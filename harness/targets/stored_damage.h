@@ -14,7 +14,8 @@ struct StoredDamage {
     detectable,       // a reader of the batch or snapshot gets an error
     offset_or_epoch,  // no CRC covers these fields, so a reader takes the wrong value for real
     removed,
-    lost_write,  // a phantom or misdirected write; the affected batches are unknown
+    lost_write,      // a phantom or misdirected write; the affected batches are unknown
+    auxiliary_file,  // a file without batches, such as an index or a checkpoint; `log` is not set
   };
 
   std::string log;  // the name of the log's directory, such as orders-0

@@ -92,24 +92,6 @@ TEST_F(AtlasRepairTest, ReplicaThatWasInSyncWithOthersIsRepaired) {
   EXPECT_FALSE(atlas.lost_partitions().contains(id));
 }
 
-TEST_F(AtlasRepairTest, DamageExplainsErrorsOfItsServerUntilItsRepair) {
-  EXPECT_FALSE(atlas.may_serve_damage(no_node, at(0)));
-  bool is_on_disk = true;
-  atlas.damaged_at(NodeId{3}, {.log = "orders-0", .batch_end = Offset{5}, .is_on_disk = [&] { return is_on_disk; }}, Offset{10},
-                   at(1));
-  EXPECT_TRUE(atlas.may_serve_damage(NodeId{3}, at(20)));
-  EXPECT_TRUE(atlas.may_serve_damage(no_node, at(20)));
-  EXPECT_FALSE(atlas.may_serve_damage(NodeId{1}, at(20)));
-  EXPECT_TRUE(atlas.was_damaged_anywhere("orders-0"));
-  EXPECT_FALSE(atlas.was_damaged_anywhere("orders-1"));
-  is_on_disk = false;
-  atlas.look(at(30));
-  EXPECT_TRUE(atlas.may_serve_damage(NodeId{3}, at(29)));
-  EXPECT_FALSE(atlas.may_serve_damage(no_node, at(40)));
-  atlas.damaged(NodeId{2});
-  EXPECT_TRUE(atlas.may_serve_damage(NodeId{1}, at(40)));
-}
-
 TEST_F(AtlasRepairTest, MetadataIsGuaranteedUntilAMajorityIsDamagedAtOnce) {
   const StoredDamage corruption{.log = "__cluster_metadata-0", .is_on_disk = [] { return true; }};
   atlas.damaged_at(NodeId{101}, corruption, Offset{0}, at(1));
@@ -128,23 +110,6 @@ TEST_F(AtlasRepairTest, ControllerWithALostWriteOutsideItsBatchesIsNeverRepaired
   atlas.metadata_repaired(NodeId{101});
   atlas.damaged_at(NodeId{102}, {.log = "__cluster_metadata-0"}, Offset{0}, at(2));
   EXPECT_TRUE(atlas.metadata_destroyed());
-}
-
-TEST_F(AtlasRepairTest, OnlyZooKeeperModeCannotRepairARangeThatBeginsBelowTheLogStart) {
-  for (const int start : {0, 3}) {
-    const StoredDamage batch{
-        .log = "orders-0", .batch_end = Offset{start + 3}, .is_on_disk = [] { return true; }, .batch_start = Offset{start}};
-    atlas.damaged_at(NodeId{3}, batch, Offset{10}, at(1));
-  }
-  atlas.log_starts_at(NodeId{3}, "orders-0", Offset{4});
-  EXPECT_TRUE(atlas.beyond_repair().empty());
-  plan.ensemble = 1;
-  atlas.log_starts_at(NodeId{3}, "orders-0", Offset{2});
-  atlas.log_starts_at(NodeId{3}, "orders-0", Offset{6});
-  atlas.log_starts_at(NodeId{2}, "orders-0", Offset{4});
-  EXPECT_TRUE(atlas.beyond_repair().empty());
-  atlas.log_starts_at(NodeId{3}, "orders-0", Offset{4});
-  EXPECT_TRUE(atlas.beyond_repair().contains("orders-0"));
 }
 
 TEST(PowerCutSurveyTest, OnlyACorruptHeaderHidesBatches) {

@@ -151,8 +151,7 @@ TEST_F(AtlasTest, DamageOfAReplicaIsExcusedForGood) {
   EXPECT_TRUE(excused(4));
 }
 
-struct ScrubbedAtlasTest : AtlasTest {
-  ScrubbedAtlasTest() : AtlasTest{"", "config = { \"squall.log.scrub.interval.ms\" = 1000 }\n"} {}
+struct CorruptAtlasTest : AtlasTest {
   // The batch ends at offset 5, and 10 records are committed unless `committed` says otherwise.
   void corrupt(std::int32_t broker, StoredDamage::Kind kind = StoredDamage::Kind::detectable, Offset committed = Offset{10}) {
     atlas.damaged_at(NodeId{broker}, {"orders-0", kind, Offset{5}, [this] { return is_on_disk; }, Offset{3}}, committed,
@@ -161,7 +160,7 @@ struct ScrubbedAtlasTest : AtlasTest {
   bool is_on_disk = true;
 };
 
-TEST_F(ScrubbedAtlasTest, CorruptionIsWaivedOnlyOnceNoIntactReplicaIsInSync) {
+TEST_F(CorruptAtlasTest, CorruptionIsWaivedOnlyOnceNoIntactReplicaIsInSync) {
   corrupt(1);
   corrupt(2);
   atlas.leads(id, NodeId{2}, at_second(3));
@@ -170,12 +169,13 @@ TEST_F(ScrubbedAtlasTest, CorruptionIsWaivedOnlyOnceNoIntactReplicaIsInSync) {
   EXPECT_TRUE(atlas.has_damage("orders-0", NodeId{1}));
   EXPECT_FALSE(atlas.has_damage("orders-1", NodeId{1}));
   view.view->in_sync = {NodeId{1}, NodeId{2}};
+  cut(3, 4);
   atlas.look(at_second(4));
   EXPECT_FALSE(demanded());
   EXPECT_TRUE(atlas.lost_partitions().contains(id));
 }
 
-TEST_F(ScrubbedAtlasTest, RepairedReplicaIsAnIntactCopyAgain) {
+TEST_F(CorruptAtlasTest, RepairedReplicaIsAnIntactCopyAgain) {
   corrupt(1);
   is_on_disk = false;
   view.view->in_sync = {NodeId{1}};
@@ -184,8 +184,9 @@ TEST_F(ScrubbedAtlasTest, RepairedReplicaIsAnIntactCopyAgain) {
   EXPECT_TRUE(atlas.repairable_corruption().empty());
 }
 
-TEST_F(ScrubbedAtlasTest, ReplicaWhoseStartRemovedTheCorruptionIsNotIntactYet) {
+TEST_F(CorruptAtlasTest, ReplicaWhoseStartRemovedTheCorruptionIsNotIntactYet) {
   corrupt(1);
+  atlas.flushes_stopped(NodeId{1}, at_second(2));
   atlas.launched(NodeId{1});
   is_on_disk = false;
   view.view->in_sync = {NodeId{1}};
@@ -193,7 +194,7 @@ TEST_F(ScrubbedAtlasTest, ReplicaWhoseStartRemovedTheCorruptionIsNotIntactYet) {
   EXPECT_FALSE(demanded());
 }
 
-TEST_F(ScrubbedAtlasTest, OnlyAStartInProgressCanRemoveLaterCorruption) {
+TEST_F(CorruptAtlasTest, OnlyAStartInProgressCanRemoveLaterCorruption) {
   atlas.launched(NodeId{1});
   atlas.launched(NodeId{2});
   atlas.recovered(NodeId{2}, at_second(1));
@@ -216,40 +217,17 @@ TEST_F(AtlasTest, FileThatIsRemovedDuringAStartStaysMissingUntilTheNextOne) {
   EXPECT_FALSE(atlas.has_damage("orders-0", NodeId{2}));
 }
 
-TEST_F(ScrubbedAtlasTest, CorruptBaseOffsetIsWaivedOnlyOnceItCanBeServed) {
+TEST_F(CorruptAtlasTest, CorruptBaseOffsetIsWaivedOnlyOnceItCanBeServed) {
   corrupt(2, StoredDamage::Kind::offset_or_epoch);
   EXPECT_TRUE(demanded());
   atlas.leads(id, NodeId{2}, at_second(3));
   EXPECT_FALSE(demanded());
 }
 
-TEST_F(ScrubbedAtlasTest, CorruptBatchIsWaivedInZooKeeperModeOnceCompactionHasReachedIt) {
-  plan.ensemble = 1;
-  corrupt(1);
-  atlas.compacted("orders-0", Offset{3});
-  atlas.look(at_second(3));
-  EXPECT_TRUE(demanded());
-  atlas.compacted("orders-0", Offset{5});
-  plan.ensemble = 0;
-  atlas.look(at_second(4));
-  EXPECT_TRUE(demanded());
-  plan.ensemble = 1;
-  atlas.look(at_second(5));
-  EXPECT_FALSE(demanded());
-}
-
-TEST_F(ScrubbedAtlasTest, UnreplicatedBatchIsWaivedOnlyOnTheLeader) {
+TEST_F(CorruptAtlasTest, UnreplicatedBatchIsWaivedOnlyOnTheLeader) {
   corrupt(2, StoredDamage::Kind::detectable, Offset{4});
   EXPECT_TRUE(demanded());
   corrupt(1, StoredDamage::Kind::detectable, Offset{4});
-  EXPECT_FALSE(demanded());
-}
-
-TEST_F(AtlasTest, WithoutTheScrubberALeaderMayLoseAFileButNotServeCorruption) {
-  atlas.damaged_at(NodeId{1}, {.log = "orders-0", .kind = StoredDamage::Kind::removed}, Offset{10}, at_second(2));
-  EXPECT_TRUE(demanded());
-  atlas.damaged_at(NodeId{1}, {"orders-0", StoredDamage::Kind::detectable, Offset{5}, [] { return true; }}, Offset{10},
-                   at_second(2));
   EXPECT_FALSE(demanded());
 }
 

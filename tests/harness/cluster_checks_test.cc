@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "harness/features/replication/cluster_watch.h"
+#include "harness/model/atlas_waivers.h"
 
 namespace squall::scenarios {
 namespace {
@@ -89,15 +90,15 @@ TEST_F(ClusterChecksTest, WhoIsInSyncHasEverythingBelowTheHighWatermark) {
 
 TEST_F(ClusterChecksTest, TheHighWatermarkOfAReplicaOnlyRises) {
   HighWatermarkMonotonic& check = high_watermarks;
-  check.moved(0, "a", "orders-0", Offset{5}, now);
-  check.moved(1, "b", "orders-0", Offset{3}, now);
-  check.moved(0, "a", "orders-0", Offset{6}, now);
+  check.moved(0, "a", "orders-0", Offset{5});
+  check.moved(1, "b", "orders-0", Offset{3});
+  check.moved(0, "a", "orders-0", Offset{6});
   check.removed(0, "orders-0");
-  check.moved(0, "a", "orders-0", Offset{1}, now);
+  check.moved(0, "a", "orders-0", Offset{1});
   check.started(1);
-  check.moved(1, "b", "orders-0", Offset{2}, now);
+  check.moved(1, "b", "orders-0", Offset{2});
   EXPECT_THAT(broken(), IsEmpty());
-  check.moved(0, "a", "orders-0", Offset{0}, now);
+  check.moved(0, "a", "orders-0", Offset{0});
   EXPECT_THAT(broken(), ElementsAre("high_watermark_monotonic"));
 }
 
@@ -106,42 +107,44 @@ struct Cut {
   std::int64_t end;
   std::int64_t high_watermark;
   std::int64_t log_start;
-  std::int64_t excused_from;
   bool right;
 };
 class TruncationTest : public ClusterChecksTest, public testing::WithParamInterface<Cut> {};
 
 TEST_P(TruncationTest, NothingBelowTheHighWatermarkIsCutOff) {
   const Cut& row = GetParam();
-  high_watermarks.truncated(0, "a", "orders-0",
-                            {.end = Offset{row.end},
-                             .high_watermark = Offset{row.high_watermark},
-                             .log_start = Offset{row.log_start},
-                             .excused_from = row.excused_from});
+  high_watermarks.truncated(
+      0, "a", "orders-0",
+      {.end = Offset{row.end}, .high_watermark = Offset{row.high_watermark}, .log_start = Offset{row.log_start}});
   EXPECT_EQ(broken().empty(), row.right) << what();
 }
 
 INSTANTIATE_TEST_SUITE_P(Rows, TruncationTest,
-                         testing::Values(Cut{"AtTheHighWatermark", 5, 5, 0, INT64_MAX, true},
-                                         Cut{"Above", 7, 5, 0, INT64_MAX, true}, Cut{"Below", 4, 5, 0, INT64_MAX, false},
-                                         Cut{"BelowButExcused", 4, 5, 0, 4, true}, Cut{"BelowWhatIsExcused", 3, 5, 0, 4, false},
-                                         Cut{"AnEmptyLogBeginsEarlier", 3, 5, 5, INT64_MAX, true}),
+                         testing::Values(Cut{"AtTheHighWatermark", 5, 5, 0, true}, Cut{"Above", 7, 5, 0, true},
+                                         Cut{"Below", 4, 5, 0, false}, Cut{"AnEmptyLogBeginsEarlier", 3, 5, 5, true}),
                          [](const auto& row) { return std::string{row.param.name}; });
 
 // Offsets from 4 on may be lost. The high watermark was 10 when the waiver ended, and has reached 20 since.
 class EndedWaiverTest : public ClusterChecksTest {
  protected:
   void truncate_to(std::int64_t end) {
-    const Instant ended = now + std::chrono::seconds{1};
-    high_watermarks.moved(0, "a", "orders-0", Offset{10}, ended);
-    high_watermarks.moved(1, "b", "orders-0", Offset{20}, ended + std::chrono::seconds{1});
-    const Truncation cut{
-        .end = Offset{end}, .high_watermark = Offset{20}, .log_start = Offset{0}, .excused_from = 4, .excused_until = ended};
-    high_watermarks.truncated(1, "b", "orders-0", cut);
+    const WaiverRecord loss{.scope = {.topic = "orders", .partition = 0, .offsets = {4}}, .cause = {.event = "an election"}};
+    high_watermarks.loss_changed(loss, false);
+    high_watermarks.moved(0, "a", "orders-0", Offset{10});
+    high_watermarks.loss_changed(loss, true);
+    high_watermarks.moved(1, "b", "orders-0", Offset{20});
+    high_watermarks.truncated(1, "b", "orders-0", {.end = Offset{end}, .high_watermark = Offset{20}, .log_start = Offset{0}});
   }
 };
+using TruncationInsideWaiver = EndedWaiverTest;
+using TruncationOutsideWaiver = EndedWaiverTest;
 
-TEST_F(EndedWaiverTest, OffsetsCommittedBeforeItsEndMayBeTruncatedLater) {
+TEST_F(TruncationOutsideWaiver, lost_records_truncated) {
+  truncate_to(3);
+  EXPECT_THAT(broken(), ElementsAre("high_watermark_monotonic"));
+}
+
+TEST_F(TruncationInsideWaiver, lost_records_truncated) {
   truncate_to(9);
   EXPECT_THAT(broken(), IsEmpty());
 }
@@ -158,7 +161,7 @@ TEST_F(EndedWaiverTest, StaleLeaderMayLoseWhatItCommitsLater) {
 }
 
 TEST_F(ClusterChecksTest, CommitsAreLostOnlyIfALaterLeaderLacksThem) {
-  high_watermarks.moved(0, "a", "users-0", Offset{9}, now);
+  high_watermarks.moved(0, "a", "users-0", Offset{9});
   high_watermarks.leader_started("users-0", LeaderEpoch{1}, Offset{9});
   high_watermarks.leader_started("users-0", LeaderEpoch{0}, Offset{0});
   EXPECT_FALSE(high_watermarks.has_lost_commits("users-0"));
@@ -178,10 +181,9 @@ TEST_F(ClusterChecksTest, TruncationBelowTheHighWatermarkMayCoverOnlyAGap) {
 
 TEST_F(ClusterChecksTest, AHighWatermarkGoesOnFromWhereATruncationLeftIt) {
   HighWatermarkMonotonic& check = high_watermarks;
-  check.moved(0, "a", "orders-0", Offset{5}, now);
-  check.truncated(0, "a", "orders-0",
-                  {.end = Offset{8}, .high_watermark = Offset{5}, .log_start = Offset{0}, .excused_from = INT64_MAX});
-  check.moved(0, "a", "orders-0", Offset{6}, now);
+  check.moved(0, "a", "orders-0", Offset{5});
+  check.truncated(0, "a", "orders-0", {.end = Offset{8}, .high_watermark = Offset{5}, .log_start = Offset{0}});
+  check.moved(0, "a", "orders-0", Offset{6});
   EXPECT_THAT(broken(), IsEmpty());
 }
 
@@ -214,7 +216,7 @@ const std::vector<NodeId> both{NodeId{1}, NodeId{2}};
 
 TEST_F(ClusterChecksTest, AClusterRecoversWhenEveryPartitionHasHadItsFullIsr) {
   Recovers& check = recovery;
-  check.healed(both, {}, now);
+  check.healed(both, now);
   check.look(shared(image(NodeId{1}, {NodeId{1}})), now + seconds{1});
   EXPECT_FALSE(check.recovered());
   check.look(shared(image(NodeId{1}, both)), now + seconds{3});
@@ -237,7 +239,7 @@ class StuckTest : public ClusterChecksTest, public testing::WithParamInterface<S
 
 TEST_P(StuckTest, ARunThatIsStuckSaysWhich) {
   Recovers& check = recovery;
-  check.healed(both, {}, now);
+  check.healed(both, now);
   check.look(shared(image(GetParam().leader, GetParam().in_sync, GetParam().fenced)), now);
   check.out_of_time(now + seconds{40});
   EXPECT_THAT(broken(), ElementsAre("recovers"));
@@ -253,8 +255,10 @@ INSTANTIATE_TEST_SUITE_P(
 
 TEST_F(ClusterChecksTest, PartitionsOfDamagedServersAreNotWaitedFor) {
   Recovers& check = recovery;
-  check.healed(both, {NodeId{2}}, now);
+  set.waivers().open(repair_not_guaranteed_waiver, {.server = NodeId{2}}, {.event = "bit rot"});
+  check.healed(both, now);
   check.look(shared(image(NodeId{1}, {NodeId{1}})), now);
+  check.skip_waived();
   EXPECT_TRUE(check.recovered());
 }
 
@@ -263,7 +267,7 @@ TEST_F(ClusterChecksTest, RecoveryExemptsOnlyTheReplicaOfARemovedBroker) {
   const NodeId removed{2};
   const auto recovers = [&](NodeId leader, const std::vector<NodeId>& in_sync) {
     Recovers check{set};
-    check.healed({kept}, {}, now, {removed});
+    check.healed({kept}, now, {removed});
     check.look(shared(image(leader, in_sync)), now);
     return check.recovered();
   };
@@ -274,7 +278,7 @@ TEST_F(ClusterChecksTest, RecoveryExemptsOnlyTheReplicaOfARemovedBroker) {
 }
 
 TEST_F(ClusterChecksTest, AClusterWithoutAnyMetadataHasNotRecovered) {
-  recovery.healed(both, {}, now);
+  recovery.healed(both, now);
   recovery.look(nullptr, now);
   recovery.out_of_time(now + seconds{40});
   EXPECT_THAT(broken(), ElementsAre("recovers"));

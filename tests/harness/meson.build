@@ -1,5 +1,5 @@
 test('scenarios', executable('scenarios_test',
-  files('atlas_flush_test.cc', 'atlas_repair_test.cc', 'atlas_test.cc', 'checks_test.cc', 'cluster_checks_test.cc', 'cluster_test.cc', 'damage_run_test.cc', 'ensemble_test.cc', 'failover_test.cc', 'false_alarms_test.cc', 'generator_test.cc', 'group_checks_test.cc', 'group_run_test.cc', 'language_test.cc', 'measures_test.cc', 'message_log_test.cc', 'migration_test.cc', 'print_test.cc', 'quorum_checks_test.cc', 'rare_states_test.cc', 'runner_test.cc', 'selector_test.cc',
+  files('atlas_flush_test.cc', 'atlas_repair_test.cc', 'atlas_test.cc', 'atlas_waivers_test.cc', 'recovery_waivers_test.cc', 'checks_test.cc', 'cluster_checks_test.cc', 'cluster_test.cc', 'damage_run_test.cc', 'ensemble_test.cc', 'failover_test.cc', 'false_alarms_test.cc', 'generator_test.cc', 'group_checks_test.cc', 'group_run_test.cc', 'language_test.cc', 'measures_test.cc', 'message_log_test.cc', 'migration_test.cc', 'print_test.cc', 'quorum_checks_test.cc', 'rare_states_test.cc', 'runner_test.cc', 'selector_test.cc',
     'serve_check_test.cc', 'settle_deadline_test.cc', 'group_drain_test.cc', 'struck_test.cc', 'table_checks_test.cc', 'table_run_test.cc', 'timeline_test.cc', 'value_test.cc', 'waiver_ledger_test.cc', 'znode_checks_test.cc', 'zookeeper_mode_test.cc'),
   implicit_include_directories: false, override_options: test_options, link_with: build_stamp, dependencies: [commands, gtest, gmock]),
   env: {'SQUALL_SCENARIOS': meson.project_source_root() / 'scenarios'}, suite: 'unit', timeout: 900, priority: 1)
@@ -21,6 +21,7 @@ foreach name : [
   'key_store_during_shutdown',
   'last_batch_already_cleaned',
   'follower_restarts_at_log_start',
+  'flipped_bit_waives_one_batch',
   'late_listing',
   'late_response_during_truncation',
   'link_report_during_shutdown',

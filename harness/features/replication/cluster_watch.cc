@@ -50,6 +50,19 @@ bool is_unclean_beside_old_leader(const Cluster& cluster, const runtime::Product
 
 }  // namespace
 
+ClusterWatch::ClusterWatch(Cluster& cluster, ClusterModel& model, CheckList& checks)
+    : cluster_{cluster},
+      history_{model.history},
+      atlas_{model.atlas},
+      high_watermarks_{checks},
+      recovers_{checks},
+      equal_{checks} {
+  history_.on_loss([this](PartitionId id, const WaiverRecord& loss) {
+    if (loss.scope.offsets.to == INT64_MAX)
+      high_watermarks_.loss_changed(loss, history_.partition(id).excused_until() != end_of_time);
+  });
+}
+
 void ClusterWatch::event(const runtime::ProductEvent& event) {
   if (cluster_.server_at(event.node) == nullptr) return;
   switch (event.name) {
@@ -84,7 +97,7 @@ void ClusterWatch::high_watermark_moved(const runtime::ProductEvent& event) {
   const auto* partition = std::get_if<std::string_view>(&event.fields[0].value);
   const auto* to = std::get_if<std::int64_t>(&event.fields[1].value);
   SQUALL_ASSERT(partition != nullptr && to != nullptr, "it tells the partition, then the offset");
-  high_watermarks(event).moved(event.node, event.node_name, *partition, Offset{*to}, event.at);
+  high_watermarks(event).moved(event.node, event.node_name, *partition, Offset{*to});
 }
 
 void ClusterWatch::log_truncated(const runtime::ProductEvent& event) {
@@ -100,21 +113,11 @@ void ClusterWatch::log_truncated(const runtime::ProductEvent& event) {
     cut.log_start = std::max(cut.log_start, local->second);
     local_starts_.erase(local);
   }
-  if (name == raft::metadata_log_name) {
-    if (atlas_.metadata_destroyed()) return;
-  } else if (const auto partition = log::parse_directory_name(name)) {
-    const PartitionHistory* history = history_.find(partition->topic, partition->partition.value());
-    // The fault atlas knows only partitions with a history. On the admin clients' own topics, isr_has_committed decides.
-    cut.excused_from = 0;
-    if (history != nullptr && !atlas_.was_damaged(cut.server, name)) {
-      cut.excused_from = history->excused_from();
-      cut.excused_until = history->excused_until();
-      // A log never ends in a gap, so the truncation of lost records also covers what compaction removed before them.
-      if (cleaned_.contains(std::string{name}) && cut.excused_from < cut.high_watermark.value()) {
-        cut.excused_from = std::min(cut.excused_from, cut.end.value());
-      }
-    }
-  }
+  // The fault atlas knows only partitions with a history. On the admin clients' own topics, isr_has_committed decides.
+  const Subject log = log_subject(name);
+  cut.is_checked =
+      name == raft::metadata_log_name ? !atlas_.metadata_destroyed() : history_.find(log.topic, log.partition) != nullptr;
+  cut.is_compacted = cleaned_.contains(name);
   high_watermarks(event).truncated(event.node, event.node_name, name, cut);
 }
 
@@ -127,7 +130,7 @@ void ClusterWatch::sample() {
   const auto starting =
       std::ranges::find_if(cluster_.servers, [](const ServerNode& one) { return one.is_current_broker() && !one.serving; });
   if (starting == cluster_.servers.end()) recovers_.look(newest, cluster_.now());
-  recovers_.exempt(atlas_.beyond_repair());
+  recovers_.skip_waived();
   if (!before && recovers_.recovered()) {
     cluster_.timeline.add(cluster_.now(), EntryKind::phase, "every partition has had its full ISR since the heal");
   }
@@ -144,13 +147,12 @@ void ClusterWatch::healed() {
   for (const ServerNode& server : cluster_.servers) {
     if (server.is_current_broker()) brokers.push_back(server.plan->id);
   }
-  const std::set<NodeId>& damaged = atlas_.unlocated_damage();
   // In ZooKeeper mode a new partition is invisible until it has a leader, so a broker's removal can miss its replica.
   std::set<NodeId> removed;
   for (const ServerNode& server : cluster_.servers) {
     if (cluster_.znodes_decide && server.absent && server.leaving) removed.insert(server.plan->id);
   }
-  recovers_.healed(std::move(brokers), {damaged.begin(), damaged.end()}, cluster_.now(), std::move(removed));
+  recovers_.healed(std::move(brokers), cluster_.now(), std::move(removed));
   healed_ = true;
   Duration lag{};
   Duration session{};
@@ -219,7 +221,9 @@ void ClusterWatch::compare_replicas() {
   for (const ServerNode& server : cluster_.servers) {
     if (cluster_.inspect(server) == nullptr) continue;
     for (auto& replica : cluster_.inspect(server)->replicas()) {
-      if (atlas_.has_damage(fmt::format("{}-{}", replica.topic, replica.partition), server.plan->id)) continue;
+      if (atlas_.has_damage(fmt::format("{}-{}", replica.topic, replica.partition), server.plan->id) &&
+          equal_.skips("content_differs", {.topic = replica.topic, .partition = replica.partition, .server = server.plan->id}))
+        continue;
       const std::pair name{replica.topic, replica.partition};
       partitions[name].push_back({&server, std::move(replica)});
     }

@@ -16,13 +16,7 @@ namespace squall::scenarios {
 
 class ClusterWatch {
  public:
-  ClusterWatch(Cluster& cluster, ClusterModel& model, CheckList& checks)
-      : cluster_{cluster},
-        history_{model.history},
-        atlas_{model.atlas},
-        high_watermarks_{checks},
-        recovers_{checks},
-        equal_{checks} {}
+  ClusterWatch(Cluster& cluster, ClusterModel& model, CheckList& checks);
 
   void event(const runtime::ProductEvent& event);
   // About every hundred virtual milliseconds.

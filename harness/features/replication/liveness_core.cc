@@ -6,17 +6,26 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/config/tiered_settings.h"
+#include "broker/tiered/metadata/metadata_records.h"
 #include "harness/engine/engine_checks.h"
+#include "harness/features/replication/nodes/replication_waivers.h"
 #include "harness/targets/fault_injector.h"
-#include "harness/verdict/check.h"
+#include "raft/metadata/metadata_image.h"
 
 namespace squall::scenarios {
 
-std::optional<LivenessCore> LivenessCore::cut_out(Cluster& cluster, ClusterModel& model) {
+std::optional<LivenessCore> LivenessCore::cut_out(Cluster& cluster, ClusterModel& model, CheckList& checks) {
   const Plan& plan = cluster.plan;
-  const auto destroys = [](const FaultSpec& fault) { return fault_info(fault.kind).harm == Harm::stored; };
+  const Check check{checks, core_recovers_check};
+  const auto lost_data = [&](const std::string& name) {
+    checks.waivers().open(core_lost_data_waiver, {}, {cluster.now(), name + " was wiped or corrupted"});
+  };
+  if (model.atlas.are_znodes_lost()) lost_data("a ZooKeeper server");
   std::vector<std::pair<NodeIndex, NodeId>> spare;
   for (const ServerNode& server : cluster.servers) {
+    if (model.atlas.wipes(server.plan->id) > 0 || model.atlas.damaged_servers().contains(server.plan->id))
+      lost_data(server.name);
     const bool needed = (server.plan->is_controller && (plan.controller_count() < 3 || plan.dynamic_voters)) ||
                         (server.plan->is_broker && std::ranges::count_if(cluster.servers, &ServerNode::is_current_broker) < 2);
     if (!needed && !server.absent) spare.emplace_back(server.node, server.plan->id);
@@ -24,7 +33,7 @@ std::optional<LivenessCore> LivenessCore::cut_out(Cluster& cluster, ClusterModel
   for (const EnsembleNode& server : cluster.ensemble) {
     if (plan.ensemble >= 3) spare.emplace_back(server.node, no_node);
   }
-  if (spare.empty() || plan.migration || std::ranges::any_of(plan.faults, destroys)) {
+  if (spare.empty() || plan.migration || check.skips("", {})) {
     cluster.timeline.add(cluster.now(), EntryKind::phase, "no server is isolated, because the cluster needs all of them");
     return std::nullopt;
   }
@@ -36,7 +45,28 @@ std::optional<LivenessCore> LivenessCore::cut_out(Cluster& cluster, ClusterModel
       .add(cluster.now(), EntryKind::phase,
            fmt::format("the core is healed, and {} is isolated from it", cluster.node_names[outsider]))
       .code = EntryCode::core_isolated;
-  return LivenessCore{cluster, model, outsider, id};
+  return LivenessCore{cluster, model, check, outsider, id};
+}
+
+// A follower that is behind the local log start needs that metadata, and so may a new leader.
+bool LivenessCore::lacks_tier_metadata(const PartitionHistory& partition) const {
+  const auto image = cluster_->newest_image();
+  if (image == nullptr || !broker::has_remote_storage(image->config_of(raft::ConfigResource::topic, partition.topic())))
+    return false;
+  const auto topic = image->find(partition.topic());
+  const auto metadata = image->find(broker::remote_metadata_topic);
+  if (topic == nullptr || metadata == nullptr) return false;
+  const std::int32_t index = broker::metadata_partition_of({topic->id, partition.partition(), topic->name},
+                                                           static_cast<std::int32_t>(metadata->partitions.size()));
+  const raft::PartitionImage& state = *metadata->partition(index);
+  const auto is_in_core = [this](NodeId replica) { return replica != id_; };
+  if (!state.replicas.contains(id_) || std::ranges::any_of(state.in_sync_replicas, is_in_core) ||
+      std::ranges::any_of(state.eligible_leader_replicas(), is_in_core))
+    return false;
+  check_.list().waivers().open(core_lacks_tier_metadata_waiver, partition.subject(),
+                               {cluster_->now(), fmt::format("{} was isolated as the last in-sync replica of {}/{}",
+                                                             cluster_->node_names[outsider_], metadata->name, index)});
+  return check_.skips("", partition.subject());
 }
 
 bool LivenessCore::is_settled(PartitionId partition) {
@@ -52,7 +82,7 @@ bool LivenessCore::is_settled(PartitionId partition) {
   if (known->leader == no_node) {
     return replicas < std::ssize(known->replicas) && inside(known->in_sync) + inside(known->eligible) == 0;
   }
-  if (inside(known->in_sync) != replicas || std::ssize(known->in_sync) != replicas) return false;
+  if (inside(known->in_sync) != replicas || std::ssize(known->in_sync) != replicas) return lacks_tier_metadata(history);
   constexpr std::string_view key = "min.insync.replicas";
   const auto wanted = parse_quantity(cluster_->plan.topic_value(history.topic(), key, key).value_or("1"), Unit::count);
   if (wanted && replicas >= *wanted) writable_.push_back(partition);
@@ -60,6 +90,7 @@ bool LivenessCore::is_settled(PartitionId partition) {
 }
 
 bool LivenessCore::has_left_core(const PartitionHistory& partition) const {
+  if (lacks_tier_metadata(partition)) return true;
   const auto known = cluster_->view().partition(partition.topic(), partition.partition());
   if (!known || std::ranges::count(known->replicas, id_) == 0) return false;
   // A later reassignment may list replicas in the core again, but they have no leader to copy from.
@@ -84,11 +115,10 @@ std::optional<std::string> LivenessCore::lacks() {
                      fmt::join(known.in_sync, ", "), fmt::join(known.replicas, ", "));
 }
 
-void LivenessCore::fail(CheckList& checks, std::string_view code, const Subject& subject, std::string_view what) const {
-  Check{checks, core_recovers_check}.fail(
-      code, subject,
-      fmt::format("the cluster does not work without {} within {}: {}", cluster_->node_names[outsider_],
-                  show(cluster_->scenario.run.heal), what));
+void LivenessCore::fail(std::string_view code, const Subject& subject, std::string_view what) const {
+  check_.fail(code, subject,
+              fmt::format("the cluster does not work without {} within {}: {}", cluster_->node_names[outsider_],
+                          show(cluster_->scenario.run.heal), what));
 }
 
 }  // namespace squall::scenarios

@@ -8,6 +8,7 @@
 
 #include "harness/engine/cluster.h"
 #include "harness/model/cluster_model.h"
+#include "harness/verdict/check.h"
 
 namespace squall::scenarios {
 
@@ -15,7 +16,7 @@ class LivenessCore {
  public:
   // Draws a server and cuts all its links, until the network is healed. Nothing where none can be spared: the others must be a
   // majority of voters that do not change, with a broker among them, and have what they had stored.
-  [[nodiscard]] static std::optional<LivenessCore> cut_out(Cluster& cluster, ClusterModel& model);
+  [[nodiscard]] static std::optional<LivenessCore> cut_out(Cluster& cluster, ClusterModel& model, CheckList& checks);
 
   // What the core still lacks, in words; nothing when all its brokers serve, it has the controller, and each declared
   // partition has had a leader and an ISR of just its replicas in the core. One that has nobody in sync or eligible there is
@@ -27,15 +28,18 @@ class LivenessCore {
   // complete afterwards, and move a writable partition to the isolated broker.
   [[nodiscard]] bool has_left_core(const PartitionHistory& partition) const;
   // Reports a finding of `core_recovers`.
-  void fail(CheckList& checks, std::string_view code, const Subject& subject, std::string_view what) const;
+  void fail(std::string_view code, const Subject& subject, std::string_view what) const;
 
  private:
-  LivenessCore(const Cluster& cluster, const ClusterModel& model, NodeIndex outsider, NodeId id)
-      : cluster_{&cluster}, model_{&model}, outsider_{outsider}, id_{id}, awaited_{model.partitions} {}
+  LivenessCore(const Cluster& cluster, const ClusterModel& model, const Check& check, NodeIndex outsider, NodeId id)
+      : cluster_{&cluster}, model_{&model}, check_{check}, outsider_{outsider}, id_{id}, awaited_{model.partitions} {}
+  // Opens the waiver if so.
+  [[nodiscard]] bool lacks_tier_metadata(const PartitionHistory& partition) const;
   [[nodiscard]] bool is_settled(PartitionId partition);
 
   const Cluster* cluster_;
   const ClusterModel* model_;
+  Check check_;
   NodeIndex outsider_;
   NodeId id_;  // of the outsider; `no_node` if it is of the ensemble
   std::vector<PartitionId> awaited_;

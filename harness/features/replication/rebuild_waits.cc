@@ -5,9 +5,11 @@
 #include <algorithm>
 
 #include "harness/engine/cluster_run.h"
+#include "harness/engine/engine_checks.h"
 #include "harness/features/groups/group_watch.h"
 #include "harness/features/replication/cluster_watch.h"
 #include "harness/features/replication/gauges.h"
+#include "harness/features/replication/nodes/replication_waivers.h"
 #include "harness/features/replication/rebuild_meter.h"
 #include "harness/features/replication/replication_feature.h"
 #include "harness/verdict/impact/meter.h"
@@ -56,7 +58,12 @@ void ReplicationFeature::suspend_steps_behind_rebuilds() {
   const auto is_starting = [](const ServerNode& one) { return !one.absent && !one.serving; };
   if (meter == nullptr || !steps.only_moves_data() || std::ranges::any_of(cluster_.servers, is_starting)) return;
   if (!all_advance_and_converge(meter->limited())) return;
-  (void)steps.suspend();
+  for (const std::string& name : steps.suspend()) {
+    const std::string step = fmt::format("step \"{}\"", name);
+    run_.checks.waivers().open(step_behind_rebuild_waiver, {.item = step},
+                               {cluster_.now(), "the time for steps ended" + unfinished_rebuild_text(*meter)});
+    (void)Check{run_.checks, steps_finish_check}.skips("", {.item = step});
+  }
 }
 
 void ReplicationFeature::await_min_isr() {
@@ -82,7 +89,10 @@ void ReplicationFeature::set_rebuild_policy() {
       return {.time = meter.window()};
     }
     if (is_explained && limited.are_advancing) {
-      watch_->recovers().exempt(limited.partitions);
+      const WaiverCause cause{cluster_.now(), "the time for recovery ended" + unfinished_rebuild_text(meter)};
+      for (const std::string& log : limited.partitions)
+        run_.checks.waivers().open(rebuild_at_limit_waiver, log_subject(log), cause);
+      watch_->recovers().skip_waived();
       cluster_.timeline.add(cluster_.now(), EntryKind::phase, "the run does not wait for the rest of the rebuild");
     }
     return {.remark = unfinished_rebuild_text(meter)};

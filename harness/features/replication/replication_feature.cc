@@ -47,13 +47,13 @@ ReplicationFeature::~ReplicationFeature() = default;
 
 void ReplicationFeature::recover_core() {
   constexpr std::string_view phase = "one server isolated";
-  std::optional<LivenessCore> core = LivenessCore::cut_out(cluster_, run_.model);
+  std::optional<LivenessCore> core = LivenessCore::cut_out(cluster_, run_.model, run_.checks);
   if (!core) return;
   run_.hooks.run(RunStage::isolated);
   if (run_.stopped() || !cluster_.plan.has_brokers()) return;
   const Instant limit = cluster_.now() + cluster_.scenario.run.heal;
   while (const auto lacking = core->lacks()) {
-    if (cluster_.now() >= limit) core->fail(run_.checks, "not_settled", {}, *lacking);
+    if (cluster_.now() >= limit) core->fail("not_settled", {}, *lacking);
     run_.driver.run_until(phase, cluster_.now() + RunDriver::step, nullptr);
     if (run_.stopped()) return;
   }
@@ -69,14 +69,14 @@ void ReplicationFeature::recover_core() {
     const auto moved = std::erase_if(failed, [&](const PartitionHistory* one) { return core->has_left_core(*one); });
     for (const PartitionHistory* partition : failed) {
       if (moved == 0)
-        core->fail(run_.checks, "not_writable", partition->subject(),
+        core->fail("not_writable", partition->subject(),
                    fmt::format("{}/{} is not writable", partition->topic(), partition->partition()));
       if (moved > 0) pending->push_back(run_.model.history.partition_id(partition->topic(), partition->partition()));
     }
   };
   do {
     if (!run_.driver.run_control_task(phase, cluster_.scenario.run.heal, task) && !run_.stopped())
-      core->fail(run_.checks, "write_hangs", {}, "a write hangs");
+      core->fail("write_hangs", {}, "a write hangs");
   } while (!pending->empty() && !run_.stopped());
 }
 

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <functional>
+#include <memory>
 
+#include "broker/config/config.h"
 #include "harness/engine/cluster_run.h"
 #include "harness/features/replication/nodes/replication_invariants.h"
 #include "harness/features/transactions/history/transaction_checks.h"
@@ -18,16 +20,10 @@ void start_invariant_checks(ClusterRun& run, TransactionChecks& transactions) {
     return run.cluster.now() - start > delay + 2 * run.model.quiet.allowances().response + std::chrono::seconds{1} &&
            run.model.quiet.covers(start);
   };
-  const auto changes_retention = [](const FaultSpec& fault) {
-    return std::ranges::any_of(fault.step.config, [](const auto& setting) {
-      return setting.first.contains("retention") || setting.first.contains("cleanup.policy");
-    });
-  };
-  const auto deletable_below = [&run, changes_retention](std::string_view topic, std::int32_t partition) {
+  const auto deletable_below = [&run](std::string_view topic, std::int32_t partition) {
     const PartitionHistory* const history = run.model.history.find(topic, partition);
     if (!topic.starts_with("__") && run.cluster.plan.is_outside_topic(topic)) return std::optional<Offset>{};
-    const bool is_known = history != nullptr && std::ranges::none_of(run.cluster.plan.faults, changes_retention);
-    return is_known ? std::optional{Offset{history->deletable_below()}} : std::nullopt;
+    return history != nullptr ? std::optional{Offset{history->deletable_below()}} : std::nullopt;
   };
   const auto replica_damage = [&run](NodeId server, std::string_view log) {
     return ReplicaDamage{.faults = run.model.atlas.faults_on(server, log),
@@ -38,8 +34,8 @@ void start_invariant_checks(ClusterRun& run, TransactionChecks& transactions) {
       {.suspended = suspended,
        .disk_corrupted = [&run] { return !run.model.atlas.damaged_servers().empty(); },
        .replica_damage = replica_damage,
+       .had_disk_errors = [&run](std::uint32_t node) { return run.model.quiet.had_disk_errors(node); },
        .has_unlocated_damage = [&run](NodeId id) { return run.model.atlas.unlocated_damage().contains(id); },
-       .lost_track = [&run] { run.model.atlas.invariants_lost_track(); },
        .may_lose_metadata = [&run] { return run.model.atlas.may_lose_metadata(); },
        .has_undetectable_metadata_damage = [&run](NodeId id) { return run.model.atlas.has_undetectable_metadata_damage(id); },
        .metadata_repaired = [&run](NodeId id) { run.model.atlas.metadata_repaired(id); },
@@ -53,34 +49,67 @@ void start_invariant_checks(ClusterRun& run, TransactionChecks& transactions) {
        .migrates = run.cluster.plan.migration.has_value()});
 }
 
-// A corrupt batch that the log still serves, although a peer has an intact copy.
-std::optional<std::string> unrepaired_batch(ClusterRun& run) {
+constexpr std::string_view scrub_interval_key = "squall.log.scrub.interval.ms";
+constexpr std::string_view scrub_rate_key = "squall.log.scrub.bytes.per.second";
+
+// Zero unless the scrubber runs often and fast enough to finish a pass within a scenario.
+Duration scrub_interval_of(const ServerNode& server) {
+  const Duration interval = server.config->milliseconds(scrub_interval_key);
+  return interval <= std::chrono::minutes{1} && server.config->integer(scrub_rate_key) >= 1 << 20 ? interval : Duration{};
+}
+
+// A corrupt batch that one of the server's logs still has, although a peer has an intact copy.
+std::optional<StoredDamage> unrepaired_batch(const ClusterRun& run, const ServerNode& server) {
+  const ServerInspector* const process = run.cluster.inspect(server);
   for (const auto& [id, damage] : run.model.atlas.repairable_corruption()) {
-    const auto server = std::ranges::find(run.cluster.servers, id, [](const ServerNode& one) { return one.plan->id; });
-    const ServerInspector* process = run.cluster.inspect(*server);
-    if (process == nullptr) continue;
+    if (id != server.plan->id || process == nullptr) continue;
     for (const ReplicaStatus& replica : process->replicas()) {
-      if (!replica.path.ends_with("/" + damage.log) || damage.batch_end <= replica.local_start) continue;
-      run.model.atlas.log_starts_at(id, damage.log, replica.local_start);
-      if (run.model.atlas.beyond_repair().contains(damage.log)) continue;
-      return fmt::format("{} has not repaired its corrupt batch of {} that ends at offset {}", server->name, damage.log,
-                         damage.batch_end);
+      if (replica.path.ends_with("/" + damage.log) && damage.batch_end > replica.local_start) return damage;
     }
   }
   return std::nullopt;
 }
 
-void await_repairs(ClusterRun& run) {
-  const auto interval = run.model.atlas.scrub_interval();
-  if (!run.stopped() && interval && run.model.atlas.may_have_corruption_in_removed_file()) {
-    run.driver.run_until("scrubbing", run.cluster.now() + 2 * *interval,
-                         [&] { return !run.model.atlas.may_have_corruption_in_removed_file(); });
+// An operator does not wait an hour for the scrubber. Preloaded logs are too long to scrub, but a restart is enough for
+// clients: the new process verifies each batch at its first read, and then repairs it.
+void restart_corrupt_brokers(ClusterRun& run) {
+  Cluster& cluster = run.cluster;
+  for (ServerNode& server : cluster.servers) {
+    if (run.stopped() || server.absent || !run.model.atlas.may_serve_corrupt_batch(server.plan->id) ||
+        scrub_interval_of(server) != Duration{})
+      continue;
+    if (std::ranges::all_of(cluster.plan.topics, [](const TopicPlan& topic) { return topic.preload_bytes == 0; })) {
+      broker::ConfigValues values = server.config->given();
+      values[std::string{scrub_interval_key}] = "2000";
+      values.erase(std::string{scrub_rate_key});
+      server.config = std::make_shared<const broker::BrokerConfig>(broker::broker_config_from(values).value().config);
+    }
+    cluster.timeline.add(cluster.now(), EntryKind::phase, server.name + " is restarted to repair its corrupt batches");
+    run.model.quiet.disturb(cluster.now(), false);
+    server.serving = false;
+    const std::uint32_t incarnation = cluster.target.incarnation(server.node);
+    cluster.target.request_stop(server.node);
+    run.driver.run_until("restarting", cluster.now() + stop_limit, [&] {
+      return server.absent || (server.serving && cluster.target.incarnation(server.node) != incarnation);
+    });
   }
-  if (run.stopped() || !interval || !unrepaired_batch(run)) return;
-  const Instant limit = run.cluster.now() + run.cluster.scenario.run.heal + 2 * *interval;
-  run.driver.run_until("scrubbing", limit, [&] { return !unrepaired_batch(run); });
-  if (run.stopped()) return;
-  if (const auto left = unrepaired_batch(run)) Check{run.checks, recovers_check}.fail("not_repaired", {}, *left);
+}
+
+void await_repairs(ClusterRun& run) {
+  const Cluster& cluster = run.cluster;
+  const Atlas& atlas = run.model.atlas;
+  for (const ServerNode& server : cluster.servers) {
+    const Duration passes = atlas.damaged_servers().contains(server.plan->id) ? 2 * scrub_interval_of(server) : Duration{};
+    if (passes == Duration{}) continue;
+    run.driver.run_until("scrubbing", cluster.now() + passes, [&] { return !atlas.may_have_corruption_in_removed_file(); });
+    run.driver.run_until("scrubbing", cluster.now() + cluster.scenario.run.heal + passes,
+                         [&] { return !unrepaired_batch(run, server); });
+    const auto left = unrepaired_batch(run, server);
+    if (run.stopped() || !left) continue;
+    Check{run.checks, recovers_check}.fail("not_repaired", log_subject(left->log, server.plan->id),
+                                           fmt::format("{} has not repaired its corrupt batch of {} that ends at offset {}",
+                                                       server.name, left->log, left->batch_end));
+  }
 }
 
 }  // namespace
@@ -88,6 +117,8 @@ void await_repairs(ClusterRun& run) {
 StorageFeature::StorageFeature(ClusterRun& run, TransactionChecks& transactions) {
   if (run.cluster.inspector == nullptr) return;
   start_invariant_checks(run, transactions);
+  run.hooks.on(RunStage::heal, [&run] { restart_corrupt_brokers(run); });
+  run.hooks.on(RunStage::stop, [&run] { run.model.atlas.reads_ended(); });
   run.hooks.on(RunStage::repair, [&run] { await_repairs(run); });
 }
 

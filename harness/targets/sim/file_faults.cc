@@ -169,6 +169,9 @@ class CorruptSegmentTest {
 
 std::optional<StoredDamage> describe_last_flip(sim::Disk& disk) {
   const sim::Disk::Flip& flip = disk.flips().back();
+  // A cleaned or moved segment has batches too.
+  if (!last_component(flip.path).contains(log::log_suffix) && file_class(flip.path).empty())
+    return StoredDamage{.log = {}, .kind = StoredDamage::Kind::auxiliary_file};
   if (file_class(flip.path).empty()) return std::nullopt;
   sim::Extents before = content_of({&disk, flip.path});
   ByteBuffer byte = before.copy(flip.at, 1);

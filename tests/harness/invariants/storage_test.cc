@@ -206,6 +206,47 @@ TEST_F(StorageInvariants, RetentionDeletesOnlyCommittedRecordsBeyondALimit) {
   expect_violation("isr_has_committed", "its high watermark is 0");
 }
 
+struct StorageInsideWaiver : StorageInvariants {
+  // Deletes a record of age 1000 ms, after retention.ms has changed to 2000.
+  void expire_after_change(std::int64_t earlier_ms) {
+    append_batch(0);
+    log.load(Offset{0}, Offset{1});
+    squall::log::LogConfig config;
+    RetentionWatch watch;
+    for (const std::int64_t retention_ms : {earlier_ms, std::int64_t{2'000}}) {
+      config.retention_ms = retention_ms;
+      watch.update(checks, log_subject("orders-0"), config, Offset{1});
+    }
+    check_expiry({checks, isr_has_committed_check}, log, config, {"node-1", Offset{0}, Offset{1}, Offset{1}, 1'000});
+  }
+};
+using StorageOutsideWaiver = StorageInsideWaiver;
+
+TEST_F(StorageInsideWaiver, retention_raised) {
+  expire_after_change(500);
+  EXPECT_EQ(checks.counts(isr_has_committed_check).anomalies, 1U);
+}
+
+TEST_F(StorageOutsideWaiver, retention_raised) {
+  expire_after_change(-1);
+  expect_violation("isr_has_committed", "retention.ms=2000");
+}
+
+TEST_F(StorageInsideWaiver, read_error) {
+  claims.read_failed("orders-0", Offset{3}, Offset{5});
+  claims.reported_damage("orders-0", "corrupt-batch", Offset{5}, Offset{3});
+  EXPECT_EQ(checks.counts(durability_claims_true_check).anomalies, 1U);
+}
+
+TEST_F(StorageOutsideWaiver, read_error) {
+  claims.read_failed("orders-0", Offset{3}, Offset{5});
+  claims.reported_damage("orders-0", "corrupt-batch", Offset{7}, Offset{5});
+  expect_violation("durability_claims_true", "reports damage");
+  claims.repaired("orders-0");
+  claims.reported_damage("orders-0", "corrupt-batch", Offset{5}, Offset{3});
+  expect_violation("durability_claims_true", "reports damage");
+}
+
 TEST_F(StorageInvariants, FileIsDurableBeforeItIsRenamed) {
   sim::FileImage& file = append("/data/state.tmp", as_bytes("new"));
   claims.renaming(disk, "/data/state.tmp", "/data/state");
@@ -222,10 +263,6 @@ TEST_F(StorageInvariants, CleanShutdownMarkerNeedsDurableLogs) {
   expect_none();
   append("/data/.kafka_cleanshutdown", as_bytes("{}"));
   claims.stopped(disk, "/data");
-  expect_violation("durability_claims_true", "wrote a clean-shutdown marker");
-  claims.stopped(disk, "/data", [](std::string_view) { return true; });
-  expect_none();
-  claims.stopped(disk, "/data", [](std::string_view) { return false; });
   expect_violation("durability_claims_true", "wrote a clean-shutdown marker");
   sync(file);
   claims.stopped(disk, "/data");

@@ -3,7 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
+
+#include "harness/features/replication/nodes/replication_waivers.h"
 
 namespace squall::scenarios {
 
@@ -16,11 +17,19 @@ HighWatermarkMonotonic::Place HighWatermarkMonotonic::place(std::uint32_t node, 
 
 // The waiver ends by offset, not by the time of the truncation. A replica may return at any time with the lost records, or
 // with a checkpoint of their high watermark.
-bool HighWatermarkMonotonic::may_lose(const Commits& commits, const Truncation& cut, Offset offset) {
-  if (offset.value() < cut.excused_from) return false;
-  if (cut.excused_until == end_of_time || commits.had_stale_leader) return true;
-  const auto later = std::ranges::upper_bound(commits.peaks, cut.excused_until, {}, &std::pair<Instant, Offset>::first);
-  return later != commits.peaks.begin() && offset < std::prev(later)->second;
+void HighWatermarkMonotonic::loss_changed(const WaiverRecord& loss, bool is_over) {
+  Commits& commits = commits_[fmt::format("{}-{}", loss.scope.topic, loss.scope.partition)];
+  if (commits.lost == nullptr)
+    commits.lost = &list().waivers().open(lost_records_truncated_waiver, loss.scope.as<std::string_view>(), loss.cause);
+  SubjectRange& range = commits.lost->scope.offsets;
+  range.from = std::min(range.from, loss.scope.offsets.from);
+  range.to = is_over && !commits.had_stale_leader ? std::max(range.from, commits.peak.value()) : INT64_MAX;
+}
+
+void HighWatermarkMonotonic::stale_leader_started(std::string_view partition) {
+  Commits& commits = commits_[std::string{partition}];
+  commits.had_stale_leader = true;
+  if (commits.lost != nullptr) commits.lost->scope.offsets.to = INT64_MAX;
 }
 
 void HighWatermarkMonotonic::fell(std::string_view node, std::string_view partition, Offset from, Offset to) const {
@@ -33,18 +42,24 @@ void HighWatermarkMonotonic::truncated(std::uint32_t node, std::string_view node
   const Offset left = std::min(cut.end, cut.high_watermark);
   Mark& mark = *place(node, partition, left).known;
   mark.offset = left;
+  if (!cut.is_checked) return;
   // What lay below the log start was deleted on purpose, and a compaction gap has no records to lose.
   const Offset gone_from = std::max(cut.end, cut.log_start);
-  expect(std::max(gone_from, cut.gap_end) >= cut.high_watermark || may_lose(*mark.commits, cut, gone_from), "truncated",
-         log_subject(partition, cut.server), "{} truncated {} to {}, but its high watermark was {}", node_name, partition,
-         cut.end, cut.high_watermark);
+  std::int64_t first = gone_from.value();
+  // A log never ends in a gap, so the truncation of lost records also covers what compaction removed before them.
+  if (const WaiverRecord* lost = mark.commits->lost;
+      cut.is_compacted && lost != nullptr && lost->scope.offsets.from < cut.high_watermark.value())
+    first = std::max(first, lost->scope.offsets.from);
+  Subject removed = log_subject(partition, cut.server);
+  removed.offsets = {first, first + 1};
+  expect(std::max(gone_from, cut.gap_end) >= cut.high_watermark, "truncated", removed,
+         "{} truncated {} to {}, but its high watermark was {}", node_name, partition, cut.end, cut.high_watermark);
 }
 
 void HighWatermarkMonotonic::leader_started(std::string_view partition, LeaderEpoch epoch, Offset log_end) {
   Commits& commits = commits_[std::string{partition}];
   // In the first epoch, any earlier commits are those of a deleted topic with the same name.
-  if (epoch != LeaderEpoch{0} && !commits.peaks.empty() && log_end < commits.peaks.back().second)
-    commits.had_short_leader = true;
+  if (epoch != LeaderEpoch{0} && log_end < commits.peak) commits.had_short_leader = true;
 }
 
 bool HighWatermarkMonotonic::has_lost_commits(std::string_view partition) const {

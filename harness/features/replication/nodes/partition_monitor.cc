@@ -34,7 +34,7 @@ void PartitionMonitor::restart_from(LeaderEpoch epoch) {
 
 void PartitionMonitor::require_prefix(NodeId node, std::string_view role, LogPrefix prefix, bool may_have_lost_it) {
   const Replica& member = replica(node);
-  if (member.is_unobserved) return;
+  if (member.is_unobserved) return static_cast<void>(isr_.skips("lacks_committed", subject(node)));
   // A leader cannot detect divergence in records that it has deleted, so only the length of such a prefix is required.
   const bool is_past_deleted_prefix = prefix.offset <= log_start_max_ && prefix.offset <= member.log.end;
   if (member.log.has(prefix) || is_past_deleted_prefix || (may_have_lost_it && member.once_had(prefix))) {
@@ -222,7 +222,7 @@ void PartitionMonitor::check_view(const LeaderView& leader) const {
   if (state_.replicas.empty() || !rules_.has_exact_partition_epochs || leader.partition_epoch < state_.partition_epoch) return;
   const bool is_committed = leader.partition_epoch == state_.partition_epoch && leader.node == state_.leader &&
                             std::ranges::is_permutation(leader.in_sync, state_.in_sync_replicas);
-  isr_.expect(is_committed, "uncommitted_isr", subject(leader.node),
+  isr_.expect(is_committed, "uncommitted_isr", partition_,
               "broker {} leads {} with an ISR of {} in partition epoch {}, but the controller has committed leader {} "
               "and an ISR of {} in partition epoch {}",
               leader.node, name_, leader.in_sync.size(), leader.partition_epoch, state_.leader, state_.in_sync_replicas.size(),

@@ -17,17 +17,12 @@ bool is_whole(const raft::PartitionImage& partition) {
 
 }  // namespace
 
-void Recovers::healed(std::vector<NodeId> brokers, std::vector<NodeId> damaged, Instant at, std::set<NodeId> removed) {
+void Recovers::healed(std::vector<NodeId> brokers, Instant at, std::set<NodeId> removed) {
   healed_at_ = at;
   began_ = false;
   seen_ = nullptr;
   brokers_ = {brokers.begin(), brokers.end()};
-  damaged_ = {damaged.begin(), damaged.end()};
   removed_ = std::move(removed);
-}
-
-bool Recovers::is_waited_for(const raft::PartitionImage& partition) const {
-  return std::ranges::none_of(partition.replicas, [this](NodeId replica) { return damaged_.contains(replica); });
 }
 
 bool Recovers::has_recovered(const raft::PartitionImage& partition) const {
@@ -43,17 +38,19 @@ void Recovers::begin(const raft::MetadataImage& image) {
   partitions_.clear();
   for (const auto& [name, topic] : image.topics) {
     for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
-      const raft::PartitionImage& partition = topic->partitions[index];
-      if (is_waited_for(partition)) partitions_.emplace(name, static_cast<std::int32_t>(index));
+      partitions_.emplace(name, static_cast<std::int32_t>(index));
     }
   }
-  pass("", {}, partitions_.size() + brokers_.size());
+  pass("", {}, brokers_.size());
 }
 
-void Recovers::exempt(const std::set<std::string, std::less<>>& logs) {
-  if (logs.empty()) return;
-  std::erase_if(partitions_,
-                [&](const PartitionName& name) { return logs.contains(fmt::format("{}-{}", name.first, name.second)); });
+void Recovers::skip_waived() {
+  if (!has_waivers()) return;
+  std::erase_if(partitions_, [&](const PartitionName& name) {
+    return std::ranges::any_of(seen_->find(name.first)->partition(name.second)->replicas, [&](NodeId replica) {
+      return skips("isr_incomplete", {.topic = name.first, .partition = name.second, .server = replica});
+    });
+  });
 }
 
 bool Recovers::waits_only_for(const std::set<std::string, std::less<>>& logs) const {
@@ -67,11 +64,12 @@ void Recovers::look(const Image& image, Instant at) {
   if (!began_) begin(*image);
   seen_ = image;
   std::erase_if(brokers_, [&](NodeId id) { return image->is_active(id); });
-  std::erase_if(partitions_, [&](const PartitionName& name) {
+  const std::size_t whole = std::erase_if(partitions_, [&](const PartitionName& name) {
     const auto topic = image->find(name.first);
     const raft::PartitionImage* partition = topic == nullptr ? nullptr : topic->partition(name.second);
-    return partition == nullptr || has_recovered(*partition) || !is_waited_for(*partition);
+    return partition == nullptr || has_recovered(*partition);
   });
+  pass("isr_incomplete", {}, whole);
   if (recovered()) took_ = at - *healed_at_;
 }
 

@@ -22,11 +22,12 @@ class Recovers final : public Check {
 
   explicit Recovers(CheckList& checks) : Check{checks, recovers_check} {}
 
-  // Everything is healed. Partitions with a replica on one of `damaged` are not waited for. Those with a replica on one of
-  // `removed` need a leader and every other replica in the ISR, unless only removed brokers were in sync.
-  void healed(std::vector<NodeId> brokers, std::vector<NodeId> damaged, Instant at, std::set<NodeId> removed = {});
-  // These logs, given by their directory names, are not waited for: no peer can repair them, or their rebuild is at its limit.
-  void exempt(const std::set<std::string, std::less<>>& logs);
+  // Everything is healed. A partition with a replica on one of `removed` needs a leader and every other replica in the ISR,
+  // unless only removed brokers were in sync.
+  void healed(std::vector<NodeId> brokers, Instant at, std::set<NodeId> removed = {});
+  // Stops waiting for the partitions that have a waiver.
+  void skip_waived();
+  // `logs` are directory names.
   [[nodiscard]] bool waits_only_for(const std::set<std::string, std::less<>>& logs) const;
   // What the newest live image says now; null: nobody has one. Costs O(partitions that are waited for) if it is news.
   void look(const Image& image, Instant at);
@@ -43,7 +44,6 @@ class Recovers final : public Check {
   using PartitionName = std::pair<std::string, std::int32_t>;
 
   void begin(const raft::MetadataImage& image);
-  [[nodiscard]] bool is_waited_for(const raft::PartitionImage& partition) const;
   [[nodiscard]] bool has_recovered(const raft::PartitionImage& partition) const;
   [[nodiscard]] std::string stuck(const PartitionName& name) const;
 
@@ -52,7 +52,6 @@ class Recovers final : public Check {
   Image seen_;
   std::set<NodeId> brokers_;            // still to be seen unfenced
   std::set<PartitionName> partitions_;  // still to be seen whole
-  std::set<NodeId> damaged_;
   std::set<NodeId> removed_;
   Duration took_{};
 };

@@ -1,5 +1,10 @@
 #include "harness/features/storage/nodes/retention_rules.h"
 
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "harness/features/storage/nodes/storage_waivers.h"
 #include "log/files.h"
 #include "protocol/record_batch.h"
 
@@ -44,8 +49,19 @@ LogStartMove without_excess_segments(const StoredLog& files, const log::LogConfi
 
 }  // namespace
 
+void RetentionWatch::update(CheckList& checks, const Subject& replica, const log::LogConfig& config, Offset log_end) {
+  const auto limit = [](std::int64_t value) { return static_cast<std::uint64_t>(value); };  // -1 is the highest
+  const std::array limits{limit(config.retention_ms), limit(config.retention_bytes), limit(config.local_retention_ms),
+                          limit(config.local_retention_bytes), limit(config.cleanup_delete ? 0 : -1)};
+  if (std::ranges::equal(limits, std::exchange(limits_, limits).value_or(limits), std::less_equal{})) return;
+  Subject records = replica;
+  records.offsets.to = log_end.value();
+  checks.waivers().open(retention_raised_waiver, records, {checks.now(), "the replica applied a longer retention"});
+}
+
 void check_expiry(const Check& check, const StoredLog& files, const log::LogConfig& config, const LogStartMove& expiry) {
-  const Subject replica = replica_at(files.path(), expiry.server);
+  Subject replica = replica_at(files.path(), expiry.server);
+  replica.offsets = {expiry.from.value(), expiry.to.value()};
   check.expect(expiry.to <= expiry.high_watermark, "uncommitted_deleted", replica,
                "{} deletes the records of {} below {}, but its high watermark is {}", expiry.node, files.path(), expiry.to,
                expiry.high_watermark);

@@ -1,6 +1,7 @@
 // Checks that retention deletes only committed records that are beyond `retention.ms` or `retention.bytes`.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -19,6 +20,16 @@ struct LogStartMove {
   Offset high_watermark;
   std::optional<std::int64_t> now_ms;  // on the node's wall clock; empty if that may have been set back
   NodeId server = no_node;
+};
+
+// Follows the retention settings of one replica.
+class RetentionWatch {
+ public:
+  // If a limit has risen since the last call, permits the deletion of the records below `log_end`.
+  void update(CheckList& checks, const Subject& replica, const log::LogConfig& config, Offset log_end);
+
+ private:
+  std::optional<std::array<std::uint64_t, 5>> limits_;
 };
 
 void check_expiry(const Check& check, const StoredLog& files, const log::LogConfig& config, const LogStartMove& expiry);

@@ -1,5 +1,6 @@
 #include "harness/features/storage/nodes/storage_claims.h"
 
+#include "harness/features/storage/nodes/storage_waivers.h"
 #include "log/directory/checkpoint_text.h"
 #include "log/directory/log_dir.h"
 #include "log/directory/meta_properties.h"
@@ -8,6 +9,11 @@
 #include "raft/shell/format.h"
 
 namespace squall::scenarios {
+
+Subject StorageClaims::of_file(std::string_view path) const {
+  if (server_ == no_node) return {.node = node_, .item = path};
+  return path.ends_with(log::log_suffix) ? of_log(path.substr(0, path.rfind('/'))) : Subject{.server = server_, .item = path};
+}
 
 void StorageClaims::flushed(StoredLog& log, Offset end, std::string_view claim) const {
   const bool durable = log.is_durable(end);
@@ -111,12 +117,30 @@ void StorageClaims::reported_unknown_loss(std::string_view partition, bool lacks
                 "{} reports a loss of unknown extent in {}, but has all its directories", node_, partition);
 }
 
-void StorageClaims::reported_damage(std::string_view partition, std::string_view reason, Offset to) const {
+void StorageClaims::reported_damage(std::string_view partition, std::string_view reason, Offset to, Offset from) const {
   if (reason == "end-missing" && diverged_.contains({std::string{partition}, to})) return;
   // The leader has told the node the extent since.
   if ((reason == "directory-missing" || reason == "end-missing") && unknown_losses_.contains(partition)) return;
-  check_.expect(false, "false_damage_report", of_log(partition),
-                "{} reports damage to {} ({}), but no fault has destroyed durable data", node_, partition, reason);
+  Subject first = of_log(partition);
+  first.offsets = {from.value(), from.value() + 1};
+  check_.expect(false, "false_damage_report", first, "{} reports damage to {} ({}), but no fault has destroyed durable data",
+                node_, partition, reason);
+}
+
+// A broker lists one range per log, which covers all its findings.
+void StorageClaims::read_failed(std::string_view partition, Offset from, Offset to) {
+  Subject unread = of_log(partition);
+  unread.offsets = {from.value(), std::max(to, from + 1).value()};
+  WaiverRecord*& waiver = read_errors_[std::string{partition}];
+  if (waiver == nullptr)
+    waiver = &check_.list().waivers().open(read_error_waiver, unread,
+                                           {check_.list().now(), fmt::format("a disk fault made a read of {} fail", node_)});
+  SubjectRange& range = waiver->scope.offsets;
+  range = {std::min(range.from, unread.offsets.from), std::max(range.to, unread.offsets.to)};
+}
+
+void StorageClaims::repaired(std::string_view partition) {
+  if (const auto waiver = read_errors_.extract(std::string{partition})) waiver.mapped()->until = check_.list().now();
 }
 
 void StorageClaims::opened(const StoredLog& log) const {
@@ -130,8 +154,7 @@ void StorageClaims::opened(const StoredLog& log) const {
 
 // The next start trusts the segments without reading them, and goes on from the last indexes and the last producer snapshot.
 // Older indexes and snapshots are only hints, which an earlier process may have left unsynced.
-void StorageClaims::stopped(sim::Disk& disk, const std::string& path,
-                            const std::function<bool(std::string_view)>& was_damaged) const {
+void StorageClaims::stopped(sim::Disk& disk, const std::string& path) const {
   constexpr std::string_view moment = "wrote a clean-shutdown marker";
   if (disk.names().find(fmt::format("{}/{}", path, log::clean_shutdown_name)) == nullptr) return;
   for (const std::string& directory : entries_of(disk, path)) {
@@ -147,7 +170,7 @@ void StorageClaims::stopped(sim::Disk& disk, const std::string& path,
       const auto parsed = log::parse_segment_file_name(name);
       if (!parsed || parsed->suffix != ".log") continue;
       last = parsed->base;
-      if (!was_damaged || !was_damaged(directory)) check(name);
+      check(name);
     }
     if (!last) continue;
     for (const std::string_view suffix : {".index", ".timeindex"}) check(log::segment_file_name(*last, suffix));

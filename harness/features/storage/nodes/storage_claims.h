@@ -1,7 +1,7 @@
 // Compares what a node claims about its logs with what its disk would keep in a power cut.
 #pragma once
 
-#include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -38,7 +38,11 @@ class StorageClaims {
   // The node relies on the file `path`, if that exists. `moment` says when, as in "started".
   void relies_on(sim::Disk& disk, const std::string& path, std::string_view moment) const;
   // The node reports that it has lost durable records, although no fault has corrupted a disk.
-  void reported_damage(std::string_view partition, std::string_view reason, Offset to = no_offset) const;
+  void reported_damage(std::string_view partition, std::string_view reason, Offset to = no_offset,
+                       Offset from = no_offset) const;
+  // A fault has made the node's read of these records fail. Its reports of damage there are permitted until `repaired`.
+  void read_failed(std::string_view partition, Offset from, Offset to);
+  void repaired(std::string_view partition);
   // The node chooses between diverged copies of a log, which `copies` directories hold. It then lists the offsets below `to` as
   // missing, also at later starts.
   void reported_diverged_copies(std::string_view partition, std::size_t copies, Offset to);
@@ -46,21 +50,18 @@ class StorageClaims {
   // The report may be repeated at later starts.
   void reported_unknown_loss(std::string_view partition, bool lacks_directory);
   // The process has stopped using the log directory `path`.
-  // A crash can leave the repair of a segment unsynced, so the segments of a log that `was_damaged` are exempt.
-  void stopped(sim::Disk& disk, const std::string& path,
-               const std::function<bool(std::string_view log)>& was_damaged = nullptr) const;
+  void stopped(sim::Disk& disk, const std::string& path) const;
 
  private:
   [[nodiscard]] Subject of_log(std::string_view path) const { return replica_at(path, server_); }
-  [[nodiscard]] Subject of_file(std::string_view path) const {
-    return {.server = server_, .node = server_ == no_node ? node_ : "", .item = path};
-  }
+  [[nodiscard]] Subject of_file(std::string_view path) const;
 
   Check check_;
   std::string_view node_;
   NodeId server_;
   std::set<std::pair<std::string, Offset>> diverged_;  // the partition and `to`
   std::set<std::string, std::less<>> unknown_losses_;
+  std::map<std::string, WaiverRecord*, std::less<>> read_errors_;
 };
 
 }  // namespace squall::scenarios

@@ -7,6 +7,7 @@
 #include "broker/config/tiered_settings.h"
 #include "broker/partition/partition.h"
 #include "harness/features/tiered/nodes/tier_monitor.h"
+#include "harness/model/atlas_waivers.h"
 #include "log/damage/damage.h"
 #include "log/directory/checkpoint_text.h"
 #include "log/directory/log_dir.h"
@@ -125,7 +126,13 @@ bool ServerObserver::is_observed_after_corruption(const broker::Partition& parti
     }
   }
   known.is_observed = resume == Resume::if_repaired && !damage.is_unrepaired && resume_tracking(partition);
-  return known.is_observed;
+  if (known.is_observed) {
+    cluster_.checks.waivers().close(damaged_replica_waiver, subject(partition), cluster_.checks.now());
+    return true;
+  }
+  for (const CheckInfo* skipped : {&isr_has_committed_check, &logs_never_diverge_check, &durability_claims_true_check})
+    (void)check(*skipped).skips("", subject(partition));
+  return false;
 }
 
 // The replica must have caught up, and its repair must be durable.
@@ -255,7 +262,7 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
     case EventName::log_repaired:
       // The read error that led to the repair may have been an earlier process's.
       if (Replica* const replica = find_by_name(event.text("partition").value_or(""))) replica->files.expect_copies();
-      unread_logs_.erase(std::string{event.text("partition").value_or("")});
+      claims_.repaired(event.text("partition").value_or(""));
       outdated_logs_.erase(std::string{event.text("partition").value_or("")});
       return;
     case EventName::log_removed:
@@ -268,7 +275,7 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
       // A marker that this process found in a failed directory is not its claim.
       if (!are_directories_checked() || !failed_directories_.empty()) return;
       for (const std::string& path : broker_->config().log_dirs) {
-        claims_.stopped(machine_.disk(path), path, [this](std::string_view log) { return !cluster_.is_undamaged(id_, log); });
+        claims_.stopped(machine_.disk(path), path);
       }
       if (const auto epoch = marker_epoch(); epoch && !broker_->config().uses_znodes()) lifecycle_->stopped(*epoch);
       return;
@@ -285,18 +292,17 @@ void ServerObserver::log_damaged(const runtime::ProductEvent& event) {
   if (reason == log::diverged_copies_reason) return claims_.reported_diverged_copies(name, paths_of_log(name).size(), to);
   Replica* const replica = find_by_name(name);
   // A read can fail on an intact disk. The broker then lists the segment as corrupt, and may copy it.
-  if (reason == "read-error") unread_logs_.emplace(name);
-  if (unread_logs_.contains(std::string{name})) {
-    if (replica != nullptr) replica->files.expect_copies();
-    return;
-  }
+  const Offset from{event.number("from").value_or(-1)};
+  if (reason == "read-error" && cluster_.scope.had_disk_errors(machine_.index())) claims_.read_failed(name, from, to);
+  if (replica != nullptr) replica->files.expect_copies();
+  if (name == raft::metadata_log_name && !cluster_.is_undamaged(id_, name)) return;
   if (reason == "outdated" && replica != nullptr && replica->monitor.may_have_outdated_copy(id_)) outdated_logs_.emplace(name);
   const bool is_recopying = reason == "outdated" || reason == "directory-missing" || reason == "end-missing";
   if (is_recopying && outdated_logs_.contains(std::string{name})) return;
-  if (to == no_offset && (reason == "directory-missing" || reason == "end-missing") && cluster_.is_undamaged(id_, name)) {
+  if (to == no_offset && (reason == "directory-missing" || reason == "end-missing")) {
     return claims_.reported_unknown_loss(name, wipes_ > 0 || !failed_directories_.empty());
   }
-  if (cluster_.is_undamaged(id_, name)) claims_.reported_damage(name, reason, to);
+  claims_.reported_damage(name, reason, to, from);
 }
 
 std::vector<std::string> ServerObserver::paths_of_log(std::string_view name) const {
@@ -309,9 +315,10 @@ std::vector<std::string> ServerObserver::paths_of_log(std::string_view name) con
 }
 
 void ServerObserver::log_recovered(const runtime::ProductEvent& event) {
-  if (!is_checked() || !failed_directories_.empty() || !cluster_.is_undamaged(id_, event.text("partition").value_or("")))
-    return;
-  const std::vector<std::string> copies = paths_of_log(event.text("partition").value_or(""));
+  if (!is_checked() || !failed_directories_.empty()) return;
+  const std::string_view name = event.text("partition").value_or("");
+  if (name == raft::metadata_log_name && !cluster_.is_undamaged(id_, name)) return;
+  const std::vector<std::string> copies = paths_of_log(name);
   if (copies.size() != 1) return;
   claims_.recovered(machine_.disk(copies[0]), copies[0], event.number("bytes_cut") > 0);
   recovered_logs_.insert(copies[0]);
@@ -354,6 +361,8 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
     if (partition->core().leader() != nullptr) replica->monitor.leads(leader_view_of(id_, *partition), Offset{0});
   }
   note_cleanup_policy(*replica);
+  const log::Log& log = replica->partition.log();
+  replica->retention.update(cluster_.checks, subject(replica->partition), log.config(), log.log_end_offset());
   if (event.name == EventName::records_appended) {
     appended(*replica, Offset{std::get<std::int64_t>(event.fields[2].value)} + 1);
   } else if (event.name == EventName::log_start_moved) {

@@ -74,6 +74,7 @@ class ServerObserver final : public broker::NodeObserver {
     std::int64_t flush_messages;  // unlimited once it has changed, because earlier appends followed another policy
     Offset unobserved_end{0};     // earlier records were appended before a repair ended, under a higher flush.messages
     FlushTimerMonitor flush_timer;
+    RetentionWatch retention{};
     bool is_truncating = false;
     broker::PartitionEpoch partition_epoch = broker::no_partition_epoch;  // the highest that it has had
     Offset image_end = no_offset;                                         // of the last image that it was compared with
@@ -144,7 +145,6 @@ class ServerObserver final : public broker::NodeObserver {
   int wipes_ = 0;                           // before the last process started
   std::vector<std::string> failed_directories_;
   std::set<std::string> outdated_logs_;     // by name; each start reports them again until they are repaired
-  std::set<std::string> unread_logs_;       // likewise, after a read error
   std::set<std::string> recovered_logs_;    // the paths of those that this process has recovered and not given a role yet
   std::map<std::string, Damaged> damaged_;  // by directory name
   // Neither map is iterated.

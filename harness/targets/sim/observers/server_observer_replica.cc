@@ -6,6 +6,7 @@
 #include "harness/features/storage/nodes/producer_state_rules.h"
 #include "harness/features/tiered/nodes/tier_monitor.h"
 #include "harness/targets/sim/observers/server_observer.h"
+#include "log/damage/damage.h"
 #include "log/damage/repair.h"
 #include "sim/simulation.h"
 
@@ -33,7 +34,11 @@ void ServerObserver::check_epoch_cache(Replica& replica) {
 // The state is rebuilt from a snapshot and the later batches when a log is loaded or truncated.
 void ServerObserver::check_producers(const Replica& replica) const {
   const log::Log& log = replica.partition.log();
-  if (log::rejects_appends(log)) return;  // the broker has reported damage, and uses no state until the repair
+  if (const auto damage = log::damage_of(log); damage && log::rejects_appends(log)) {
+    Subject unread = subject(replica.partition);
+    unread.offsets = {damage->from.value(), damage->from.value() + 1};
+    if (check(producer_state_matches_log_check).skips("", unread)) return;
+  }
   const auto is_compacted_away = [&](Offset offset) {
     return replica.monitor.is_compacted() && offset < log.log_end_offset() && replica.files.lacks_original_at(offset);
   };

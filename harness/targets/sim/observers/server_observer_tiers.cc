@@ -112,6 +112,9 @@ void ServerObserver::check_retention(const Replica& replica, Offset start) const
   if (!requested || start <= *requested) return;
   if (cluster_.tiers != nullptr && config.remote_storage) {
     const Offset from = std::max(*requested, replica.monitor.log_start_max());
+    Subject deleted = subject(partition);
+    deleted.offsets = {from.value(), start.value()};
+    if (check(tiered_deletes_safe_check).skips("retained_deleted", deleted)) return;
     return cluster_.tiers->check_expiry(tiered_view(replica), start_move(replica, from, start));
   }
   // Disabling remote storage deletes the records that are not local.

@@ -128,6 +128,8 @@ struct Cluster {
   std::vector<std::unique_ptr<ClientNode>> outside_clients;
   // Adds the outside clients that a selector names to the nodes that it has resolved to. Empty without outside clients.
   std::function<void(const Selector&, Random&, std::vector<std::size_t>& nodes)> select_outside;
+  // Called before any broker can see a setting that an operator changes. `topic` is empty for a broker setting.
+  std::vector<std::function<void(std::string_view topic, std::string_view key)>> setting_observers;
   NodeIndex control = 0;                 // the run's own client
   std::vector<std::string>& node_names;  // of all clusters, by index
   NodeInspector* inspector;              // null if the target has none, and after a failed assert

@@ -13,6 +13,11 @@ namespace squall::scenarios {
 
 struct Plan;
 
+struct WallClockBounds {
+  std::int64_t highest_ms = 0;  // a node may act on a reading that it took before its clock was set back
+  std::int64_t lead_ms = 0;     // the most by which another node's clock may have been ahead of it
+};
+
 struct CompactionTimes {
   std::int64_t min_lag_ms = 0;
   std::int64_t delete_retention_ms = 0;
@@ -55,7 +60,7 @@ struct InvariantScope {
   // The offset below which clients may have requested the deletion of a partition's records. Empty if that is not known.
   std::function<std::optional<Offset>(std::string_view topic, std::int32_t partition)> deletable_below =
       [](std::string_view, std::int32_t) { return std::nullopt; };
-  // A topic's settings, as the scenario gives them. Empty for an admin client's own topic, or if an operator may change them.
+  // A topic's settings, as the scenario gives them. Empty for an admin client's own topic.
   std::function<std::optional<CompactionTimes>(std::string_view topic)> compaction_times = [](std::string_view) {
     return std::nullopt;
   };
@@ -65,12 +70,12 @@ struct InvariantScope {
   // Called when a delayed marker ends a later transaction of its producer, which first wrote to that partition at `opened`.
   std::function<void(std::int64_t producer_id, std::int16_t epoch, Instant opened)> marker_arrived_late =
       [](std::int64_t, std::int16_t, Instant) {};
-  bool steps_clocks = false;  // a wall clock may jump, also when the heal corrects it
-  bool migrates = false;      // from ZooKeeper mode to KRaft
+  // Of the node with this index. The target sets it.
+  std::function<WallClockBounds(std::uint32_t node)> wall_clock{};
+  bool migrates = false;  // from ZooKeeper mode to KRaft
 };
 
 // See the members of `InvariantScope` with these names.
-[[nodiscard]] bool steps_clocks(const Plan& plan);
 [[nodiscard]] std::optional<CompactionTimes> compaction_times(const Plan& plan, std::string_view topic);
 
 }  // namespace squall::scenarios

@@ -8,11 +8,13 @@
 #include <string>
 #include <vector>
 
+#include "harness/targets/clock_history.h"
 #include "harness/targets/cluster_view.h"
 #include "harness/targets/logged_batch.h"
 #include "harness/targets/messages.h"
 #include "harness/targets/node_index.h"
 #include "harness/targets/replica_content.h"
+#include "protocol/api.h"
 #include "zookeeper/wire/types.h"
 
 namespace squall::raft {
@@ -141,6 +143,10 @@ class NodeInspector {
   virtual void check_invariants(CheckList& checks, const InvariantScope& scope) = 0;
   // The number of client requests that brokers have forwarded to a controller without getting a response.
   [[nodiscard]] virtual std::uint64_t unanswered_forwards() const = 0;
+  // Whether the server has not responded to such a request that was sent before `time`.
+  [[nodiscard]] virtual bool has_pending_request(NodeIndex server, protocol::ApiKey api, Instant time) const = 0;
+  // Notes the present offsets first. Costs O(nodes).
+  virtual const ClockHistory& clocks() = 0;
 
   // Null without an object store.
   [[nodiscard]] virtual TierInspector* tiers() const { return nullptr; }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/time.h"
 
@@ -30,15 +31,17 @@ class TierInspector {
  public:
   virtual ~TierInspector() = default;
 
+  // Peers cannot repair the log with this directory name.
+  virtual void may_be_offline(std::string_view log) = 0;
   // Updates the upload lag. Called periodically.
   virtual void sample(Instant now) = 0;
   [[nodiscard]] virtual TierMeasures measures() const = 0;
-  // False once faults have destroyed metadata. The next two methods then find nothing.
+  // Whether every copy has been checked. False once faults have destroyed metadata.
   [[nodiscard]] virtual bool is_checked() const = 0;
   // Describes a segment that a leader could upload and has not; empty if there is none.
   [[nodiscard]] virtual std::optional<std::string> pending_upload() const = 0;
   // Describes an object, multipart upload or metadata entry that no log needs; empty if there is none.
-  [[nodiscard]] virtual std::optional<std::string> garbage() const = 0;
+  [[nodiscard]] virtual std::optional<std::string> garbage() = 0;
 };
 
 }  // namespace squall::scenarios

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "harness/model/atlas_waivers.h"
 #include "harness/scenario/language/parse.h"
 
 namespace squall::scenarios {
@@ -30,6 +31,7 @@ class TableChecksTest : public testing::Test {
 
   // Returns the names of the violated checks.
   std::vector<std::string> restore(std::vector<RestoredRecord> records, std::int64_t second = 2, std::int64_t end = 10) {
+    now = at_second(second);
     tables.restored({.partition = id,
                      .start = log_start,
                      .end = end,
@@ -41,18 +43,27 @@ class TableChecksTest : public testing::Test {
     while (reported < list.findings().size()) violations.emplace_back(list.findings()[reported++].check);
     return violations;
   }
+  void lose(PartitionId partition, std::int64_t floor) {
+    now = at_second(2);
+    history.permit_loss(list.waivers(), last_copy_lost_power_waiver, partition, {.from = floor}, {now, "a power cut"}, now);
+  }
   static std::vector<std::string> only(const char* check) { return {check}; }
 
   const std::vector<std::string> none{};
   std::size_t reported = 0;
-  CheckList list;
+  Instant now{};
+  ClockHistory clocks;
+  CheckList list{[this] { return now; }};
   History history;
   PartitionId id = history.partition_id("users", 0);
   TableRules rules{.delete_retention = std::chrono::seconds{10}};
-  TableChecks tables{list, history};
+  TableChecks tables{list, history, [this]() -> const ClockHistory& { return clocks; }};
   std::int64_t log_start = 0;
   bool is_final = false;
 };
+
+using TableInsideWaiver = TableChecksTest;
+using TableOutsideWaiver = TableChecksTest;
 
 TEST_F(TableChecksTest, LatestValueMustSurvive) {
   const RestoredRecord first = put(0);
@@ -79,23 +90,18 @@ TEST_F(TableChecksTest, DeleteWithUnknownOutcomeHidesAValueOnlyAfterItsHorizon) 
   EXPECT_EQ(restore({}, 11), none);
 }
 
-TEST_F(TableChecksTest, OnlyAPermittedLossOrRetentionWaivesAKey) {
+TEST_F(TableChecksTest, OnlyRetentionMayDeleteAKeyBelowTheLogStart) {
   put(0);
   log_start = 1;
   EXPECT_EQ(restore({}), only("table_latest_survives"));
   rules.has_retention = true;
   tables.add_partition(id, rules);
   EXPECT_EQ(restore({}), none);
-  put(5);
-  history.partition(id).excuse(6, at_second(2));
-  EXPECT_EQ(restore({}, 3), only("table_latest_survives"));
-  history.partition(id).excuse(5, at_second(2));
-  EXPECT_EQ(restore({}, 3), none);
 }
 
 TEST_F(TableChecksTest, DeleteThatWasSentBeforeALossMayBeAppendedAfterIt) {
   erase(5);
-  history.partition(id).excuse(0, at_second(2));
+  lose(id, 0);
   tables.write(put(4).write).sent = at_second(3);
   is_final = true;
   EXPECT_EQ(restore({}, 10), only("table_latest_survives"));
@@ -105,7 +111,7 @@ TEST_F(TableChecksTest, DeleteThatWasSentBeforeALossMayBeAppendedAfterIt) {
 TEST_F(TableChecksTest, PermittedLossIsStillCounted) {
   const RestoredRecord first = put(0);
   const RestoredRecord second = put(1);
-  history.partition(id).excuse(0, at_second(2));
+  lose(id, 0);
   is_final = true;
   EXPECT_EQ(restore({second}, 3), none);
   EXPECT_EQ(tables.lost_keys(id), 0);
@@ -122,7 +128,7 @@ TEST_F(TableChecksTest, DeletedKeyMustNotReturnBeforeTheHorizon) {
   EXPECT_EQ(restore({value}), only("table_deletes_kept"));
 }
 
-TEST_F(TableChecksTest, AfterTheHorizonASecondRestoreConfirmsAReturnedKey) {
+TEST_F(TableOutsideWaiver, tombstone_missed) {
   const RestoredRecord value = put(0);
   erase(1);
   tables.replica_lags(id, at_second(10));
@@ -131,7 +137,7 @@ TEST_F(TableChecksTest, AfterTheHorizonASecondRestoreConfirmsAReturnedKey) {
   EXPECT_THAT(tables.returned_keys(), testing::IsEmpty());
 }
 
-TEST_F(TableChecksTest, KeyThatALaggingReplicaBringsBackIsReportedAndWaived) {
+TEST_F(TableInsideWaiver, tombstone_missed) {
   const RestoredRecord value = put(0);
   erase(1);
   tables.replica_lags(id, at_second(11));
@@ -141,7 +147,7 @@ TEST_F(TableChecksTest, KeyThatALaggingReplicaBringsBackIsReportedAndWaived) {
 }
 
 TEST_F(TableChecksTest, AbortedAndOpenWritesAreHiddenWhileMarkersAreReliable) {
-  rules.is_transactional = true;
+  rules.state_partitions = {history.partition_id("__transaction_state", 0)};
   tables.add_partition(id, rules);
   const RestoredRecord aborted = put(0, Outcome::aborted);
   EXPECT_EQ(restore({put(1, Outcome::unknown)}), none);
@@ -171,6 +177,83 @@ TEST_F(TableChecksTest, RecordsKeepTheirContentOffsetAndOrder) {
   copy.offset = 2;
   EXPECT_EQ(restore({second, copy}), only("table_records_intact"));
   EXPECT_THAT(restore({second, first}), testing::Contains("table_records_intact"));
+}
+
+TEST_F(TableInsideWaiver, table_write_lost) {
+  put(5);
+  lose(id, 5);
+  EXPECT_EQ(restore({}, 3), none);
+}
+
+TEST_F(TableOutsideWaiver, table_write_lost) {
+  put(5);
+  lose(id, 6);
+  EXPECT_EQ(restore({}, 3), only("table_latest_survives"));
+}
+
+TEST_F(TableInsideWaiver, table_marker_lost) {
+  rules.state_partitions = {history.partition_id("__transaction_state", 0)};
+  tables.add_partition(id, rules);
+  (void)tables.begin_transaction(7, 3);
+  lose(*rules.state_partitions.begin(), 0);
+  const RestoredRecord aborted = put(0, Outcome::aborted);
+  tables.write(aborted.write).transaction_since = tables.begin_transaction(7, 3);
+  EXPECT_EQ(restore({aborted}, 3), none);
+}
+
+TEST_F(TableOutsideWaiver, table_marker_lost) {
+  rules.state_partitions = {history.partition_id("__transaction_state", 0)};
+  tables.add_partition(id, rules);
+  (void)tables.begin_transaction(7, 3);
+  lose(*rules.state_partitions.begin(), 0);
+  const RestoredRecord aborted = put(0, Outcome::aborted);
+  tables.write(aborted.write).transaction_since = tables.begin_transaction(7, 4);
+  EXPECT_EQ(restore({aborted}, 3), only("table_aborts_hidden"));
+}
+
+TEST_F(TableInsideWaiver, table_write_deleted) {
+  rules.has_retention = true;
+  tables.add_partition(id, rules);
+  RestoredRecord copy = put(1);
+  copy.offset = 5;
+  log_start = 2;
+  EXPECT_EQ(restore({copy}), none);
+}
+
+TEST_F(TableOutsideWaiver, table_write_deleted) {
+  rules.has_retention = true;
+  tables.add_partition(id, rules);
+  RestoredRecord copy = put(1);
+  copy.offset = 5;
+  log_start = 1;
+  EXPECT_EQ(restore({copy}), only("table_records_intact"));
+}
+
+TEST_F(TableInsideWaiver, compaction_times_changed) {
+  rules.min_lag = std::chrono::seconds{5};
+  tables.add_partition(id, rules);
+  put(0);
+  tables.times_changed("users");
+  EXPECT_EQ(restore({put(1)}), none);
+}
+
+TEST_F(TableOutsideWaiver, compaction_times_changed) {
+  rules.min_lag = std::chrono::seconds{5};
+  tables.add_partition(id, rules);
+  put(0);
+  tables.times_changed("other");
+  EXPECT_EQ(restore({put(1)}), only("table_lag_respected"));
+}
+
+TEST_F(TableChecksTest, RecordAgesByTheClockOfTheServers) {
+  rules.min_lag = std::chrono::seconds{5};
+  tables.add_partition(id, rules);
+  const Duration ahead = std::chrono::seconds{2};
+  clocks.note({}, {.servers = {ahead, ahead}, .nodes = {{}, ahead}});
+  put(0);
+  const RestoredRecord second = put(1);
+  EXPECT_EQ(restore({second}, 3), only("table_lag_respected"));
+  EXPECT_EQ(restore({second}, 4), none);
 }
 
 TEST(PartitionHistory, AcknowledgementsMayBeReportedOutOfOrder) {

@@ -88,12 +88,32 @@ TEST(TableRun, FillerWaitsForASlowCleaner) {
 }
 
 // The check goes by the declared dirty ratio, so this change looks like a cleaner that has stopped.
-TEST(TableRun, CleanerThatDropsNothingFailsTheProgressCheck) {
-  const RunResult result = run_small_table(
-      "[[fault]]\nat = '1s'\nalter_config = { topic = 'users', config = { 'min.cleanable.dirty.ratio' = '1' } }\n");
-  ASSERT_EQ(result.findings.size(), 1U);
-  EXPECT_EQ(result.findings.front().check, "compaction_progresses");
+std::string violation_of_stopped_cleaner(std::string_view fault, std::string_view topic = "") {
+  std::string text{small_table};
+  text.insert(text.find("[topic.config]"), topic);
+  text += "[[fault]]\nat = '1s'\nalter_config = { topic = 'users', config = { 'min.cleanable.dirty.ratio' = '1' } }\n";
+  if (!fault.empty()) text += "[[fault]]\nat = '2s'\n" + std::string{fault};
+  const RunResult result = run_scenario(parse_scenario(text, "x.toml", "x").value(), {}).value();
+  return result.findings.empty() ? "" : std::string{result.findings.front().check};
 }
+
+TEST(InsideWaiver, clock_was_ahead) { EXPECT_EQ(violation_of_stopped_cleaner("clock_jump = { by = '301s' }"), ""); }
+
+TEST(OutsideWaiver, clock_was_ahead) {
+  EXPECT_EQ(violation_of_stopped_cleaner("clock_jump = { by = '299s' }"), "compaction_progresses");
+}
+
+TEST(InsideWaiver, preload_outweighs_writes) { EXPECT_EQ(violation_of_stopped_cleaner("", "preload = '1100KiB'\n"), ""); }
+
+TEST(OutsideWaiver, preload_outweighs_writes) {
+  EXPECT_EQ(violation_of_stopped_cleaner("", "preload = '8KiB'\n"), "compaction_progresses");
+}
+
+TEST(InsideWaiver, table_replica_damaged) {
+  EXPECT_EQ(violation_of_stopped_cleaner("bit_rot = { node = 'leader(users/0)', file = 'segment', field = 'records' }"), "");
+}
+
+TEST(OutsideWaiver, table_replica_damaged) { EXPECT_EQ(violation_of_stopped_cleaner(""), "compaction_progresses"); }
 
 // The last replica loses a part of the compacted log that it has just copied, and with it a transaction's marker.
 constexpr std::string_view lost_marker = R"toml(

@@ -67,6 +67,7 @@ SettingsTracker::Change SettingsTracker::begin(const StepSpec& step) {
   const Change change{&step, ++changes_};
   for (const auto& setting : step.config) {
     const auto& [key, value] = setting;
+    for (const auto& observer : cluster_.setting_observers) observer(step.topic, key);
     if (enables_unclean_election(setting)) {
       set_in_plan(cluster_, step.topic, key, "true");
       pending_.erase({step.topic, key});

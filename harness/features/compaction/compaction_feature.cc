@@ -8,7 +8,9 @@
 
 #include "client/producer.h"
 #include "harness/engine/cluster_run.h"
+#include "harness/features/compaction/history/compaction_waivers.h"
 #include "harness/features/compaction/nodes/compaction_rules.h"
+#include "harness/features/transactions/transactions_feature.h"
 #include "harness/model/invariant_scope.h"
 #include "harness/targets/node_inspector.h"
 #include "protocol/internal_topics.h"
@@ -18,6 +20,7 @@ namespace {
 
 constexpr Duration table_request_time = std::chrono::seconds{5};
 constexpr Duration awaited_setting_max = std::chrono::seconds{60};  // a longer lag or retention is not waited for
+constexpr Duration awaited_clock_offset_max = std::chrono::minutes{5};
 constexpr std::int64_t filled_segment_bytes_max = 256 << 10;
 constexpr std::int64_t preload_filler_bytes_max = 1 << 20;
 constexpr std::int64_t filler_record_bytes = 512;
@@ -118,14 +121,16 @@ CompactionFeature::CompactionFeature(ClusterRun& run, ImpactMeter& impact, Histo
     : cluster_{run.cluster},
       model_{run.model},
       driver_{run.driver},
-      checks_{run.checks, model_.history},
+      checks_{run.checks, model_.history, clocks_of(cluster_)},
       clients_{cluster_, model_, records, checks_, impact} {
+  cluster_.setting_observers.emplace_back([this](std::string_view topic, std::string_view key) {
+    if (key.contains("compaction.lag") || key.contains("delete.retention")) checks_.times_changed(topic);
+  });
   const auto is_table = [](const WorkloadPlan& one) { return one.kind == WorkloadKind::table; };
   if (std::ranges::none_of(cluster_.plan.workloads, is_table)) return;
   run.hooks.add_workload(is_table,
                          [this](ClientNode& client, runtime::World& world) { run_table_client(clients_, client, world); });
-  run.hooks.on(RunStage::start, [this] { start(); });
-  run.hooks.on_sample([this] { sample(); });
+  run.hooks.on(RunStage::start, [this, &run] { start(run); });
   run.hooks.on(RunStage::settle, [this] { finish(); });
   impact.on_finish([this](Impact& total) { add_impact(total); });
 }
@@ -142,47 +147,28 @@ void CompactionFeature::add_impact(Impact& total) const {
   if (total.tables && total.tables->complete && cluster_.inspector != nullptr) add_compaction_notes(cluster_, total.notes);
 }
 
-void CompactionFeature::start() {
-  for (const WorkloadPlan& workload : cluster_.plan.workloads) {
+void CompactionFeature::start(ClusterRun& run) {
+  const Plan& plan = cluster_.plan;
+  for (const WorkloadPlan& workload : plan.workloads) {
     if (!workload.table) continue;
-    const auto times = compaction_times(cluster_.plan, workload.topic);
-    const bool are_times_exact = times && !steps_clocks(cluster_.plan);
-    // Clock jumps are shorter than a day.
-    const Duration retention =
-        std::chrono::milliseconds{times ? std::min<std::int64_t>(times->delete_retention_ms, 86'400'000) : 0};
-    const std::int64_t lag_ms = are_times_exact ? std::clamp<std::int64_t>(times->min_lag_ms - 1, 0, 86'400'000) : 0;
-    const bool is_transactional = std::ranges::any_of(cluster_.plan.workloads, [&](const WorkloadPlan& one) {
-      return one.table && one.topic == workload.topic && one.table->is_transactional();
-    });
-    const TableRules rules{.min_lag = std::chrono::milliseconds{lag_ms},
-                           .delete_retention = are_times_exact || retention == std::chrono::days{1} ? retention : Duration{},
-                           .keeps_create_time = cluster_.plan.keeps_create_time(workload.topic),
-                           .has_retention = cluster_.plan.has_retention(workload.topic),
-                           .is_transactional = is_transactional};
-    for (const PartitionId id : table_partitions(clients_, workload)) {
-      if (!checks_.has_partition(id)) partitions_.push_back({.workload = &workload, .id = id});
-      checks_.add_partition(id, rules);
+    const CompactionTimes times = compaction_times(plan, workload.topic).value_or(CompactionTimes{});
+    const auto bounded = [](std::int64_t ms) { return std::chrono::milliseconds{std::clamp<std::int64_t>(ms, 0, 86'400'000)}; };
+    TableRules rules{.min_lag = bounded(times.min_lag_ms - 1),
+                     .delete_retention = bounded(times.delete_retention_ms),
+                     .keeps_create_time = plan.keeps_create_time(workload.topic),
+                     .has_retention = plan.has_retention(workload.topic)};
+    for (const auto& client : cluster_.clients) {
+      const WorkloadPlan& writer = plan.workloads[client->workload];
+      if (!writer.table || writer.topic != workload.topic || !writer.table->is_transactional()) continue;
+      rules.state_partitions.insert(model_.history.partition_id(protocol::transaction_state_topic_name,
+                                                                plan.transaction_state_partition_of(client->name)));
     }
-  }
-}
-
-void CompactionFeature::sample() {
-  if (partitions_.empty()) return;
-  const History& history = model_.history;
-  for (PartitionId id = 0; id < history.size(); ++id) {
-    const PartitionHistory& partition = history.partition(id);
-    if (partition.topic() != protocol::transaction_state_topic_name || partition.excused_until() == Instant{}) continue;
-    checks_.transactions_lost();
-  }
-  // A real cluster may run Kafka or an older release, whose cleaners do not wait for other replicas.
-  if (cluster_.inspector != nullptr) return;
-  for (Watched& table : partitions_) {
-    const auto state = cluster_.view().partition(history.partition(table.id).topic(), history.partition(table.id).partition());
-    if (state && state->replicas.size() == 1 && cluster_.plan.replication_of(table.workload->topic) == 1) continue;
-    // A replica may have left and rejoined the ISR since the last sample.
-    const bool has_changed = !state || std::exchange(table.partition_epoch, state->partition_epoch) != state->partition_epoch;
-    const bool may_lag = has_changed || state->in_sync.size() < state->replicas.size();
-    if (may_lag) checks_.replica_lags(table.id, cluster_.now());
+    for (const PartitionId id : table_partitions(clients_, workload)) {
+      if (checks_.has_partition(id)) continue;
+      partitions_.push_back({.workload = &workload, .id = id});
+      checks_.add_partition(id, rules);
+      watch_replica_lag(run, id, [this, id] { checks_.replica_lags(id, cluster_.now()); });
+    }
   }
 }
 
@@ -201,22 +187,32 @@ std::optional<CompactionFeature::Goal> CompactionFeature::goal_of(const Workload
                       std::strtod(ratio.c_str(), nullptr) <= 0.5;
   if (!cleans || !times || segment_bytes > filled_segment_bytes_max || segment_bytes < 2 * filler_record_bytes)
     return std::nullopt;
-  if (times->min_lag_ms > to_ms(awaited_setting_max) || (times->min_lag_ms > 0 && steps_clocks(plan))) return std::nullopt;
+  if (times->min_lag_ms > to_ms(awaited_setting_max)) return std::nullopt;
+  // The heal has corrected the clocks, but not the timestamps and horizons that they set.
+  const Check& check = checks_.progress();
+  const Duration ahead = cluster_.inspector->clocks().since({}).nodes.highest;
+  const bool waits_for_time = times->min_lag_ms > 0 || times->delete_retention_ms <= to_ms(awaited_setting_max);
+  if (waits_for_time && ahead > awaited_clock_offset_max)
+    check.list().waivers().open(clock_was_ahead_waiver, {.topic = workload.topic},
+                                {cluster_.now(), "a clock was ahead by " + show_rounded(ahead)});
+  const bool is_timed = waits_for_time && !check.skips("timed", {.topic = workload.topic});
+  if (times->min_lag_ms > 0 && !is_timed) return std::nullopt;
   const PreloadedRecords& preload = model_.history.find(workload.topic, 0)->preload();
   const double share = ratio.empty() ? 0.5 : std::strtod(ratio.c_str(), nullptr);
   const auto preload_filler_bytes =
       static_cast<std::int64_t>(2 * share * static_cast<double>(preload.batches * preload.batch_bytes));
-  const bool horizons_pass = times->delete_retention_ms <= to_ms(awaited_setting_max) && !steps_clocks(plan);
+  const bool horizons_pass = times->delete_retention_ms <= to_ms(awaited_setting_max) && is_timed;
   const Duration backoff = std::chrono::milliseconds{
       parse_quantity(plan.broker_value("log.cleaner.backoff.ms").value_or(""), Unit::count).value_or(15'000)};
   const Duration delays = std::chrono::milliseconds{times->min_lag_ms + (horizons_pass ? times->delete_retention_ms : 0)};
   const std::string throttle = plan.broker_value("log.cleaner.io.max.bytes.per.second").value_or("");
-  return Goal{.wait = std::max<Duration>(backoff + delays / 2, 2 * RunDriver::step),
-              .throttle = parse_quantity(throttle, Unit::count).value_or(0),
-              .needs_dirty_share = ratio.empty() || std::strtod(ratio.c_str(), nullptr) > 0.01,
-              .segment_bytes = segment_bytes,
-              .horizons_pass = horizons_pass,
-              .preload_filler_bytes = preload_filler_bytes};
+  return Goal{
+      .wait = std::max<Duration>(backoff + delays / 2 + (is_timed ? ahead / filler_rounds : Duration{}), 2 * RunDriver::step),
+      .throttle = parse_quantity(throttle, Unit::count).value_or(0),
+      .needs_dirty_share = ratio.empty() || std::strtod(ratio.c_str(), nullptr) > 0.01,
+      .segment_bytes = segment_bytes,
+      .horizons_pass = horizons_pass,
+      .preload_filler_bytes = preload_filler_bytes};
 }
 
 std::optional<std::string> CompactionFeature::find_garbage(PartitionId id, Goal& goal) const {
@@ -225,7 +221,11 @@ std::optional<std::string> CompactionFeature::find_garbage(PartitionId id, Goal&
   for (const ServerNode& server : cluster_.servers) {
     const ServerInspector* const process = cluster_.inspect(server);
     if (process == nullptr) continue;
-    if (model_.atlas.was_damaged(server.plan->id, fmt::format("{}-{}", history.topic(), history.partition()))) continue;
+    const Check& check = checks_.progress();
+    const Subject subject{.topic = history.topic(), .partition = history.partition(), .server = server.plan->id};
+    if (model_.atlas.was_damaged(server.plan->id, fmt::format("{}-{}", history.topic(), history.partition())))
+      check.list().waivers().open(table_replica_damaged_waiver, subject, {cluster_.now(), "a fault damaged the replica"});
+    if (check.skips("", subject)) continue;
     for (const ReplicaStatus& replica : process->replicas()) {
       if (replica.topic != history.topic() || replica.partition != history.partition()) continue;
       const std::vector<LoggedBatch> log =
@@ -247,10 +247,14 @@ std::optional<std::string> CompactionFeature::find_garbage(PartitionId id, Goal&
 // and a marker outlasts its transaction's records by two passes or more.
 void CompactionFeature::await_compaction(const Watched& table) {
   constexpr std::string_view phase = "compaction catches up";
-  std::optional<Goal> goal = goal_of(*table.workload);
-  if (!goal || cluster_.inspector == nullptr || !checks_.are_transactions_reliable(table.id)) return;
+  std::optional<Goal> goal = cluster_.inspector == nullptr ? std::nullopt : goal_of(*table.workload);
+  if (!goal) return;
   const PartitionHistory& history = model_.history.partition(table.id);
-  if (goal->preload_filler_bytes > preload_filler_bytes_max) return;
+  const Check& check = checks_.progress();
+  if (goal->preload_filler_bytes > preload_filler_bytes_max)
+    check.list().waivers().open(preload_outweighs_writes_waiver, history.subject(),
+                                {cluster_.begun, "the topic was preloaded"});
+  if (check.during({}).skips("hanging", history.subject())) return;
   const Instant begun = cluster_.now();
   std::optional<std::string> garbage = find_garbage(table.id, *goal);
   for (std::int64_t round = 0; garbage && round < filler_rounds && !driver_.stopped(); ++round) {
@@ -262,8 +266,8 @@ void CompactionFeature::await_compaction(const Watched& table) {
     driver_.run_until(phase, cluster_.now() + stop_limit, [&] { return !is_any_cleaner_busy(cluster_); });
     garbage = find_garbage(table.id, *goal);
   }
-  if (driver_.stopped() || !checks_.are_transactions_reliable(table.id)) return;
-  checks_.progress().expect(!garbage, "garbage_left", history.subject(), [&] {
+  if (driver_.stopped() || goal->end == no_offset) return;
+  check.expect(!garbage, "garbage_left", history.subject(), [&] {
     return fmt::format("{}, although the log has been dirty for {} without a fault", *garbage,
                        show_rounded(cluster_.now() - begun));
   });
@@ -280,7 +284,7 @@ void CompactionFeature::restore_finally(const Watched& table) {
     }
     restorer.close();
     const PartitionHistory& history = model_.history.partition(table.id);
-    if (restores == 2 || history.excused_until() == end_of_time) return;
+    if (restores == 2 || checks_.skips_restore(table.id, cluster_.now())) return;
     clients_.records.availability().stands_still("the final restore of " + history.name(),
                                                  "it does not reach the high watermark, or a transaction stays open",
                                                  cluster_.now(), history.subject());
@@ -290,11 +294,11 @@ void CompactionFeature::restore_finally(const Watched& table) {
 
 void CompactionFeature::finish() {
   for (const Watched& table : partitions_) {
-    if (model_.atlas.lost_partitions().contains(table.id)) continue;  // it may be offline
+    if (model_.atlas.lost_partitions().contains(table.id) && checks_.skips_restore(table.id, cluster_.now()))
+      continue;  // it may be offline
     if (!driver_.stopped()) await_compaction(table);
     if (!driver_.stopped()) restore_finally(table);
   }
-  partitions_.clear();  // the replicas that lag while the cluster stops waive nothing
 }
 
 }  // namespace squall::scenarios

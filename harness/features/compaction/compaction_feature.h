@@ -21,12 +21,10 @@ class CompactionFeature {
   struct Watched {
     const WorkloadPlan* workload = nullptr;
     PartitionId id = 0;
-    std::int32_t partition_epoch = -1;
   };
   struct Goal;
 
-  void start();
-  void sample();
+  void start(ClusterRun& run);
   void finish();
   void add_impact(Impact& total) const;
   [[nodiscard]] std::optional<Goal> goal_of(const WorkloadPlan& workload) const;

@@ -114,7 +114,7 @@ class TableClient final : public client::DeliveryListener {
 
   // Returns the write, and whether the producer accepted it.
   template <class Producer>
-  std::pair<WriteId, bool> send(Producer& producer, WriteOutcome outcome) {
+  std::pair<WriteId, bool> send(Producer& producer, std::optional<Instant> transaction_since = {}) {
     const std::string key = fmt::format("key-{}", plan_.keys.draw(random_));
     const PartitionIndex index = client::partition_for_key(as_bytes(key), partitions_.size());
     const PartitionId partition = partitions_[static_cast<std::size_t>(index.value())];
@@ -125,7 +125,8 @@ class TableClient final : public client::DeliveryListener {
                                        .is_delete = is_delete,
                                        .timestamp_ms = now_ms,
                                        .sent = run_.cluster.now(),
-                                       .outcome = outcome});
+                                       .outcome = transaction_since ? WriteOutcome::open : WriteOutcome::unknown,
+                                       .transaction_since = transaction_since});
     ByteBuffer value(static_cast<std::size_t>(std::max<std::int64_t>(payload_bytes_min, plan_.record_size.draw(random_))));
     write_payload(value, {static_cast<std::uint16_t>(plan_.index), id_, partition, write, now_ms});
     std::array<std::uint8_t, 8> write_bytes{};
@@ -157,7 +158,7 @@ class TableClient final : public client::DeliveryListener {
 
   void write_records() {
     client::Producer producer{world_, client_options(run_.cluster, node_), options()};
-    for (pace(); is_writing(); pace()) send(producer, WriteOutcome::unknown);
+    for (pace(); is_writing(); pace()) send(producer);
     producer.close(deadline());
   }
 
@@ -165,11 +166,12 @@ class TableClient final : public client::DeliveryListener {
   bool write_transaction(client::TransactionalProducer& producer) {
     if (!producer.begin()) return false;
     const Instant began = transaction_timer_.start();
+    const Instant since = tables_.begin_transaction(producer.producer_id().value(), producer.producer_epoch().value());
     std::vector<WriteId> writes;
     bool is_complete = true;
     for (std::int64_t left = std::max<std::int64_t>(1, table_.transaction_size.draw(random_)); left > 0 && is_complete;
          --left) {
-      const auto [write, is_sent] = send(producer, WriteOutcome::open);
+      const auto [write, is_sent] = send(producer, since);
       writes.push_back(write);
       is_complete = is_sent;
       pace();

@@ -78,7 +78,7 @@ std::optional<Offset> TableRestorer::find_end(const client::TopicPartition& part
   };
   const auto stable = find(client::IsolationLevel::read_committed);
   if (!stable) return std::nullopt;
-  if (!restore.is_final || !run_.checks.are_transactions_reliable(restore.partition)) return stable->offset;
+  if (!restore.is_final || run_.checks.may_hang(restore.partition)) return stable->offset;
   const auto end = find(client::IsolationLevel::read_uncommitted);
   return end && end->offset == stable->offset ? std::optional{end->offset} : std::nullopt;
 }
@@ -128,8 +128,8 @@ bool TableRestorer::read_partition(PartitionId id, OperationTimer* timer, Instan
     if (!polled && polled.error().failure == client::Failure::corrupt) check_corruption(restore);
     is_complete = polled && world_.now() < deadline && (is_final || run_.cluster.sending);
     // A transaction that has lost its marker may start right after compacted offsets. No read_committed fetch crosses those.
-    const bool may_face_gap = is_complete && is_final && polled->empty() && consumer_.position(partition) == from &&
-                              !run_.checks.are_transactions_reliable(id);
+    const bool may_face_gap =
+        is_complete && is_final && polled->empty() && consumer_.position(partition) == from && run_.checks.may_hang(id);
     if (may_face_gap && is_offset_gap(run_, world_, workload_, partition, from, *end)) break;
     if (!is_final && consumer_.position(partition) > from) timer->progressed();
     if (!polled || polled->empty()) continue;

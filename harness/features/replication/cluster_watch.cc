@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "broker/config/config.h"
+#include "harness/features/compaction/nodes/cleaner_observer.h"
 #include "harness/features/compaction/nodes/compaction_rules.h"
 #include "harness/model/invariant_scope.h"
 #include "harness/targets/node_inspector.h"
@@ -197,7 +198,9 @@ void ClusterWatch::compare_files(const Subject& partition, const std::vector<Fou
     }
     // A clock may be ahead by hours.
     const auto times = compaction_times(cluster_.plan, first.topic);
-    const bool horizon_may_have_passed = !times || times->delete_retention_ms < to_ms(Duration{std::chrono::days{1}});
+    const bool horizon_may_have_passed =
+        !times || Check{equal_.list(), compaction_valid_check}.is_waived("times", {.topic = first.topic}) ||
+        times->delete_retention_ms < to_ms(Duration{std::chrono::days{1}});
     return equal_.report(partition, compare_compacted(contents, horizon_may_have_passed));
   }
   std::vector<ReplicaContent> contents;

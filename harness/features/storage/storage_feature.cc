@@ -44,8 +44,6 @@ void start_invariant_checks(ClusterRun& run, TransactionChecks& transactions) {
        .deletable_below = deletable_below,
        .compaction_times = [&run](std::string_view topic) { return compaction_times(run.cluster.plan, topic); },
        .marker_arrived_late = std::bind_front(&TransactionChecks::marker_arrived_late, &transactions),
-       // A control command may add a clock fault at any time.
-       .steps_clocks = steps_clocks(run.cluster.plan) || run.cluster.plan.outside_clients,
        .migrates = run.cluster.plan.migration.has_value()});
 }
 

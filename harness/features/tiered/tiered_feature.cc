@@ -27,7 +27,7 @@ void await_tiers(ClusterRun& run, const Check& check, Duration limit,
   const auto progress = [&tiers] { return tiers.measures().segments_uploaded + tiers.measures().segments_deleted; };
   const Instant started = run.cluster.now();
   Instant progressed_at = started;
-  for (std::uint64_t done = progress(); !run.stopped() && tiers.is_checked();) {
+  for (std::uint64_t done = progress(); !run.stopped() && !check.skips("stalls", {});) {
     const std::optional<std::string> left = problem();
     if (!left) return check.pass("stalls", {});
     const Instant now = run.cluster.now();
@@ -43,8 +43,9 @@ void await_tiers(ClusterRun& run, const Check& check, Duration limit,
 
 void settle_tiers(ClusterRun& run) {
   Cluster& cluster = run.cluster;
-  const TierInspector* const tiers = cluster.inspector == nullptr ? nullptr : cluster.inspector->tiers();
-  if (tiers == nullptr || !run.model.atlas.beyond_repair().empty()) return;
+  TierInspector* const tiers = cluster.inspector == nullptr ? nullptr : cluster.inspector->tiers();
+  if (tiers == nullptr) return;
+  for (const std::string& log : run.model.atlas.beyond_repair()) tiers->may_be_offline(log);
   const Duration limit = tiering_limit(cluster);
   await_tiers(run, {run.checks, tiered_uploads_progress_check}, limit, [tiers] { return tiers->pending_upload(); });
   // The age of a multipart upload is measured between the clocks of the store and a broker.

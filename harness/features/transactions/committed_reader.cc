@@ -39,9 +39,14 @@ void report_committed(const TransactionClients& run, std::span<const client::Con
       if (reads != nullptr) reads->read(id, one.offset, run.cluster.now());
       run.records.identify(id, records.front().record.value.value_or(ByteView{}), one);
     }
-    std::int64_t& position = positions.try_emplace(*partition, -1).first->second;
-    run.checks.read({.partition = id, .from = position, .records = observed, .at = run.cluster.now(), .is_final = is_final});
-    position = observed.back().offset + 1;
+    ReadPosition& position = positions[*partition];
+    position.since = run.checks.read({.partition = id,
+                                      .from = position.offset,
+                                      .records = observed,
+                                      .at = run.cluster.now(),
+                                      .is_final = is_final,
+                                      .from_since = position.since});
+    position.offset = observed.back().offset + 1;
   }
 }
 
@@ -78,8 +83,9 @@ void read_committed_forever(const TransactionClients& run, const ClientNode& nod
     const auto rewound = positions.find(partitions[random.below(partitions.size())]);
     if (rewound == positions.end()) continue;
     constexpr std::int64_t rewind_max = 200;
-    rewound->second = random.between(std::max<std::int64_t>(0, rewound->second - rewind_max), rewound->second);
-    (void)consumer.seek(rewound->first, Offset{rewound->second});
+    rewound->second.offset =
+        random.between(std::max<std::int64_t>(0, rewound->second.offset - rewind_max), rewound->second.offset);
+    (void)consumer.seek(rewound->first, Offset{rewound->second.offset});
   }
 }
 

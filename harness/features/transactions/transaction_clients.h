@@ -28,8 +28,11 @@ struct TransactionClients {
   [[nodiscard]] Offset preloaded_end(const client::TopicPartition& partition) const;
 };
 
-// For each partition, the offset after the last record that was reported; absent after a seek.
-using ReadPositions = std::map<client::TopicPartition, std::int64_t>;
+struct ReadPosition {
+  std::int64_t offset = -1;  // after the last record that was reported
+  Instant since{};           // see `CommittedRead::from_since`
+};
+using ReadPositions = std::map<client::TopicPartition, ReadPosition>;  // absent after a seek
 
 [[nodiscard]] std::vector<client::TopicPartition> partitions_of_topic(const Plan& plan, const std::string& topic);
 // Whether a workload wrote the record, not the run's own probe.

@@ -20,28 +20,30 @@ class TransactionAudit {
       : run_{&run},
         world_{&world},
         checks_{&run.checks},
-        // Hanging transactions are permitted after a loss, so they are not waited for as long.
-        deadline_{checks_->may_hang() ? std::min(deadline, world.now() + std::chrono::seconds{40}) : deadline},
-        consumer_{world, run.cluster.cluster_options("transactions", timeout), consumer_options()} {}
+        deadline_{deadline},
+        early_by_{std::max<Duration>(deadline - world.now() - std::chrono::seconds{40}, {})},
+        consumer_{world, run.cluster.cluster_options("transactions", timeout), consumer_options()} {
+    checks_->waive_blocked_transactions();
+  }
 
   void drain(const TransactionPlan& pipeline) {
     const Duration limit = deadline_ - world_->now();
     client::CoordinatorLink coordinator{consumer_.cluster(), client::CoordinatorType::group, pipeline.group.name};
     for (const client::TopicPartition& partition : partitions_of_topic(run_->cluster.plan, pipeline.input)) {
+      const Subject subject{.topic = partition.topic, .partition = partition.partition.value(), .group = pipeline.group.name};
       const std::optional<std::int64_t> end = read_all(partition, false);
-      if (!end) return;
+      if (!end) return (void)checks_->progress().skips("pipeline_stalls", subject);
       std::optional<std::int64_t> committed = stable_offset(coordinator, partition);
       while (committed && *committed < *end && wait()) {
         const std::int64_t before = *committed;
         committed = stable_offset(coordinator, partition);
         if (committed > before) deadline_ = world_->now() + limit;  // a backlog may take longer
       }
-      if (!committed) return;
-      checks_->progress().expect(
-          *committed >= *end || checks_->may_hang(), "pipeline_stalls", {.group = pipeline.group.name}, [&] {
-            return fmt::format("pipeline \"{}\" stays at offset {} of {}/{} after the heal, but its input ends at {}",
-                               pipeline.group.name, *committed, partition.topic, partition.partition.value(), *end);
-          });
+      if (!committed) return (void)checks_->progress().skips("pipeline_stalls", subject);
+      checks_->progress().expect(*committed >= *end, "pipeline_stalls", subject, [&] {
+        return fmt::format("pipeline \"{}\" stays at offset {} of {}/{} after the heal, but its input ends at {}",
+                           pipeline.group.name, *committed, partition.topic, partition.partition.value(), *end);
+      });
     }
   }
 
@@ -55,7 +57,7 @@ class TransactionAudit {
     client::CoordinatorLink coordinator{consumer_.cluster(), client::CoordinatorType::group, pipeline.group.name};
     for (const client::TopicPartition& partition : partitions_of_topic(run_->cluster.plan, pipeline.input)) {
       const std::optional<std::int64_t> committed = stable_offset(coordinator, partition);
-      if (!committed) return;
+      if (!committed) return checks_->skip_pipeline(pipeline.group.name);
       checks_->judge_pipeline({.group = pipeline.group.name, .partition = run_->id_of(partition), .offset = *committed},
                               run_->cluster.now());
     }
@@ -80,12 +82,14 @@ class TransactionAudit {
   // Returns false at the deadline.
   bool wait() {
     world_->sleep_until(world_->now() + std::chrono::milliseconds{250});
-    return world_->now() < deadline_;
+    return world_->now() < deadline();
   }
-  [[nodiscard]] Instant request_deadline() const { return std::max(deadline_, world_->now() + timeout); }
+  [[nodiscard]] Instant deadline() const { return may_hang_ ? deadline_ - early_by_ : deadline_; }
+  [[nodiscard]] Instant request_deadline() const { return std::max(deadline(), world_->now() + timeout); }
 
   std::optional<std::int64_t> stable_offset(client::CoordinatorLink& coordinator, const client::TopicPartition& partition) {
     constexpr std::int16_t last_single_group_version = 7;
+    may_hang_ = checks_->hanging().is_waived("", {.group = coordinator.key()});
     protocol::OffsetFetchRequest request;
     request.group_id = coordinator.key();
     request.require_stable = true;
@@ -101,7 +105,7 @@ class TransactionAudit {
       return last = static_cast<protocol::ErrorCode>(response.topics.front().partitions.front().error_code);
     };
     const auto response = coordinator.call(request, last_single_group_version, code_of, request_deadline());
-    checks_->hanging().expect(response || checks_->may_hang(), "unstable_offset", {.group = coordinator.key()}, [&] {
+    checks_->hanging().expect(response.has_value(), "unstable_offset", {.group = coordinator.key()}, [&] {
       return fmt::format("the offset of group \"{}\" for {}/{} is not stable after the heal: {}", coordinator.key(),
                          partition.topic, partition.partition.value(), protocol::to_string(last));
     });
@@ -111,6 +115,7 @@ class TransactionAudit {
 
   // Waits until the last stable offset is the high watermark, and returns it.
   std::optional<Offset> stable_end(const client::TopicPartition& partition) {
+    may_hang_ = checks_->hanging().is_waived("", subject_of(partition));
     const auto end_for = [&](client::IsolationLevel isolation) {
       const auto found =
           find_offset(consumer_.cluster(), partition, client::OffsetSpec::latest(), isolation, request_deadline());
@@ -123,7 +128,7 @@ class TransactionAudit {
       stable = end_for(client::IsolationLevel::read_committed);
     }
     const bool is_stable = end != no_offset && stable >= end;
-    checks_->hanging().expect(is_stable || checks_->may_hang(), "open_transaction", subject_of(partition), [&] {
+    checks_->hanging().expect(is_stable, "open_transaction", subject_of(partition), [&] {
       return fmt::format("the last stable offset of {}/{} stays at {} after the heal, but the high watermark is {}",
                          partition.topic, partition.partition.value(), stable.value(), end.value());
     });
@@ -138,7 +143,7 @@ class TransactionAudit {
     ReadPositions positions;
     std::optional<Offset> start;
     std::int64_t records_end = -1;
-    Instant limit = std::max(deadline_, world_->now() + 5 * timeout);
+    Instant limit = std::max(deadline(), world_->now() + 5 * timeout);
     std::optional<Offset> furthest;
     Instant progressed_at = world_->now();
     while (!start || consumer_.position(partition) < end) {
@@ -150,7 +155,7 @@ class TransactionAudit {
         deadline_ += taken;
       }
       if (world_->now() >= limit) {
-        checks_->hanging().expect(checks_->may_hang(), "read_stalls", subject_of(partition), [&] {
+        checks_->hanging().expect(false, "read_stalls", subject_of(partition), [&] {
           return fmt::format("a read_committed consumer does not reach offset {} of {}/{} after the heal", end->value(),
                              partition.topic, partition.partition.value());
         });
@@ -184,6 +189,8 @@ class TransactionAudit {
   runtime::World* world_;
   TransactionChecks* checks_;
   Instant deadline_;
+  Duration early_by_;      // a transaction that may hang is not waited for as long
+  bool may_hang_ = false;  // of the partition or group that is being awaited
   client::Consumer consumer_;
   std::set<std::string> read_topics_;
 };
@@ -201,7 +208,7 @@ void audit_transactions(const TransactionClients& run, runtime::World& world, In
     if (workload.transactions.is_pipeline()) audit.read_topic(workload.transactions.input);
     audit.read_topic(workload.topic);
   }
-  run.checks.judge_transactions(run.cluster.now());
+  run.checks.judge_transactions();
   for (const WorkloadPlan& workload : run.cluster.plan.workloads) {
     if (workload.transactions.is_pipeline()) audit.judge_offsets(workload.transactions);
   }

@@ -14,15 +14,6 @@
 namespace squall::scenarios {
 namespace {
 
-// A coordinator measures timeouts with wall clocks, which may be skewed, drift or jump.
-Duration safe_duration(const Plan& plan, Duration timeout) {
-  const bool moves_clocks = std::ranges::any_of(plan.faults, [](const FaultSpec& fault) {
-    return fault.kind == FaultKind::clock_jump || fault.kind == FaultKind::clock_drift;
-  });
-  if (moves_clocks || plan.outside_clients) return {};  // a control command may add a clock fault at any time
-  return timeout - timeout / 10 - 2 * std::chrono::abs(plan.clock_skew);
-}
-
 TransactionRequest transaction_request(protocol::ApiKey api) {
   if (api == protocol::ApiKey::init_producer_id) return TransactionRequest::init;
   if (api == protocol::ApiKey::end_txn) return TransactionRequest::end;
@@ -47,13 +38,13 @@ TransactionInstance::TransactionInstance(const TransactionClients& run, const Cl
       is_compacted_{
           run.cluster.plan.topic_value(plan_->topic, "cleanup.policy", "log.cleanup.policy").value_or("").contains("compact")},
       client_{run.model.next_client++},
-      state_partition_{run.model.history.partition_id(protocol::transaction_state_topic_name,
-                                                      run.cluster.plan.transaction_state_partition_of(transactional_id))},
-      instance_{
-          checks_->start_instance({.transactional_id = transactional_id,
-                                   .state_partition = state_partition_,
-                                   .safe_duration = safe_duration(run.cluster.plan, timeout_),
-                                   .may_expire = run.cluster.plan.broker_value("transactional.id.expiration.ms").has_value()})},
+      instance_{checks_->start_instance(
+          {.transactional_id = transactional_id,
+           .state_partition = run.model.history.partition_id(protocol::transaction_state_topic_name,
+                                                             run.cluster.plan.transaction_state_partition_of(transactional_id)),
+           .timeout = timeout_,
+           .id_expiration = run.cluster.servers.front().config->milliseconds("transactional.id.expiration.ms"),
+           .node = node.name})},
       producer_{world, client_options(run.cluster, node), producer_options(), transaction_options(transactional_id)} {
   for (const client::TopicPartition& one : partitions_) run.model.history.partition(run.id_of(one)).set_idempotent(client_);
 }
@@ -157,14 +148,12 @@ void TransactionInstance::on_delivery(std::uint64_t tag, const client::Delivery&
   sent.offset = delivery.offset.value();
   run_->impact.add_produce_latency(run_->cluster.now() - sent.at);
   if (reads_ != nullptr) reads_->acknowledged(sent.tag.partition, sent.offset, sent.at);
-  checks_->acknowledged(sent.number, delivery.offset.value(), run_->cluster.now());
-  // A coordinator that lost its state gives out an epoch again, and a leader then takes a new batch for a duplicate.
-  const bool may_share_epoch = run_->model.history.partition(state_partition_).excused_until() > Instant{};
+  const bool must_stay = checks_->acknowledged(sent.number, sent.offset, run_->cluster.now(), is_compacted_);
   run_->records.acked({.partition = sent.tag.partition,
                        .client = client_,
                        .first_sequence = sent.tag.sequence,
                        .count = 1,
-                       .base_offset = is_compacted_ || may_share_epoch ? -1 : delivery.offset.value(),
+                       .base_offset = must_stay ? sent.offset : -1,
                        .sent = sent.at,
                        .at = run_->cluster.now()});
 }

@@ -60,7 +60,6 @@ class TransactionInstance final : private client::DeliveryListener {
   Duration delivery_timeout_;
   bool is_compacted_;
   ClientId client_;
-  PartitionId state_partition_;
   InstanceId instance_;
   TransactionId transaction_ = 0;
   std::pair<std::int64_t, std::int32_t> reported_epoch_{-1, -1};

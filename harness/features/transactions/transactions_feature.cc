@@ -6,6 +6,8 @@
 
 #include "broker/config/config.h"
 #include "harness/engine/cluster_run.h"
+#include "harness/model/invariant_scope.h"
+#include "harness/targets/node_inspector.h"
 #include "protocol/internal_topics.h"
 
 namespace squall::scenarios {
@@ -24,16 +26,6 @@ Duration transaction_limit(const Cluster& cluster) {
   return stop_limit + longest + config.milliseconds("transaction.abort.timed.out.transaction.cleanup.interval.ms");
 }
 
-// A real cluster may run Kafka or an older release, where a replica can lag for longer than the cleaner keeps markers.
-bool may_miss_markers(const Cluster& cluster, const std::string& topic) {
-  const Plan& plan = cluster.plan;
-  if (cluster.inspector != nullptr || plan.faults.empty() || plan.replication_of(topic) < 2) return false;
-  if (!plan.topic_value(topic, "cleanup.policy", "log.cleanup.policy").value_or("").contains("compact")) return false;
-  const auto retention_ms = parse_quantity(
-      plan.topic_value(topic, "delete.retention.ms", "log.cleaner.delete.retention.ms").value_or(""), Unit::count);
-  return retention_ms && *retention_ms < to_ms(cluster.scenario.run.duration + cluster.scenario.run.heal);
-}
-
 bool is_transactional_producer(const Cluster& cluster, const ClientNode& client) {
   const WorkloadPlan& workload = cluster.plan.workloads[client.workload];
   return workload.kind == WorkloadKind::transactions && !workload.transactions.is_pipeline();
@@ -41,10 +33,29 @@ bool is_transactional_producer(const Cluster& cluster, const ClientNode& client)
 
 }  // namespace
 
+void watch_replica_lag(ClusterRun& run, PartitionId id, std::function<void()> lags) {
+  const Cluster& cluster = run.cluster;
+  if (cluster.inspector != nullptr) return;
+  run.hooks.on_sample([&cluster, &history = run.model.history.partition(id), lags = std::move(lags), epoch = -1]() mutable {
+    if (cluster.stopping) return;
+    const auto state = cluster.view().partition(history.topic(), history.partition());
+    if (state && state->replicas.size() == 1 && cluster.plan.replication_of(history.topic()) == 1) return;
+    // A replica may have left and rejoined the ISR since the last sample.
+    const bool has_changed = !state || std::exchange(epoch, state->partition_epoch) != state->partition_epoch;
+    if (has_changed || state->in_sync.size() < state->replicas.size()) lags();
+  });
+}
+
+ClockSource clocks_of(const Cluster& cluster) {
+  return [&cluster]() -> const ClockHistory& {
+    return cluster.inspector == nullptr ? exact_clocks() : cluster.inspector->clocks();
+  };
+}
+
 TransactionsFeature::TransactionsFeature(ClusterRun& run, ImpactMeter& impact, HistoryChecks& records)
     : run_{run},
       cluster_{run.cluster},
-      checks_{run.checks, run.model.history},
+      checks_{run.checks, run.model.history, clocks_of(cluster_)},
       clients_{cluster_, run.model, records, checks_, impact} {
   if (cluster_.plan.uses_transaction_coordinator()) run.hooks.on(RunStage::track, [this] { track_partitions(); }, Turn::late);
   if (!cluster_.plan.has_transactions()) return;
@@ -53,6 +64,8 @@ TransactionsFeature::TransactionsFeature(ClusterRun& run, ImpactMeter& impact, H
   run.hooks.on(RunStage::clients_recover, [this] { await_commits(); }, Turn::late);
   run.hooks.on(RunStage::drain, [this] { drain_pipelines(); }, Turn::late);
   run.hooks.on(RunStage::final_read, [this] { final_read(); });
+  run.hooks.on_event([this](const runtime::ProductEvent& event) { note_arrivals(event); });
+  if (cluster_.inspector != nullptr) checks_.arrivals_are_reported();
   impact.on_finish([this](Impact& total) { total.transactions = checks_.counts(); });
 }
 
@@ -65,13 +78,36 @@ void TransactionsFeature::track_partitions() {
   for (const WorkloadPlan& workload : cluster_.plan.workloads) {
     if (workload.kind != WorkloadKind::transactions) continue;
     const TransactionPlan& own = workload.transactions;
-    if (may_miss_markers(cluster_, workload.topic)) checks_.markers_may_be_missed();
-    if (own.is_pipeline()) checks_.uses(run_.model.track(offsets_topic, cluster_.plan.offsets_partition_of(own.group.name)));
-    for (const PartitionId id : run_.model.partitions) {
-      PartitionHistory& partition = history.partition(id);
-      if (partition.topic() == workload.topic) partition.allow_gaps();
-      if (partition.topic() == workload.topic || partition.topic() == own.input) checks_.uses(id);
+    const Plan& plan = cluster_.plan;
+    if (own.is_pipeline()) {
+      checks_.add_workload({workload.topic, own.input, own.group.name,
+                            run_.model.track(offsets_topic, plan.offsets_partition_of(own.group.name))});
+    } else {
+      checks_.add_workload({.output = workload.topic});
     }
+    const std::int64_t retention_ms = compaction_times(plan, workload.topic).value_or(CompactionTimes{}).delete_retention_ms;
+    const Duration retention =
+        std::min<std::chrono::milliseconds>(std::chrono::milliseconds{retention_ms}, std::chrono::days{1});
+    for (const PartitionId id : run_.model.partitions) {
+      if (history.partition(id).topic() != workload.topic) continue;
+      history.partition(id).allow_gaps();
+      if (plan.may_be_compacted(workload.topic))
+        watch_replica_lag(run_, id, [this, id, retention] { checks_.replica_lags(id, retention); });
+    }
+  }
+}
+
+void TransactionsFeature::note_arrivals(const runtime::ProductEvent& event) {
+  if (cluster_.inspector == nullptr) return;
+  const auto pending = [&](protocol::ApiKey api) {
+    return std::bind_front(&NodeInspector::has_pending_request, cluster_.inspector, event.node, api);
+  };
+  if (event.name == runtime::EventName::records_appended) {
+    if (event.text("partition").value_or("").starts_with(offsets_topic))
+      checks_.offsets_appended(pending(protocol::ApiKey::txn_offset_commit));
+  } else if (event.name == runtime::EventName::transaction_state_changed &&
+             event.text("state").value_or("").starts_with("Prepare")) {
+    checks_.end_decided(event.text("transactional_id").value_or(""), pending(protocol::ApiKey::end_txn));
   }
 }
 
@@ -83,9 +119,13 @@ void TransactionsFeature::await_commits() {
   };
   run_.driver.run_until("transactions recover", cluster_.now() + transaction_limit(cluster_),
                         [&] { return std::ranges::none_of(cluster_.clients, is_pending); });
+  checks_.waive_blocked_transactions();
   for (const auto& client : cluster_.clients) {
     if (run_.stopped() || !is_transactional_producer(cluster_, *client)) continue;
-    checks_.progress().expect(!is_pending(client) || checks_.may_hang(), "no_commit", {.node = client->name},
+    const Subject subject{.topic = cluster_.plan.workloads[client->workload].topic,
+                          .node = client->name,
+                          .item = checks_.transactional_id_of(client->name)};
+    checks_.progress().expect(!is_pending(client), "no_commit", subject,
                               [&] { return fmt::format("{} commits no transaction after the heal", client->name); });
   }
 }
@@ -114,8 +154,7 @@ void TransactionsFeature::final_read() {
       "final read_committed", 2 * limit + remote_reads,
       [this, limit](runtime::World& world, Instant) { audit_transactions(clients_, world, world.now() + limit); });
   if (run_.stopped()) return;
-  checks_.hanging().expect(finished || checks_.may_hang(), "final_read_stalls", {},
-                           [] { return "the final read_committed read does not end"; });
+  if (!finished) checks_.hanging().fail("final_read_stalls", {}, "the final read_committed read does not end");
   clients_.impact.transactions_judged(checks_.counts());
 }
 

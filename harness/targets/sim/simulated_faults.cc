@@ -81,8 +81,13 @@ std::optional<AppliedFault> SimulatedFaults::inject_on_node(const FaultSpec& spe
     case FaultKind::page_cache: return limit_page_cache(spec, machine, random);
     case FaultKind::drop_cache:
       return AppliedFault{{}, machine.drop_caches(), fmt::format("{} drops its page cache", machine.name())};
-    case FaultKind::clock_jump: return jump_clock(spec, machine, random);
-    case FaultKind::clock_drift: return drift_clock(spec, machine, random);
+    case FaultKind::clock_jump:
+    case FaultKind::clock_drift: {
+      nodes_.clocks();
+      AppliedFault fault = (spec.kind == FaultKind::clock_jump ? jump_clock : drift_clock)(spec, machine, random);
+      nodes_.clocks();
+      return fault;
+    }
     default: return inject_disk_fault(spec, machine, random);
   }
 }
@@ -128,7 +133,9 @@ void SimulatedFaults::probe_hit(std::string_view name) {
 
 void SimulatedFaults::heal_node(NodeIndex node) {
   sim::Node& machine = nodes_.machine(node);
+  nodes_.clocks();
   machine.heal();
+  nodes_.clocks();
   if (watched_.insert(node).second) accept_lasting_losses(simulation_, machine, 0);
 }
 

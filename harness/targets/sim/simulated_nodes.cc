@@ -71,7 +71,27 @@ void SimulatedNodes::check_invariants(CheckList& checks, const InvariantScope& s
   with_traffic.has_pending_markers = [this](NodeIndex server, Instant time) {
     return tap_.has_pending_request(server, protocol::ApiKey::write_txn_markers, time);
   };
+  with_traffic.wall_clock = [this](NodeIndex server) {
+    const ClockOffsets offsets = clocks().since({});
+    const auto lead = std::chrono::ceil<std::chrono::milliseconds>(offsets.nodes.highest - offsets.servers.lowest);
+    return WallClockBounds{to_ms(nodes_[server].highest_wall), lead.count()};
+  };
   invariants_ = std::make_unique<ClusterInvariants>(checks, with_traffic);
+}
+
+const ClockHistory& SimulatedNodes::clocks() {
+  const sim::Simulation& simulation = nodes_.front().machine->simulation();
+  const Instant now = simulation.now();
+  ClockOffsets offsets;
+  for (SimulatedNode& node : nodes_) {
+    const WallTime wall = node.machine->clock().wall(now);
+    const Duration offset = wall - simulation.options().wall_start - now.time_since_epoch();
+    node.highest_wall = std::max(node.highest_wall, wall);
+    offsets.nodes.add({offset, offset});
+    if (node.role != NodeRole::client) offsets.servers.add({offset, offset});
+  }
+  clocks_.note(now, offsets);
+  return clocks_;
 }
 
 std::unique_ptr<ClusterView> SimulatedNodes::make_view(const TargetSetup& setup) const {

@@ -19,6 +19,7 @@ struct SimulatedNode {
   NodeRole role = NodeRole::client;
   SimulatedServer server{};
   SimulatedZooKeeper zookeeper{};
+  WallTime highest_wall{};
   const TargetSetup* setup = nullptr;  // of its cluster
 };
 
@@ -48,6 +49,10 @@ class SimulatedNodes final : public NodeInspector {
   [[nodiscard]] std::uint64_t unanswered_forwards() const override {
     return invariants_ ? invariants_->unanswered_forwards() : 0;
   }
+  [[nodiscard]] bool has_pending_request(NodeIndex server, protocol::ApiKey api, Instant time) const override {
+    return tap_.has_pending_request(server, api, time);
+  }
+  const ClockHistory& clocks() override;
   [[nodiscard]] const ServerInspector* server(NodeIndex node) const override { return nodes_[node].server.inspector; }
   [[nodiscard]] const ZooKeeperInspector* zookeeper_server(NodeIndex node) const override {
     return nodes_[node].zookeeper.inspector;
@@ -65,6 +70,7 @@ class SimulatedNodes final : public NodeInspector {
   std::unique_ptr<ClusterInvariants> invariants_;  // null if they are not checked
   std::deque<SimulatedNode> nodes_;                // running processes refer to the elements
   TierInspector* tiers_ = nullptr;
+  ClockHistory clocks_;
   MessageLog messages_;
   RequestFaults request_faults_;
   ExchangeTap tap_{messages_, &request_faults_};

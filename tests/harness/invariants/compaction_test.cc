@@ -145,6 +145,9 @@ TEST_F(CompactionRules, HorizonCountsFromAfterTheSegmentsLastAppend) {
   later.starts_segment = false;
   EXPECT_EQ(clean({tombstone, later}, {with_horizon(tombstone, 3100), later}), std::nullopt);
   EXPECT_THAT(clean({tombstone, later}, {with_horizon(tombstone, 3099), later}), Optional(HasSubstr("a delete horizon")));
+  limits.clock_lead_ms = 1;
+  EXPECT_EQ(clean({tombstone, later}, {with_horizon(tombstone, 3099), later}), std::nullopt);
+  limits.clock_lead_ms = 0;
   later.starts_segment = true;
   EXPECT_EQ(clean({tombstone, later}, {with_horizon(tombstone, 3099), later}), std::nullopt);
 }

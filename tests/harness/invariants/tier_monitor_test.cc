@@ -215,26 +215,6 @@ TEST_F(TierInvariants, UnfinishedAndExpiredCopiesAreGarbage) {
   EXPECT_THAT(tiers.garbage().value_or(""), testing::HasSubstr("it is below the log start"));
 }
 
-TEST_F(TierInvariants, CopyBelowTheLogStartMayStayOnlyIfAnotherLeaderMovedItWithoutARecord) {
-  copy(0, 2, batches(0, 2));
-  monitor().log_start_moved(one, Offset{2});
-  tiers.log_start_advanced(key, config, LeaderEpoch{0});
-  EXPECT_NE(tiers.garbage(), std::nullopt);
-  tiers.log_start_advanced(key, config, LeaderEpoch{7});
-  EXPECT_EQ(tiers.garbage(), std::nullopt);
-  record_start(2);
-  EXPECT_NE(tiers.garbage(), std::nullopt);
-}
-
-TEST_F(TierInvariants, LogStartOfADamagedReplicaIsNoCauseForADeletion) {
-  copy(0, 2, batches(0, 2));
-  config.retention_ms = -1;
-  monitor().unobserved(one, Offset{2});
-  tiers.damaged_replica(key, config, Offset{2}, true);
-  record(State::delete_started);
-  expect_violation("tiered_deletes_safe", "without retention or a request");
-}
-
 TEST_F(TierInvariants, DisablingDeletesOnlyWhatSomeReplicaLacks) {
   copy(0, 2, batches(0, 2));
   tiers.relies_on_store(replica(), Offset{0}, Offset{2}, TierMonitor::Reliance::deletes);
@@ -244,14 +224,81 @@ TEST_F(TierInvariants, DisablingDeletesOnlyWhatSomeReplicaLacks) {
   expect_violation("tiered_deletes_safe", "no replica has deleted beyond 2");
 }
 
-TEST_F(TierInvariants, CopyMayLackOffsetsOnlyAfterADamagedReplicaHasLed) {
+using TierInsideWaiver = TierInvariants;
+using TierOutsideWaiver = TierInvariants;
+
+TEST_F(TierInsideWaiver, deletion_cause_unrecorded) {
+  copy(0, 2, batches(0, 2));
+  monitor().log_start_moved(one, Offset{2});
+  tiers.log_start_advanced(key, config, LeaderEpoch{7});
+  EXPECT_EQ(tiers.garbage(), std::nullopt);
+  record_start(2);
+  EXPECT_NE(tiers.garbage(), std::nullopt);
+}
+
+TEST_F(TierOutsideWaiver, deletion_cause_unrecorded) {
+  copy(0, 2, batches(0, 2));
+  monitor().log_start_moved(one, Offset{2});
+  tiers.log_start_advanced(key, config, LeaderEpoch{0});
+  EXPECT_NE(tiers.garbage(), std::nullopt);
+}
+
+TEST_F(TierInsideWaiver, tiered_retention_unobserved) {
+  copy(0, 2, batches(0, 2));
+  config.retention_ms = 1;
+  monitor().unobserved(one, Offset{2});
+  tiers.damaged_replica(key, config, Offset{2}, true);
+  record(State::delete_started);
+  expect_none();
+}
+
+TEST_F(TierOutsideWaiver, tiered_retention_unobserved) {
+  copy(0, 2, batches(0, 2));
+  config.retention_ms = -1;
+  monitor().unobserved(one, Offset{2});
+  tiers.damaged_replica(key, config, Offset{2}, true);
+  record(State::delete_started);
+  expect_violation("tiered_deletes_safe", "without retention or a request");
+}
+
+TEST_F(TierInsideWaiver, tiered_leader_damaged) {
+  config.remote_storage = true;
+  tiers.damaged_replica(key, config, Offset{0}, true);
+  copy(0, 2, batches(0, 1));
+  expect_none();
+}
+
+TEST_F(TierOutsideWaiver, tiered_leader_damaged) {
   config.remote_storage = true;
   tiers.damaged_replica(key, config, Offset{0}, false);
   copy(0, 2, batches(0, 1));
   expect_violation("tiered_copies_identical", "intact batches up to offset 1");
-  tiers.damaged_replica(key, config, Offset{0}, true);
-  copy(0, 2, batches(0, 1));
+}
+
+TEST_F(TierInsideWaiver, tiered_log_offline) {
+  start_copy(0, 2, batches(0, 2));
+  tiers.may_be_offline("orders-0");
+  EXPECT_EQ(tiers.garbage(), std::nullopt);
+}
+
+TEST_F(TierOutsideWaiver, tiered_log_offline) {
+  start_copy(0, 2, batches(0, 2));
+  tiers.may_be_offline("orders-1");
+  EXPECT_NE(tiers.garbage(), std::nullopt);
+}
+
+TEST_F(TierInsideWaiver, remote_metadata_lost) {
+  copy(0, 2, batches(0, 2));
+  tiers.read_damaged_metadata(0, LeaderEpoch{0}, Offset{1}, Offset{1}, files);
+  tiers.relies_on_store(replica(), Offset{0}, Offset{4}, TierMonitor::Reliance::deletes);
   expect_none();
+}
+
+TEST_F(TierOutsideWaiver, remote_metadata_lost) {
+  copy(0, 2, batches(0, 2));
+  tiers.read_damaged_metadata(0, LeaderEpoch{0}, Offset{1}, Offset{1}, files);
+  tiers.relies_on_store(replica(), Offset{0}, Offset{5}, TierMonitor::Reliance::deletes);
+  expect_violation("tiered_deletes_safe", "no recorded copy has offset 4");
 }
 
 }  // namespace

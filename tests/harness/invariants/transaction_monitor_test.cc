@@ -1,6 +1,7 @@
 // Each rule of two-phase commit has a history that passes and one that fails.
 #include "harness/features/transactions/nodes/transaction_monitor.h"
 
+#include "sim/simulation.h"
 #include "tests/harness/invariants/fixture.h"
 
 namespace squall::scenarios {
@@ -112,13 +113,23 @@ TEST_F(TwoPhaseCommit, EpochsRiseByOneAndOnlyAnExhaustedIdIsReplaced) {
   expect_none();
 }
 
-TEST_F(TwoPhaseCommit, NothingIsCheckedAfterTheStateLogLosesRecords) {
-  LogShape log;
-  log.append({.base = Offset{0}, .end = Offset{1}, .epoch = LeaderEpoch{0}});
-  monitor.read_state({0, LeaderEpoch{0}, Offset{1}, log, [](Offset) { return ByteBuffer{}; }});
+using MonitorInsideWaiver = TwoPhaseCommit;
+using MonitorOutsideWaiver = TwoPhaseCommit;
+
+TEST_F(MonitorInsideWaiver, transaction_log_unobserved) {
+  monitor.leader_unobserved({"__transaction_state", 0}, LeaderEpoch{0});
   append_commit_marker();
   monitor.records_appended(one, {"orders", 1}, {0, 0});
-  expect_none();
+  EXPECT_EQ(checks.counts(transaction_decisions_valid_check).waived, 2U);
+}
+
+TEST_F(MonitorOutsideWaiver, transaction_log_unobserved) {
+  for (const std::int32_t index : {0, 1}) monitor.leader_unobserved({"__transaction_state", index}, LeaderEpoch{0});
+  sim::Simulation simulation{sim::SimulationOptions{.seed = 1}};
+  const StoredLog empty{simulation.add_node({.name = "broker-2"}).disk(), "/__transaction_state-0"};
+  monitor.read_state({0, LeaderEpoch{1}, Offset{0}, LogShape{}, empty});
+  append_commit_marker();
+  expect("no such decision");
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "harness/features/transactions/history/transaction_checks.h"
+#include "harness/model/atlas_waivers.h"
 
 namespace squall::scenarios {
 namespace {
@@ -25,7 +26,7 @@ class TransactionHistory : public testing::Test {
 
   Instant tick() { return now += std::chrono::milliseconds{1}; }
   InstanceId start() {
-    return checks.start_instance({.transactional_id = "t", .state_partition = state, .safe_duration = std::chrono::seconds{9}});
+    return checks.start_instance({.transactional_id = "t", .state_partition = state, .timeout = std::chrono::seconds{9}});
   }
   InstanceId init(std::int32_t epoch = 0) {
     const InstanceId id = start();
@@ -37,7 +38,7 @@ class TransactionHistory : public testing::Test {
     const RecordTag tag{.partition = partition, .sequence = history.partition(partition).next_sequence(0)};
     std::optional<PipelineOffset> from;
     if (input) from = input_at(*input);
-    checks.acknowledged(checks.sent(transaction, tag, from), offset, tick());
+    checks.acknowledged(checks.sent(transaction, tag, from), offset, tick(), is_compacted);
     return {.tag = tag, .offset = offset};
   }
   void commit(TransactionId transaction) {
@@ -53,7 +54,7 @@ class TransactionHistory : public testing::Test {
   void final_read(std::initializer_list<Written> of_left, std::initializer_list<Written> of_right = {}) {
     read(left, of_left, true);
     read(right, of_right, true);
-    checks.judge_transactions(tick());
+    checks.judge_transactions();
   }
   static Written probe(std::int64_t offset) { return {.tag = {.workload = probe_workload}, .offset = offset}; }
   static Written plain(std::int64_t offset) { return {.tag = {.client = 9}, .offset = offset}; }
@@ -89,6 +90,7 @@ class TransactionHistory : public testing::Test {
   PartitionId source = history.partition_id("in", 0);
   PartitionId state = history.partition_id("__transaction_state", 0);
   Instant now{};
+  bool is_compacted = false;
 };
 
 TEST_F(TransactionHistory, CommittedAbortedAndUnknownTransactionsPassAndAreCounted) {
@@ -134,7 +136,7 @@ TEST_F(TransactionHistory, RetentionMayRemoveACommittedTransaction) {
   write(transaction, left, 0);
   commit(transaction);
   checks.fully_read(left, 1);
-  checks.judge_transactions(tick());
+  checks.judge_transactions();
   EXPECT_THAT(violated(), IsEmpty());
 }
 
@@ -200,7 +202,7 @@ TEST_F(TransactionHistory, ALateMarkerWaivesOnlyTheTransactionThatItEnds) {
   checks.marker_arrived_late(7, 0, opened);
   read(left, {early});
   EXPECT_THAT(violated(), IsEmpty());
-  EXPECT_EQ(checks.exposed_to_late_requests(), 1);
+  EXPECT_EQ(list.waivers().records().size(), 1U);
   read(right, {write(next, right, 0)});
   EXPECT_THAT(violated(), ElementsAre("reads_committed"));
 }
@@ -210,25 +212,6 @@ TEST_F(TransactionHistory, ALateMarkerIsAViolationUnderVersion2) {
   checks.marker_arrived_late(7, 0, now);
   read(left, {early});
   EXPECT_THAT(violated(), ElementsAre("reads_committed"));
-}
-
-TEST_F(TransactionHistory, OnlyALossInAPartitionThatTransactionsUseWaivesTheChecks) {
-  const TransactionId transaction = begin(init());
-  history.partition(source).excuse(0, tick());
-  EXPECT_FALSE(checks.may_hang());
-  history.partition(state).excuse(0, tick());
-  EXPECT_TRUE(checks.may_hang());
-  read(left, {write(transaction, left, 0)});
-  EXPECT_THAT(violated(), IsEmpty());
-}
-
-TEST_F(TransactionHistory, TransactionsMayHangWithoutVerificationOnlyUnderTheOldProtocol) {
-  checks.verification_is_off();
-  const InstanceId id = init();
-  begin(id, true);
-  EXPECT_FALSE(checks.may_hang());
-  begin(id, false);
-  EXPECT_TRUE(checks.may_hang());
 }
 
 TEST_F(TransactionHistory, AnInputMustNotHaveTwoVisibleOutputs) {
@@ -346,6 +329,200 @@ TEST_F(TransactionHistory, AFatalErrorNeedsACause) {
   begin(last);
   checks.failed_fatally(last, "fenced", tick());
   EXPECT_THAT(violated(), ElementsAre("producer_epochs_valid"));
+}
+
+class TransactionWaivers : public TransactionHistory {
+ public:
+  void lose(PartitionId partition, std::int64_t floor) {
+    tick();
+    history.permit_loss(list.waivers(), last_copy_lost_power_waiver, partition, {.from = floor}, {now, "a power cut"}, now);
+  }
+  Written commit_one(InstanceId id, PartitionId partition, std::int64_t offset, std::optional<std::int64_t> input = {}) {
+    const TransactionId transaction = begin(id);
+    const Written record = write(transaction, partition, offset, input);
+    commit(transaction);
+    return record;
+  }
+  // The first transaction's marker is at offset 1.
+  void miss_first_after_loss_from(std::int64_t floor) {
+    commit_one(producer, left, 0);
+    commit_one(producer, left, 2);
+    lose(left, floor);
+    final_read({});
+  }
+  void miss_commit_after_state_loss(std::int32_t next_epoch) {
+    lose(state, 0);
+    commit_one(init(next_epoch), left, 0);
+    final_read({});
+  }
+  void reuse_epoch_after_state_loss(bool has_recovered) {
+    lose(state, 0);
+    if (has_recovered) commit_one(init(1), left, 0);
+    init(0);
+  }
+  void read_open_record_after_end_txn(bool is_pending) {
+    checks.arrivals_are_reported();
+    const TransactionId first = begin(producer, false);
+    checks.attempt_failed(producer, TransactionRequest::end, false);
+    commit(first);
+    const Written record = write(begin(producer, false), left, 0);
+    checks.end_decided("t", [=](Instant) { return is_pending; });
+    read(left, {record});
+  }
+  void read_aborted_unverified_record(bool is_acknowledged) {
+    checks.verification_is_off();
+    const TransactionId transaction = begin(producer, false);
+    const RecordTag tag{.partition = left};
+    const std::uint32_t record = checks.sent(transaction, tag, {});
+    if (is_acknowledged) checks.acknowledged(record, 0, tick());
+    checks.aborted(transaction, tick());
+    read(left, {{.tag = tag}});
+  }
+  void miss_commit_after_lag_at_second(int second) {
+    commit_one(producer, left, 0);
+    now += std::chrono::seconds{second};
+    checks.replica_lags(left, std::chrono::seconds{5});
+    final_read({});
+  }
+  void hang_after_loss_in_left(PartitionId hanging) {
+    const TransactionId transaction = begin(producer);
+    write(transaction, left, 0);
+    write(transaction, right, 0);
+    lose(left, 0);
+    checks.waive_blocked_transactions();
+    checks.hanging().fail("open_transaction", history.partition(hanging).subject(), "it hangs");
+  }
+  void repeat_input_after_expiry(bool was_processed_before) {
+    if (!was_processed_before) checks.offsets_expired("g");
+    const Written first = commit_one(producer, left, 0, 5);
+    if (was_processed_before) checks.offsets_expired("g");
+    read(left, {first, commit_one(producer, left, 2, 5)});
+  }
+  void repeat_input_after_loss_in(std::int32_t index) {
+    checks.add_workload({.output = "out", .input = "in", .group = "g"});
+    const Written first = commit_one(producer, left, 0, 5);
+    lose(history.partition_id("in", index), 0);
+    read(left, {first, commit_one(producer, left, 2, 5)});
+  }
+  void miss_compacted_record(bool commits) {
+    is_compacted = true;
+    const TransactionId transaction = begin(producer);
+    write(transaction, left, 0);
+    commits ? commit(transaction) : checks.aborted(transaction, tick());
+    final_read({});
+    EXPECT_EQ(list.counts(*find_check("acknowledged_survive")).waived, commits ? 0U : 1U);
+  }
+
+  InstanceId producer = init();
+};
+using TransactionInsideWaiver = TransactionWaivers;
+using TransactionOutsideWaiver = TransactionWaivers;
+
+TEST_F(TransactionInsideWaiver, transaction_records_lost) {
+  miss_first_after_loss_from(1);
+  EXPECT_THAT(violated(), IsEmpty());
+}
+
+TEST_F(TransactionOutsideWaiver, transaction_records_lost) {
+  miss_first_after_loss_from(2);
+  EXPECT_THAT(violated(), ElementsAre("transactions_atomic"));
+}
+
+TEST_F(TransactionInsideWaiver, transaction_state_lost) {
+  miss_commit_after_state_loss(0);
+  EXPECT_THAT(violated(), IsEmpty());
+}
+
+TEST_F(TransactionOutsideWaiver, transaction_state_lost) {
+  miss_commit_after_state_loss(1);
+  EXPECT_THAT(violated(), ElementsAre("transactions_atomic"));
+}
+
+TEST_F(TransactionInsideWaiver, producer_epoch_lost) {
+  reuse_epoch_after_state_loss(false);
+  EXPECT_THAT(violated(), IsEmpty());
+}
+
+TEST_F(TransactionOutsideWaiver, producer_epoch_lost) {
+  reuse_epoch_after_state_loss(true);
+  EXPECT_THAT(violated(), ElementsAre("producer_epochs_valid"));
+}
+
+TEST_F(TransactionInsideWaiver, late_transaction_request) {
+  read_open_record_after_end_txn(true);
+  EXPECT_THAT(violated(), IsEmpty());
+}
+
+TEST_F(TransactionOutsideWaiver, late_transaction_request) {
+  read_open_record_after_end_txn(false);
+  EXPECT_THAT(violated(), ElementsAre("reads_committed"));
+}
+
+TEST_F(TransactionInsideWaiver, unverified_write) {
+  read_aborted_unverified_record(false);
+  EXPECT_THAT(violated(), IsEmpty());
+}
+
+TEST_F(TransactionOutsideWaiver, unverified_write) {
+  read_aborted_unverified_record(true);
+  EXPECT_THAT(violated(), ElementsAre("reads_committed"));
+}
+
+TEST_F(TransactionInsideWaiver, marker_missed) {
+  miss_commit_after_lag_at_second(5);
+  EXPECT_THAT(violated(), IsEmpty());
+}
+
+TEST_F(TransactionOutsideWaiver, marker_missed) {
+  miss_commit_after_lag_at_second(4);
+  EXPECT_THAT(violated(), ElementsAre("transactions_atomic"));
+}
+
+TEST_F(TransactionInsideWaiver, transaction_may_hang) {
+  hang_after_loss_in_left(left);
+  EXPECT_THAT(violated(), IsEmpty());
+}
+
+TEST_F(TransactionOutsideWaiver, transaction_may_hang) {
+  hang_after_loss_in_left(right);
+  EXPECT_THAT(violated(), ElementsAre("no_hanging_transaction"));
+}
+
+TEST_F(TransactionInsideWaiver, pipeline_offsets_lost) {
+  repeat_input_after_expiry(true);
+  EXPECT_THAT(violated(), IsEmpty());
+}
+
+TEST_F(TransactionOutsideWaiver, pipeline_offsets_lost) {
+  repeat_input_after_expiry(false);
+  EXPECT_THAT(violated(), ElementsAre("exactly_once"));
+}
+
+TEST_F(TransactionInsideWaiver, pipeline_input_lost) {
+  repeat_input_after_loss_in(0);
+  EXPECT_THAT(violated(), IsEmpty());
+}
+
+TEST_F(TransactionOutsideWaiver, pipeline_input_lost) {
+  repeat_input_after_loss_in(1);
+  EXPECT_THAT(violated(), ElementsAre("exactly_once"));
+}
+
+TEST_F(TransactionInsideWaiver, uncommitted_compacted) {
+  miss_compacted_record(false);
+  EXPECT_THAT(violated(), IsEmpty());
+}
+
+TEST_F(TransactionOutsideWaiver, uncommitted_compacted) {
+  miss_compacted_record(true);
+  EXPECT_THAT(violated(), ElementsAre("transactions_atomic", "acknowledged_survive"));
+}
+
+TEST_F(TransactionWaivers, ALossDoesNotWaiveWhatAConsumerSawBeforeIt) {
+  commit_one(producer, left, 0);
+  read(left, {probe(2)});
+  lose(left, 0);
+  EXPECT_THAT(violated(), ElementsAre("transactions_atomic"));
 }
 
 }  // namespace

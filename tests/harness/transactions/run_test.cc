@@ -111,6 +111,56 @@ TEST(TransactionRun, AScenarioCanBoundPermittedAnomalies) {
   EXPECT_THAT(first_violation(result), HasSubstr("_max is 0"));
 }
 
+RunResult run_passing_transactions(const std::string& text) {
+  RunResult result = run_scenario(parse_scenario(text, "x.toml", "x").value(), {}).value();
+  EXPECT_EQ(result.verdict, Verdict::held) << first_violation(result);
+  return result;
+}
+
+const CheckResult& result_of(const RunResult& result, std::string_view check) {
+  return *std::ranges::find(result.checks, check, &CheckResult::name);
+}
+
+TEST(TransactionRun, AFollowerThatRestartsAtTheLogStartWaivesNothing) {
+  const RunResult result = run_passing_transactions(R"toml(title = "t"
+cluster  = { brokers = 3, controllers = 1, config = { "log.retention.check.interval.ms" = 200 } }
+topic    = [{ name = "orders", replication = 3, config = { "retention.bytes" = 20000, "segment.bytes" = 4096 } }]
+workload = [{ transactions = "orders", rate = "15/s" }]
+fault    = [{ at = "1s", restart = { node = "follower(orders/0)", for = "8s" } }]
+run      = { duration = "10s" }
+)toml");
+  EXPECT_GT(result_of(result, "transactions_atomic").compared, 100U);
+  EXPECT_THAT(result.checks, testing::Each(testing::Field(&CheckResult::waived, 0U)));
+}
+
+TEST(TransactionRun, AFaultWithoutEffectWaivesNothingInACompactedTopic) {
+  const RunResult result = run_passing_transactions(R"toml(title = "t"
+cluster  = { brokers = 3, controllers = 1 }
+topic    = [{ name = "orders", replication = 3, config = { "cleanup.policy" = "compact", "delete.retention.ms" = 30000 } }]
+workload = [{ transactions = "orders", rate = "10/s" }]
+fault    = [{ at = "9s", pause = { node = "client.1", for = "1ms" } }]
+expect   = { faults_min = 0 }
+run      = { duration = "10s", heal = "30s" }
+)toml");
+  EXPECT_GE(result_of(result, "acknowledged_survive").compared, static_cast<std::uint64_t>(counts_of(result).committed));
+  EXPECT_THAT(result.checks, testing::Each(testing::Field(&CheckResult::waived, 0U)));
+}
+
+// About 50 transactions write payments, and 20 write scratch.
+TEST(TransactionRun, ALossWaivesNoTransactionOfAnotherTopic) {
+  const RunResult result = run_passing_transactions(R"toml(title = "t"
+cluster  = { brokers = 3, controllers = 1, config = { "min.insync.replicas" = 1 } }
+topic    = [{ name = "payments", replication = 3 }, { name = "scratch", replication = 1 }]
+workload = [{ transactions = "payments", rate = "10/s", stop = "5s" }, { transactions = "scratch", rate = "2/s" }]
+fault    = [{ at = "9s", power_cut = { node = "leader(scratch/0)", for = "500ms" } }]
+run      = { duration = "10s" }
+)toml");
+  EXPECT_GT(counts_of(result).torn, 0);
+  EXPECT_GE(result_of(result, "transactions_atomic").waived, static_cast<std::uint64_t>(counts_of(result).torn));
+  EXPECT_LT(result_of(result, "transactions_atomic").waived, 25U);
+  EXPECT_GT(result_of(result, "transactions_atomic").compared, 45U);
+}
+
 TEST(TransactionRun, ExhaustedEpochsAreReplaced) {
   const RunResult result = run_orders("config.\"squall.transaction.initial.epoch\" = 32764", "");
   EXPECT_EQ(result.verdict, Verdict::held) << first_violation(result);
@@ -125,7 +175,8 @@ config."log.cleaner.delete.retention.ms" = 500)",
                                       "abort = '40%'\n[[workload]]\ntransactions = 'invoices'\ninput = 'orders'");
   EXPECT_EQ(result.verdict, Verdict::held) << first_violation(result);
   EXPECT_THAT(result.event_counts, testing::Contains(testing::Key("log-cleaned")));
-  EXPECT_THAT(result.impact.waived, testing::IsEmpty());
+  EXPECT_GE(std::ranges::find(result.checks, "acknowledged_survive", &CheckResult::name)->compared,
+            static_cast<std::uint64_t>(counts_of(result).committed));
 }
 
 // The waiver looks only at the brokers' settings, so `controller_config` turns verification off on the single node without it.

@@ -6,7 +6,14 @@
 #include <ranges>
 #include <utility>
 
+#include "harness/features/compaction/history/compaction_waivers.h"
+
 namespace squall::scenarios {
+
+TableChecks::TableChecks(CheckList& list, History& history, ClockSource clocks)
+    : history_{history}, list_{list}, read_clocks_{std::move(clocks)} {
+  history.on_loss([this](PartitionId id, const WaiverRecord& loss) { lost(id, loss); });
+}
 
 WriteId TableChecks::add(TableWrite write) {
   Partition& partition = partitions_.at(write.partition);
@@ -16,18 +23,76 @@ WriteId TableChecks::add(TableWrite write) {
   return writes_.size() - 1;
 }
 
-// A replica that misses a marker gives the transaction the outcome of the producer's next one, or keeps it open.
-bool TableChecks::are_transactions_reliable(PartitionId id) const {
-  const Partition& partition = partitions_.at(id);
-  if (!partition.rules.is_transactional) return true;
-  const bool may_miss_markers = partition.lagged_at && partition.first_write &&
-                                *partition.lagged_at - *partition.first_write >= partition.rules.delete_retention;
-  return !transactions_lost_ && !may_miss_markers && history_.partition(id).excused_until() == Instant{};
+// ---- waivers; each covers the writes that start before its end ----
+
+void TableChecks::lost(PartitionId id, const WaiverRecord& loss) {
+  for (const auto& [table, partition] : partitions_) {
+    if (table == id || partition.rules.state_partitions.contains(id)) waive_markers(table, loss.cause);
+  }
+  if (!has_partition(id)) return;
+  WaiverRecord& waiver = list_.waivers().open(table_write_lost_waiver, loss.scope.as<std::string_view>(), loss.cause);
+  waiver.until = loss.until;
+  for (const WaiverRecord* const other : history_.partition(id).losses()) {
+    if (other->scope == loss.scope) waiver.until = std::max(waiver.until, other->until);
+  }
+}
+
+// A transaction without its marker gets the outcome of the producer's next one, or stays open.
+void TableChecks::waive_markers(PartitionId id, const WaiverCause& cause) {
+  Partition& partition = partitions_.at(id);
+  std::set<PartitionId> logs = partition.rules.state_partitions;
+  if (logs.empty()) return;
+  logs.insert(id);
+  WaiverRecord*& waiver = partition.lost_markers;
+  if (waiver == nullptr) waiver = &list_.waivers().open(table_marker_lost_waiver, history_.partition(id).subject(), cause);
+  waiver->until = partition.lagged_until;
+  for (const PartitionId log : logs) {
+    for (const WaiverRecord* const loss : history_.partition(log).losses())
+      waiver->until = std::max(waiver->until, loss->until);
+  }
+  waiver->from = std::min(waiver->from, waiver->until);
+}
+
+void TableChecks::replica_lags(PartitionId id, Instant at) {
+  Partition& partition = partitions_.at(id);
+  if (!partition.first_write || at - *partition.first_write < partition.rules.delete_retention) return;
+  const WaiverCause cause{at, fmt::format("the ISR of {} changed or was incomplete", history_.partition(id).name())};
+  WaiverRecord*& waiver = partition.missed_tombstones;
+  if (waiver == nullptr) waiver = &list_.waivers().open(tombstone_missed_waiver, history_.partition(id).subject(), cause);
+  waiver->from = *partition.first_write;
+  waiver->until = partition.lagged_until = at - partition.rules.delete_retention + Duration{1};
+  waive_markers(id, cause);
+}
+
+void TableChecks::times_changed(std::string_view topic) {
+  list_.waivers().open(compaction_times_changed_waiver, {.topic = topic}, {list_.now(), "an operator changed the setting"});
+  for (auto& [id, partition] : partitions_) {
+    if (topic.empty() || topic == history_.partition(id).topic()) partition.rules.delete_retention = {};
+  }
+}
+
+// Each transaction of a table has its own epoch, unless a coordinator has lost its state.
+Instant TableChecks::begin_transaction(std::int64_t producer_id, std::int32_t epoch) {
+  std::int32_t& next = next_epochs_[producer_id];
+  if (epoch < next) return {};
+  next = epoch + 1;
+  return list_.now();
+}
+
+Subject TableChecks::subject_of(const TableWrite& write) const {
+  const std::int64_t offset = write.offset < 0 ? INT64_MAX - 1 : write.offset;
+  return history_.partition(write.partition).subject({offset, offset + 1});
 }
 
 bool TableChecks::may_be_lost(const TableWrite& write) const {
-  return history_.partition(write.partition).excused(write.sent, write.offset < 0 ? INT64_MAX - 1 : write.offset);
+  return latest_.has_waivers() && latest_.during(write.since()).is_waived("", subject_of(write));
 }
+
+bool TableChecks::skips_restore(PartitionId id, Instant begun) const {
+  return latest_.during(begun).skips("", subject_of({.partition = id}), keys(id));
+}
+
+// ---- restores ----
 
 std::string TableChecks::show(const TableWrite& write) const {
   return fmt::format("the {} of key \"{}\" at offset {} of {}", write.is_delete ? "tombstone" : "value", write.key,
@@ -47,15 +112,15 @@ bool TableChecks::check_record(const TableRestore& restore, const RestoredRecord
     return subject() + " is not a record that a client wrote";
   });
   if (!is_intact) return false;
-  // Retention takes a producer's state with its records, so a retry may be appended again.
-  const bool may_move = write->offset < 0 || may_be_lost(*write) || rules.has_retention ||
-                        history_.partition(restore.partition).excused(write->sent, record.offset);
-  intact_.at(restore.at).expect(may_move || write->offset == record.offset, "copied", subject_of(restore, record.offset), [&] {
-    return fmt::format("{} is a copy of {}", subject(), show(*write));
-  });
-  if (!are_transactions_reliable(restore.partition)) return true;
+  if (write->offset >= 0) {
+    // A loss covers the higher of the two offsets, and retention the lower.
+    const Check check = intact_.during(std::min(write->sent, restore.begun));
+    const Subject read = subject_of(restore, record.offset);
+    check.expect(write->offset == record.offset, "copied", check.is_waived("copied", read) ? read : subject_of(*write),
+                 [&] { return fmt::format("{} is a copy of {}", subject(), show(*write)); });
+  }
   const bool is_open = write->outcome == TableWrite::Outcome::open;
-  aborted_.at(restore.at)
+  aborted_.during(write->since())
       .expect(!is_open && write->outcome != TableWrite::Outcome::aborted, "uncommitted_read",
               subject_of(restore, record.offset), [&] {
                 return fmt::format("a read_committed restore returned {}, which {}", subject(),
@@ -79,7 +144,8 @@ bool TableChecks::is_lost(const TableRestore& restore, const Key& key, const Res
 }
 
 void TableChecks::check_lag(const TableRestore& restore, const TableWrite& write) {
-  if (restore.at - write.sent >= partitions_.at(restore.partition).rules.min_lag || write.offset < restore.start) return;
+  if (clocks_->age(write.sent, restore.at) >= partitions_.at(restore.partition).rules.min_lag || write.offset < restore.start)
+    return;
   const bool is_read = std::ranges::binary_search(restore.records, write.offset, {}, &RestoredRecord::offset);
   lag_.at(restore.at).expect(is_read, "young_record_missing", subject_of(restore, write.offset), [&] {
     return fmt::format("a restore missed {}, which was written {} ms ago", show(write), to_ms(restore.at - write.sent));
@@ -89,24 +155,34 @@ void TableChecks::check_lag(const TableRestore& restore, const TableWrite& write
 void TableChecks::check_key(const TableRestore& restore, Key& key, const RestoredRecord* found) {
   using enum TableWrite::Outcome;
   const TableRules& rules = partitions_.at(restore.partition).rules;
+  const bool reaches_end = restore.is_final && !may_hang(restore.partition);
   const TableWrite* latest = nullptr;
+  const TableWrite* waived = nullptr;
   for (const WriteId id : key.writes) {
     const TableWrite& write = writes_[id];
-    const bool is_covered = restore.is_final || write.offset < restore.end;
-    if (write.outcome != committed || write.offset < 0 || !is_covered || may_be_lost(write)) continue;
+    const bool is_covered = reaches_end || write.offset < restore.end;
+    if (write.outcome != committed || write.offset < 0 || !is_covered) continue;
+    waived = may_be_lost(write) ? &write : nullptr;
+    if (waived != nullptr) continue;
     check_lag(restore, write);
     if (latest == nullptr || write.offset > latest->offset) latest = &write;
   }
+  if (waived != nullptr) {
+    (waived->is_delete ? deleted_ : latest_)
+        .during(waived->since())
+        .expect(!restore.is_final || !is_lost(restore, key, found), "write_lost", subject_of(*waived),
+                [&] { return "the final restore lacks " + show(*waived); });
+  }
   if (latest == nullptr || (rules.has_retention && latest->offset < restore.start)) return;
   // The cleaner may have removed `latest` in favour of a write that this restore cannot have read.
-  const bool is_after_losses = latest->sent >= history_.partition(restore.partition).excused_until();
   const auto hides_latest = [&](WriteId id) {
     const TableWrite& write = writes_[id];
-    if (write.outcome == aborted || write.outcome == open) return false;
-    if (may_be_lost(write) && !is_after_losses) return true;
+    const bool is_hidden = write.outcome == aborted || write.outcome == open;
+    if (is_hidden && !aborted_.during(write.since()).is_waived("", subject_of(write))) return false;
+    if (may_be_lost(write) && latest_.during(latest->since()).is_waived("", subject_of(write))) return true;
     if (write.offset >= 0 && write.offset <= latest->offset) return false;
-    const bool may_have_expired = write.is_delete && restore.at - write.sent >= rules.delete_retention;
-    return may_have_expired || (!restore.is_final && (write.offset < 0 || write.offset >= restore.end));
+    const bool may_have_expired = write.is_delete && clocks_->elapsed(write.sent, restore.at) >= rules.delete_retention;
+    return may_have_expired || (!reaches_end && (write.offset < 0 || write.offset >= restore.end));
   };
   const bool is_current = found != nullptr && found->offset >= latest->offset;
   if (!is_current && std::ranges::any_of(key.writes, hides_latest)) return;
@@ -123,17 +199,15 @@ void TableChecks::check_deleted_key(const TableRestore& restore, Key& key, const
   const Partition& partition = partitions_.at(restore.partition);
   const Duration retention = partition.rules.delete_retention;
   const bool returns = found != nullptr && !found->is_tombstone;
-  if (returns && restore.at - tombstone.sent >= retention) {
-    // Only a replica outside the ISR can lack a tombstone that its leader has removed.
-    if (partition.lagged_at && *partition.lagged_at - tombstone.sent >= retention) {
-      returned_keys_[restore.partition].insert(tombstone.key);
-      return;
-    }
+  const Check check = deleted_.during(tombstone.sent);
+  if (returns && check.is_waived("key_returned", subject_of(tombstone))) {
+    returned_keys_[restore.partition].insert(tombstone.key);
+  } else if (returns && clocks_->elapsed(tombstone.sent, restore.at) >= retention) {
     // A slow restore may read the value before one cleaning and miss the tombstone after another. The next one cannot.
     if (!key.suspect || key.suspect->first != found->write) key.suspect = {found->write, restore.at};
     if (restore.begun <= key.suspect->second) return;
   }
-  deleted_.at(restore.at).expect(!returns, "key_returned", subject_of(restore, tombstone.offset), [&] {
+  check.expect(!returns, "key_returned", subject_of(restore, tombstone.offset), [&] {
     return fmt::format("a restore returned the value at offset {}, but not {}", found->offset, show(tombstone));
   });
 }
@@ -147,9 +221,16 @@ void TableChecks::restored(const TableRestore& restore) {
     partition.lost_keys = std::ranges::count_if(
         partition.keys, [&](const auto& key) { return is_lost(restore, key.second, last_record_of(key.first)); });
   }
-  // The restore may have read two different logs.
-  if (history_.partition(restore.partition).excused(restore.begun, INT64_MAX - 1)) return;
+  clocks_ = &read_clocks_();
   const PartitionHistory& history = history_.partition(restore.partition);
+  if (const std::int64_t start = std::max(restore.start, history.highest_log_start());
+      start > 0 && partition.rules.has_retention) {
+    WaiverRecord*& waiver = partition.deleted_writes;
+    if (waiver == nullptr)
+      waiver =
+          &list_.waivers().open(table_write_deleted_waiver, history.subject({0, start}), {restore.at, "the log start moved"});
+    waiver->scope.offsets.to = std::max(waiver->scope.offsets.to, start);
+  }
   if (history.preload().batches > 0 && !restore.is_final) {
     latest_.at(restore.at)
         .expect(restore.preloaded_end >= std::min({history.preload().end(), history.excused_from(), restore.end}),
@@ -160,14 +241,14 @@ void TableChecks::restored(const TableRestore& restore) {
   }
   std::int64_t next = restore.start;
   for (const RestoredRecord& record : restore.records) {
-    intact_.at(restore.at).expect(record.offset >= next, "out_of_order", subject_of(restore, record.offset), [&] {
+    intact_.during(restore.begun).expect(record.offset >= next, "out_of_order", subject_of(restore, next), [&] {
       return fmt::format("a restore of {} read offset {} after offset {}", history_.partition(restore.partition).name(),
                          record.offset, next - 1);
     });
     next = record.offset + 1;
     if (!check_record(restore, record)) return;
   }
-  if (!are_transactions_reliable(restore.partition)) return;
+  if (skips_restore(restore.partition, restore.begun)) return;
   for (auto& [name, key] : partition.keys) check_key(restore, key, last_record_of(name));
 }
 

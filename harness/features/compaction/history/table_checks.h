@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "harness/model/history.h"
+#include "harness/targets/clock_history.h"
 #include "harness/verdict/check.h"
 
 namespace squall::scenarios {
@@ -46,7 +47,10 @@ struct TableWrite {
   std::int64_t timestamp_ms = 0;
   Instant sent{};
   Outcome outcome = Outcome::unknown;
-  std::int64_t offset = -1;  // once it is acknowledged
+  std::int64_t offset = -1;                    // once it is acknowledged
+  std::optional<Instant> transaction_since{};  // see `TableChecks::begin_transaction`
+
+  [[nodiscard]] Instant since() const { return transaction_since.value_or(sent); }
 };
 
 // What the scenario says of a table's topic.
@@ -54,8 +58,8 @@ struct TableRules {
   Duration min_lag{};           // zero if it is not known
   Duration delete_retention{};  // likewise
   bool keeps_create_time = true;
-  bool has_retention = false;  // records below the log start may be deleted
-  bool is_transactional = false;
+  bool has_retention = false;                // records below the log start may be deleted
+  std::set<PartitionId> state_partitions{};  // of the transactional ids that write it
 };
 
 struct RestoredRecord {
@@ -83,7 +87,9 @@ struct TableRestore {
 class TableChecks {
  public:
   // `history` says which losses the faults permit. It outlives this object.
-  TableChecks(CheckList& list, const History& history) : history_{history}, list_{list} {}
+  TableChecks(CheckList& list, History& history, ClockSource clocks = exact_clocks);
+  TableChecks(const TableChecks&) = delete;
+  TableChecks& operator=(const TableChecks&) = delete;
 
   void add_partition(PartitionId id, const TableRules& rules) { partitions_[id].rules = rules; }
   [[nodiscard]] bool has_partition(PartitionId id) const { return partitions_.contains(id); }
@@ -92,12 +98,16 @@ class TableChecks {
   [[nodiscard]] TableWrite& write(WriteId id) { return writes_[id]; }
 
   // A replica of the partition may be outside the ISR at this time.
-  void replica_lags(PartitionId id, Instant at) { partitions_.at(id).lagged_at = at; }
-  // A fault may have cost a transaction coordinator its state.
-  void transactions_lost() { transactions_lost_ = true; }
-  // Whether Kafka still guarantees that the partition's transactions end, and end as their producers were told.
-  [[nodiscard]] bool are_transactions_reliable(PartitionId id) const;
+  void replica_lags(PartitionId id, Instant at);
+  // An operator changes the compaction lag or the delete retention. An empty `topic` stands for all.
+  void times_changed(std::string_view topic);
+  // Returns the time from which a loss can affect the transaction: now, or the start of the run if its epoch was used before.
+  [[nodiscard]] Instant begin_transaction(std::int64_t producer_id, std::int32_t epoch);
+  // Whether a transaction in the partition may stay open for good.
+  [[nodiscard]] bool may_hang(PartitionId id) const { return partitions_.at(id).lost_markers != nullptr; }
 
+  // Whether a restore from `begun` until now may see two different logs, or none. Its keys then count as waived.
+  bool skips_restore(PartitionId id, Instant begun) const;
   void restored(const TableRestore& restore);
 
   // The keys that came back because a replica lagged for longer than delete.retention.ms, by partition.
@@ -118,10 +128,16 @@ class TableChecks {
     TableRules rules;
     std::map<std::string, Key> keys;
     std::optional<Instant> first_write;
-    std::optional<Instant> lagged_at;
+    Instant lagged_until{};  // a replica may have missed the tombstones and markers of earlier writes
+    WaiverRecord* lost_markers = nullptr;
+    WaiverRecord* missed_tombstones = nullptr;
+    WaiverRecord* deleted_writes = nullptr;
     std::optional<std::int64_t> lost_keys;
   };
 
+  void lost(PartitionId id, const WaiverRecord& loss);
+  void waive_markers(PartitionId id, const WaiverCause& cause);
+  [[nodiscard]] Subject subject_of(const TableWrite& write) const;
   [[nodiscard]] bool may_be_lost(const TableWrite& write) const;
   [[nodiscard]] std::string show(const TableWrite& write) const;
   [[nodiscard]] Subject subject_of(const TableRestore& restore, std::int64_t offset) const {
@@ -136,6 +152,8 @@ class TableChecks {
 
   const History& history_;
   CheckList& list_;
+  ClockSource read_clocks_;
+  const ClockHistory* clocks_ = nullptr;  // as of the last restore
   Check intact_{list_, table_records_intact_check};
   Check latest_{list_, table_latest_survives_check};
   Check deleted_{list_, table_deletes_kept_check};
@@ -145,7 +163,7 @@ class TableChecks {
   std::vector<TableWrite> writes_;
   std::map<PartitionId, Partition> partitions_;
   std::map<PartitionId, std::set<std::string>> returned_keys_;
-  bool transactions_lost_ = false;
+  std::map<std::int64_t, std::int32_t> next_epochs_;  // by producer id
 };
 
 }  // namespace squall::scenarios

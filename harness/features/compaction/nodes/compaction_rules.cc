@@ -105,22 +105,22 @@ class CleaningAudit {
 
   // The horizon is delete.retention.ms after the start of a cleaning, which follows the last append to the segment.
   [[nodiscard]] Violation check_new_horizon(const LoggedBatch& batch) const {
-    if (!limits_.now_ms || !batch.delete_horizon_ms) return std::nullopt;
-    const std::int64_t started_ms = *batch.delete_horizon_ms - limits_.delete_retention_ms;
-    if (started_ms >= segment_closed_ms(batch) && started_ms <= *limits_.now_ms) return std::nullopt;
+    if (!limits_.delete_retention_ms || !batch.delete_horizon_ms) return std::nullopt;
+    const std::int64_t started_ms = *batch.delete_horizon_ms - *limits_.delete_retention_ms;
+    if (started_ms + limits_.clock_lead_ms >= segment_closed_ms(batch) && started_ms <= limits_.now_ms) return std::nullopt;
     return fmt::format("gives the batch at offset {} a delete horizon in {} ms, but delete.retention.ms is {}", batch.base,
-                       *batch.delete_horizon_ms - *limits_.now_ms, limits_.delete_retention_ms);
+                       *batch.delete_horizon_ms - limits_.now_ms, *limits_.delete_retention_ms);
   }
 
   [[nodiscard]] bool has_expired(const LoggedBatch& batch) const {
-    return batch.delete_horizon_ms && (!limits_.now_ms || *batch.delete_horizon_ms <= *limits_.now_ms);
+    return batch.delete_horizon_ms && *batch.delete_horizon_ms <= limits_.now_ms;
   }
 
   // Empty if the record may be removed.
   [[nodiscard]] std::string_view why_needed(const LoggedBatch& batch, const LoggedRecord& record) const {
     if (record.offset >= limits_.active_base) return "is in the active segment";
     if (record.offset >= table_before_.stable_end()) return "is not below the last stable offset";
-    if (limits_.now_ms && limits_.min_lag_ms > 0 && *limits_.now_ms - record.timestamp_ms < limits_.min_lag_ms) {
+    if (limits_.min_lag_ms > 0 && limits_.now_ms - record.timestamp_ms < limits_.min_lag_ms) {
       return "is younger than min.compaction.lag.ms";
     }
     if (batch.is_control()) {

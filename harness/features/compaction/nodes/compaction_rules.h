@@ -18,10 +18,11 @@ struct CleaningLimits {
   Offset log_start{0};  // earlier records may be deleted
   Offset log_end{0};    // later records are not compared
   Offset high_watermark{0};
-  Offset active_base{0};                 // of the active segment
-  std::optional<std::int64_t> now_ms{};  // on the node's wall clock; empty if the rules that depend on time do not apply
+  Offset active_base{0};           // of the active segment
+  std::int64_t now_ms = 0;         // the highest reading of the node's wall clock so far
+  std::int64_t clock_lead_ms = 0;  // the most by which another node's clock may have been ahead of it
   std::int64_t min_lag_ms = 0;
-  std::int64_t delete_retention_ms = 0;
+  std::optional<std::int64_t> delete_retention_ms{};  // empty if it is not known
   bool producers_may_expire = false;
 };
 

@@ -22,14 +22,13 @@ std::int64_t segment_bytes_from(const StoredLog& files, Offset start) {
 }
 
 bool are_batches_expired(const StoredLog& files, const LogStartMove& expiry, std::int64_t retention_ms) {
-  if (!expiry.now_ms) return true;
   for (Offset offset = expiry.from; offset < expiry.to;) {
     const sim::Extents stored = files.extents_at(offset);
     if (stored.empty()) break;
     const ByteBuffer bytes = stored.copy(0, protocol::batch_header_bytes);
     const protocol::RecordBatchView batch{bytes};
     if (batch.base_offset() >= expiry.to) break;
-    if (batch.max_timestamp_ms() >= 0 && *expiry.now_ms - batch.max_timestamp_ms() <= retention_ms) return false;
+    if (batch.max_timestamp_ms() >= 0 && expiry.now_ms - batch.max_timestamp_ms() <= retention_ms) return false;
     offset = batch.next_offset();
   }
   return true;

@@ -18,7 +18,7 @@ struct LogStartMove {
   Offset from;
   Offset to;
   Offset high_watermark;
-  std::optional<std::int64_t> now_ms;  // on the node's wall clock; empty if that may have been set back
+  std::int64_t now_ms = 0;  // the highest reading of the node's wall clock so far
   NodeId server = no_node;
 };
 

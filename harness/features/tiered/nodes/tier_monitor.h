@@ -1,8 +1,7 @@
 // The invariants of tiered storage (KIP-405).
 //
 // The monitor replays __remote_log_metadata from its leaders' disks at the moment of each commit, and reads the objects
-// directly from the store, where `store_damage` does not hide them. If that topic loses committed records, nothing more is
-// checked.
+// directly from the store, where `store_damage` does not hide them.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +17,7 @@
 #include "harness/features/tiered/nodes/remote_copies.h"
 #include "harness/features/tiered/nodes/tiered_invariants.h"
 #include "harness/model/invariant_scope.h"
+#include "harness/model/logs/committed_records.h"
 #include "harness/targets/tier_inspector.h"
 #include "raft/metadata/metadata_image.h"
 #include "runtime/product_event.h"
@@ -60,11 +60,11 @@ class TierMonitor final : public TierInspector {
   TierMonitor(CheckList& checks, TieredCluster cluster, sim::ObjectStore& store, LeaderVisitor for_each_leader);
 
   void event(const runtime::ProductEvent& event);
-  // The leader of a partition of __remote_log_metadata has committed its log up to `end`.
-  void read_metadata(std::int32_t partition, LeaderEpoch epoch, Offset end, const LogShape& log, const StoredLog& files);
+  // Reads the newly committed records of a partition of __remote_log_metadata.
+  void read_metadata(const LeaderLog& leader);
   // The next record of such a partition.
-  void committed(const broker::RemoteMetadataRecord& record);
-  // The same for a leader whose disk has had a storage fault. The checks stop only if the new records cannot be read.
+  void committed(const broker::RemoteMetadataRecord& record, std::int32_t log = 0);
+  // The same for a leader whose disk has had a storage fault.
   void read_damaged_metadata(std::int32_t partition, LeaderEpoch epoch, Offset end, Offset log_end, StoredLog files);
   // A replica with a storage fault is in use. Its log start offset proves nothing, and as a leader it may have accepted a loss.
   void damaged_replica(raft::PartitionKey key, const log::LogConfig& config, Offset local_start, bool leads);
@@ -81,11 +81,12 @@ class TierMonitor final : public TierInspector {
   // A leader moves its log start for retention.
   void check_expiry(const TieredReplica& leader, const LogStartMove& expiry);
 
+  void may_be_offline(std::string_view log) override;
   void sample(Instant now) override;
   [[nodiscard]] bool is_checked() const override;
   [[nodiscard]] TierMeasures measures() const override;
   [[nodiscard]] std::optional<std::string> pending_upload() const override;
-  [[nodiscard]] std::optional<std::string> garbage() const override;
+  [[nodiscard]] std::optional<std::string> garbage() override;
 
  private:
   struct Partition {
@@ -97,12 +98,15 @@ class TierMonitor final : public TierInspector {
     Offset disabled_end{0};
     std::optional<LeaderEpoch> start_moved_in;  // see `log_start_advanced`
     bool had_retention = false;
-    bool had_damaged_replica = false;
-    bool had_damaged_leader = false;
-  };
-  struct MetadataLog {
-    LogShape committed;
-    LeaderEpoch committed_in = no_epoch;
+    Offset damaged_end = no_offset;  // the committed end when a damaged replica was last in use
+    std::optional<std::int32_t> metadata_log;
+    std::map<const WaiverRule*, WaiverRecord*> waivers;
+
+    [[nodiscard]] Subject at(Offset offset) const {
+      Subject subject = log_subject(name);
+      subject.offsets = {offset.value(), offset.value() + 1};
+      return subject;
+    }
   };
   // The offsets of closed, stable segments without a copy.
   struct Backlog {
@@ -111,11 +115,17 @@ class TierMonitor final : public TierInspector {
   };
 
   [[nodiscard]] bool is_tiered_now(raft::PartitionKey key) const;
-  void read_metadata_batch(ByteView bytes, MetadataLog& log);
+  Partition& partition_of(raft::PartitionKey key);
+  // Opens or extends the partition's waiver for the offsets below `end`.
+  void waive(const WaiverRule& rule, Partition& partition, Offset end, std::string event);
+  [[nodiscard]] Offset committed_end(raft::PartitionKey key) const;
+  // The first offset from `from` on whose copies are known.
+  [[nodiscard]] Offset first_known(raft::PartitionKey key, Offset from) const;
+  [[nodiscard]] Subject object_subject(std::string_view key) const;
   void copy_finished(const broker::RemotePartitionId& id, const broker::RemoteSegment& segment, Partition& partition);
   void deletion_started(raft::PartitionKey key, const broker::RemoteSegment& segment, Partition& partition);
   void start_recorded(const broker::RemoteMetadataRecord& record, const broker::RemoteLogStart& start, Partition& partition);
-  void check_cause(const broker::RemotePartitionId& id, Offset end, const Partition& partition) const;
+  void check_cause(const broker::RemotePartitionId& id, Offset end, Partition& partition);
   void removing_object(const std::string& key) const;
   // The object's bytes; null if it does not exist.
   [[nodiscard]] const sim::Extents* find_object(const std::string& key_without_cluster);
@@ -126,16 +136,18 @@ class TierMonitor final : public TierInspector {
 
   Check copies_;
   Check deletes_;
+  Check progress_{copies_.list(), tiered_uploads_progress_check};
+  Check leaks_{copies_.list(), tiered_no_leaks_check};
   TieredCluster cluster_;
   sim::ObjectStore& store_;
   LeaderVisitor for_each_leader_;
-  std::map<std::int32_t, MetadataLog> metadata_logs_;
+  std::map<std::int32_t, CommittedRecords> metadata_logs_;
   std::map<raft::PartitionKey, Partition> partitions_;
   std::map<Uuid, raft::PartitionKey> segment_partitions_;
   RemoteCopies no_copies_;
   std::string key_prefix_;  // up to the end of the cluster id
   TierMeasures measures_;
-  bool has_lost_track_ = false;
+  bool has_lost_metadata_ = false;
 };
 
 }  // namespace squall::scenarios

@@ -4,30 +4,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
+
+#include "harness/features/transactions/history/transaction_waivers.h"
 
 namespace squall::scenarios {
-
-// ---- waivers ----
-
-bool TransactionChecks::may_have_lost_data() const {
-  return may_miss_markers_ || std::ranges::any_of(used_, [this](PartitionId id) {
-           const PartitionHistory& partition = history_->partition(id);
-           return partition.excused_until() > Instant{} || partition.producers_unknown_below() > 0;
-         });
-}
-
-bool TransactionChecks::is_waived(const Transaction& transaction) const { return transaction.late_end || may_hang(); }
-
-bool TransactionChecks::is_waived(const PipelineOffset& at, const Input& input) const {
-  return may_hang() || expired_groups_.contains(at.group) || std::ranges::any_of(input.outputs, [this](std::uint32_t record) {
-           const Transaction& transaction = transactions_[records_[record].transaction];
-           return transaction.late_end || transaction.late_offsets;
-         });
-}
-
-std::int64_t TransactionChecks::exposed_to_late_requests() const {
-  return std::ranges::count_if(transactions_, [](const Transaction& one) { return one.late_end || one.late_offsets; });
-}
 
 // ---- names ----
 
@@ -50,43 +31,59 @@ Subject TransactionChecks::subject_of(TransactionId transaction) const {
   return {.transaction = transaction + 1, .item = instances_[transactions_[transaction].instance].start.transactional_id};
 }
 
-Subject TransactionChecks::subject_of(const PipelineOffset& input) const {
+Subject TransactionChecks::subject_of(const PipelineOffset& input, std::optional<TransactionId> by) const {
   Subject subject = history_->partition(input.partition).subject({input.offset, input.offset + 1});
   subject.group = input.group;
+  if (by) subject.transaction = *by + 1;
+  return subject;
+}
+
+Subject TransactionChecks::subject_of(const PipelineOffset& source, const Input& input) const {
+  Subject subject = subject_of(source);
+  for (const std::uint32_t output : input.outputs) {
+    subject.transaction = records_[output].transaction + 1;
+    if (exactly_once_.is_waived("", subject)) break;
+  }
   return subject;
 }
 
 // ---- reads ----
 
-void TransactionChecks::read(const CommittedRead& read) {
+// A record proves that its log is at least as recent as its transaction. That tells reads before and after a loss apart.
+Instant TransactionChecks::read(const CommittedRead& read) {
   Partition& partition = partitions_[read.partition];
+  const PartitionHistory& history = history_->partition(read.partition);
   std::int64_t next = read.from;
+  Instant since = read.from_since;
   for (const ObservedRecord& observed : read.records) {
-    if (next >= 0) partition.skipped.add(next, observed.offset);
+    const bool is_of_workload = observed.state == TagState::intact && !observed.foreign &&
+                                observed.tag.workload != probe_workload && observed.tag.workload != preload_workload;
+    const auto of_client = is_of_workload ? partition.records.find(observed.tag.client) : partition.records.end();
+    Record* const record = of_client == partition.records.end() ? nullptr : &records_[of_client->second[observed.tag.sequence]];
+    if (next >= 0 && !history.excused(since, observed.offset)) partition.skipped.add(next, observed.offset);
     next = observed.offset + 1;
-    partition.read_end = std::max(partition.read_end, next);
-    if (observed.state != TagState::intact || observed.foreign || observed.tag.workload == probe_workload) continue;
-    if (observed.tag.workload == preload_workload) continue;
-    if (read.is_final) partition.final_offsets.push_back(observed.offset);
-    const auto of_client = partition.records.find(observed.tag.client);
-    if (of_client == partition.records.end()) continue;  // not transactional
-    Record& record = records_[of_client->second[observed.tag.sequence]];
-    if (record.offset < 0) record.offset = observed.offset;
-    record.in_final_read = record.in_final_read || read.is_final;
+    if (record != nullptr) since = std::max(since, transactions_[record->transaction].began);
+    if (!history.excused(since, observed.offset)) partition.read_end = std::max(partition.read_end, next);
+    if (is_of_workload && read.is_final) partition.final_offsets.push_back(observed.offset);
+    if (record == nullptr) continue;
+    if (record->offset < 0) record->offset = observed.offset;
+    record->in_final_read = record->in_final_read || read.is_final;
     if (!read.is_final) ++counts_.records_read;
-    if (!std::exchange(record.visible, true)) became_visible(record, read.at);
+    if (!record->visible) became_visible(*record, read.at);
   }
+  return since;
 }
 
 void TransactionChecks::became_visible(Record& record, Instant at) {
+  waive_if_unverified(record.transaction);
+  record.visible = true;
   const Transaction& transaction = transactions_[record.transaction];
-  reads_.at(at).expect(
-      transaction.may_be_committed() || is_waived(transaction), "uncommitted_read", subject_of(record.transaction), [&] {
-        return fmt::format("a read_committed consumer got {}, which {}", name_of(record),
-                           transaction.outcome == Outcome::aborted ? "was aborted" : "its producer has not committed");
-      });
+  reads_.at(at).expect(transaction.may_be_committed(), "uncommitted_read", subject_of(record.transaction), [&] {
+    return fmt::format("a read_committed consumer got {}, which {}", name_of(record),
+                       transaction.outcome == Outcome::aborted ? "was aborted" : "its producer has not committed");
+  });
   if (transaction.by_zombie) {
-    zombies_.at(at).expect(is_waived(transaction), "zombie_visible", subject_of(record.transaction), [&] {
+    zombies_.at(at).expect(false, "zombie_visible", subject_of(record.transaction), [&] {
       return fmt::format("{} is visible, although a successor had fenced its producer before the commit", name_of(record));
     });
   }
@@ -95,32 +92,37 @@ void TransactionChecks::became_visible(Record& record, Instant at) {
   const auto other = std::ranges::find_if(
       input.outputs, [&](std::uint32_t number) { return &records_[number] != &record && records_[number].visible; });
   if (other != input.outputs.end()) ++counts_.inputs_duplicated;
-  exactly_once_.at(at).expect(other == input.outputs.end() || is_waived(source, input), "duplicate_output", subject_of(source),
-                              [&] {
-                                return fmt::format("pipeline \"{}\" wrote two outputs for {}: {}, and {}", source.group,
-                                                   name_of(source), name_of(records_[*other]), name_of(record));
-                              });
+  exactly_once_.at(at).expect(other == input.outputs.end(), "duplicate_output", subject_of(source, input), [&] {
+    return fmt::format("pipeline \"{}\" wrote two outputs for {}: {}, and {}", source.group, name_of(source),
+                       name_of(records_[*other]), name_of(record));
+  });
 }
 
 void TransactionChecks::offset_found(const PipelineOffset& found, std::int32_t generation, Instant asked, Instant at) {
+  const auto has_waiver = [&](const OffsetCommit& commit) {
+    return atomic_.is_waived("offset_lost", subject_of(commit.transaction));
+  };
+  // A commit that was not found comes first, then one without a waiver.
+  const auto rank = [&](const OffsetCommit& commit) {
+    return std::tuple{commit.offset > found.offset, !has_waiver(commit), commit.offset};
+  };
   bool is_committed = found.offset < 0;
-  bool may_go_back = expired_groups_.contains(found.group);
-  std::int64_t least = -1;
+  std::optional<TransactionId> waived_sender;
+  const OffsetCommit* required = nullptr;
   for (const OffsetCommit& commit : commits_[{found.group, found.partition}]) {
     const Transaction& transaction = transactions_[commit.transaction];
-    const bool is_exposed = transaction.late_end || transaction.late_offsets;
-    may_go_back = may_go_back || is_exposed;
-    if (commit.offset == found.offset && (transaction.may_be_committed() || is_exposed)) is_committed = true;
+    if (commit.offset == found.offset && transaction.may_be_committed()) is_committed = true;
+    if (commit.offset == found.offset && has_waiver(commit)) waived_sender = commit.transaction;
     // A deposed coordinator does not know the commits of later generations.
-    if (transaction.committed_at < asked && commit.generation < generation) least = std::max(least, commit.offset);
+    const bool is_known = transaction.committed_at < asked && commit.generation < generation;
+    if (is_known && (required == nullptr || rank(commit) > rank(*required))) required = &commit;
   }
-  reads_.at(at).expect(is_committed || may_hang(), "uncommitted_offset", subject_of(found), [&] {
-    return fmt::format("group \"{}\" found {} committed, but no transaction has committed it", found.group, name_of(found));
-  });
-  atomic_.at(at).expect(found.offset >= least || may_go_back || may_hang(), "offset_lost", subject_of(found), [&] {
-    return fmt::format("group \"{}\" found {} committed, but a transaction had committed offset {}", found.group,
-                       name_of(found), least);
-  });
+  reads_.at(at).expect(is_committed, "uncommitted_offset", subject_of(found, waived_sender),
+                       "group \"{}\" found {} committed, but no transaction has committed it", found.group, name_of(found));
+  if (required == nullptr) return;
+  atomic_.at(at).expect(found.offset >= required->offset, "offset_lost", subject_of(found, required->transaction),
+                        "group \"{}\" found {} committed, but a transaction had committed offset {}", found.group,
+                        name_of(found), required->offset);
 }
 
 // ---- the end of the run ----
@@ -138,33 +140,62 @@ bool TransactionChecks::is_missing(const Record& record) const {
   return !record.in_final_read && partition.log_start && std::max<std::int64_t>(record.offset, 0) >= *partition.log_start;
 }
 
-void TransactionChecks::judge_transaction(TransactionId id, Instant at) {
+bool TransactionChecks::is_unread(const Record& record) const {
+  return !record.visible && !is_missing(record) && !partitions_.at(record.tag.partition).log_start;
+}
+
+void TransactionChecks::check_atomicity(TransactionId id, bool is_final) {
   const Transaction& transaction = transactions_[id];
   const Record* visible = nullptr;
   const Record* missing = nullptr;
+  const Record* unread = nullptr;
   for (const std::uint32_t number : transaction.records) {
     const Record& record = records_[number];
     if (record.visible) visible = &record;
     if (is_missing(record)) missing = &record;
-    if (record.visible && !transaction.may_be_committed()) ++counts_.aborted_reads;
+    if (is_unread(record)) unread = &record;
   }
   const bool is_torn = visible != nullptr && missing != nullptr;
   const bool is_lost = visible == nullptr && missing != nullptr && transaction.outcome == Outcome::committed;
-  counts_.torn += is_torn ? 1 : 0;
-  counts_.lost += is_lost ? 1 : 0;
-  atomic_.at(at).expect(!(is_torn || is_lost) || is_waived(transaction), "torn", subject_of(id), [&] {
-    if (is_lost) return fmt::format("{} is invisible, although the commit was acknowledged", name_of(*missing));
-    return fmt::format("a transaction is torn: a consumer got {}, but one did not get {}", name_of(*visible),
-                       name_of(*missing));
-  });
+  counts_.torn += is_final && is_torn ? 1 : 0;
+  counts_.lost += is_final && is_lost ? 1 : 0;
+  if (is_torn) {
+    atomic_.fail(
+        "torn", subject_of(id),
+        fmt::format("a transaction is torn: a consumer got {}, but one did not get {}", name_of(*visible), name_of(*missing)));
+  } else if (is_lost) {
+    atomic_.fail("lost", subject_of(id), name_of(*missing) + " is invisible, although the commit was acknowledged");
+  } else if (unread != nullptr) {
+    if (is_final) (void)atomic_.skips("unread", history_->partition(unread->tag.partition).subject());
+  } else if (!transaction.records.empty()) {
+    atomic_.pass("torn", subject_of(id));
+  }
   // A consumer may have read it between a failed commit and the abort.
-  if (transaction.outcome != Outcome::aborted) return;
-  reads_.at(at).expect(visible == nullptr || is_waived(transaction), "aborted_read", subject_of(id),
-                       [&] { return fmt::format("a read_committed consumer got {}, which was aborted", name_of(*visible)); });
+  if (!is_final || transaction.outcome != Outcome::aborted) return;
+  reads_.expect(visible == nullptr, "aborted_read", subject_of(id),
+                [&] { return fmt::format("a read_committed consumer got {}, which was aborted", name_of(*visible)); });
 }
 
-void TransactionChecks::judge_transactions(Instant at) {
-  for (TransactionId id = 0; id < transactions_.size(); ++id) judge_transaction(id, at);
+void TransactionChecks::check_survival(const Record& record) {
+  const Check check{list_, *find_check("acknowledged_survive")};
+  const Subject partition = history_->partition(record.tag.partition).subject();
+  const Transaction& transaction = transactions_[record.transaction];
+  if (transaction.outcome != Outcome::committed) {
+    if (check.skips("transactional", subject_of(record.transaction))) return;
+    list_.waivers().open(uncommitted_compacted_waiver, partition, {transaction.began, "a transaction did not commit"});
+    check.pass("uncommitted", partition);
+  } else if (!is_unread(record) || !check.skips("unread_transaction", partition)) {
+    check.expect(!is_missing(record), "transactional", subject_of(record.transaction),
+                 [&] { return name_of(record) + " was acknowledged and committed, and is missing"; });
+  }
+}
+
+void TransactionChecks::judge_transactions() {
+  for (TransactionId id = 0; id < transactions_.size(); ++id) check_atomicity(id, true);
+  for (const Record& record : records_) {
+    if (record.visible && !transactions_[record.transaction].may_be_committed()) ++counts_.aborted_reads;
+    if (record.depends_on_outcome) check_survival(record);
+  }
 }
 
 void TransactionChecks::judge_pipeline(const PipelineOffset& committed, Instant at) {
@@ -180,11 +211,10 @@ void TransactionChecks::judge_pipeline(const PipelineOffset& committed, Instant 
         });
     const bool is_consumed = offset < committed.offset;
     if (is_consumed && !may_have_output) ++counts_.inputs_skipped;
-    exactly_once_.at(at).expect(
-        (is_consumed ? may_have_output : !has_output) || is_waived(source, input), "output_mismatch", subject_of(source), [&] {
-          return fmt::format("pipeline \"{}\" has {} output for {}, but its committed offset is {}", committed.group,
-                             is_consumed ? "no" : "an", name_of(source), committed.offset);
-        });
+    exactly_once_.at(at).expect(is_consumed ? may_have_output : !has_output, "output_mismatch", subject_of(source, input), [&] {
+      return fmt::format("pipeline \"{}\" has {} output for {}, but its committed offset is {}", committed.group,
+                         is_consumed ? "no" : "an", name_of(source), committed.offset);
+    });
   }
 }
 

@@ -1,15 +1,8 @@
 // The checks of transactions, and the history of producers, transactions and read_committed reads that they compare.
-//
-// Kafka permits these anomalies, so they count as impact only:
-// - Any anomaly, once a fault may have lost records of a partition that transactions use.
-// - Under the old protocol, a request that got no response may arrive during a later transaction of the same epoch. A late
-//   EndTxn ends that transaction (KAFKA-17754), and a late TxnOffsetCommit replaces its offsets.
-// - Under the old protocol, a delayed WriteTxnMarkers request ends a later transaction of the same epoch in its partitions.
-// - Under the old protocol without partition verification, a late Produce joins another transaction or hangs.
-// - A pipeline repeats its input after its committed offsets have expired.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -21,6 +14,7 @@
 
 #include "harness/model/observations.h"
 #include "harness/model/offset_ranges.h"
+#include "harness/targets/clock_history.h"
 #include "harness/verdict/check.h"
 #include "harness/verdict/impact/transaction_counts.h"
 
@@ -60,8 +54,9 @@ using TransactionId = std::uint32_t;  // counts all transactions of the run
 struct InstanceStart {
   std::string transactional_id;
   PartitionId state_partition = 0;  // of __transaction_state
-  Duration safe_duration{};         // a shorter transaction cannot time out
-  bool may_expire = false;          // the coordinator may forget the transactional id
+  Duration timeout{};
+  Duration id_expiration = Duration::max();
+  std::string node{};
 };
 
 struct EpochGrant {
@@ -87,25 +82,44 @@ struct CommittedRead {
   std::span<const ObservedRecord> records;
   Instant at{};
   bool is_final = false;
+  Instant from_since{};  // the log had `from` at this time or later
+};
+
+struct TransactionWorkload {
+  std::string output;
+  std::string input{};  // empty unless it is a pipeline
+  std::string group{};
+  std::optional<PartitionId> offsets_partition{};
 };
 
 class TransactionChecks {
  public:
-  TransactionChecks(CheckList& list, const History& history) : history_{&history}, list_{list} {}
+  // Whether the server has not responded to a request of the kind in question that was sent before the given time.
+  using IsPending = std::function<bool(Instant)>;
 
-  // ---- waivers ----
-  void uses(PartitionId partition) { used_.insert(partition); }
+  TransactionChecks(CheckList& list, History& history, ClockSource clocks = exact_clocks);
+  TransactionChecks(const TransactionChecks&) = delete;
+  TransactionChecks& operator=(const TransactionChecks&) = delete;
+
+  // ---- the causes of waivers (transaction_waivers.cc) ----
+  void add_workload(TransactionWorkload workload) { workloads_.push_back(std::move(workload)); }
   void verification_is_off() { verifies_ = false; }
-  // The cleaner may remove a marker before a lagging replica has fetched it.
-  void markers_may_be_missed() { may_miss_markers_ = true; }
-  void offsets_expired(std::string_view group) { expired_groups_.emplace(group); }
+  // Without this, every request that got no response counts as arriving late.
+  void arrivals_are_reported() { sees_arrivals_ = true; }
+  // A coordinator has decided the outcome of a transaction.
+  void end_decided(std::string_view transactional_id, const IsPending& has_end_txn);
+  // A group coordinator has appended records.
+  void offsets_appended(const IsPending& has_offset_commit);
   // A delayed marker of an earlier transaction has ended the one that this producer had open at `opened`.
   void marker_arrived_late(std::int64_t producer_id, std::int32_t epoch, Instant opened);
-  // Whether a fault may have lost records or producer state that transactions depend on.
-  [[nodiscard]] bool may_have_lost_data() const;
-  // Whether transactions may hang, so that no progress is guaranteed.
-  [[nodiscard]] bool may_hang() const { return may_have_lost_data() || (!verifies_ && used_old_protocol_); }
-  [[nodiscard]] std::int64_t exposed_to_late_requests() const;
+  // A replica of a compacted partition lags, and its leader's cleaner does not wait for it.
+  void replica_lags(PartitionId id, Duration delete_retention);
+  void offsets_expired(std::string_view group);
+  // Call after the heal, before `hanging` or `progress` is used.
+  void waive_blocked_transactions();
+  [[nodiscard]] bool may_hang() const { return hanging_.has_waivers(); }
+  // Empty if the client has not started a producer.
+  [[nodiscard]] std::string_view transactional_id_of(std::string_view node) const;
 
   // ---- producers (transaction_producers.cc) ----
   // Call before the first InitProducerId is sent.
@@ -118,7 +132,9 @@ class TransactionChecks {
   [[nodiscard]] TransactionId begin(InstanceId instance, bool version_2, Instant at);
   // Returns the number of the record. All records of `tag.client` must be reported, in the order of their sequences.
   [[nodiscard]] std::uint32_t sent(TransactionId transaction, const RecordTag& tag, const std::optional<PipelineOffset>& input);
-  void acknowledged(std::uint32_t record, std::int64_t offset, Instant at);
+  // Returns whether the record must stay in the log whatever becomes of its transaction. `judge_transactions` looks for the
+  // others.
+  bool acknowledged(std::uint32_t record, std::int64_t offset, Instant at, bool is_compacted = false);
   void offset_sent(TransactionId transaction, const PipelineOffset& offset, std::int32_t generation);
   // Call after all records are acknowledged, and before EndTxn is sent.
   void commit_requested(TransactionId transaction);
@@ -126,15 +142,19 @@ class TransactionChecks {
   void aborted(TransactionId transaction, Instant at);
 
   // ---- consumers ----
-  void read(const CommittedRead& read);
+  // Returns `from_since` for the next read.
+  Instant read(const CommittedRead& read);
   // The result of a RequireStable OffsetFetch by a member of `generation`.
   void offset_found(const PipelineOffset& found, std::int32_t generation, Instant asked, Instant at);
   // The final read has covered the partition from `log_start` to its end.
   void fully_read(PartitionId partition, std::int64_t log_start);
   // Call after the final read.
-  void judge_transactions(Instant at);
+  void judge_transactions();
   // Call after `judge_transactions`, with the last committed offset of each input partition.
   void judge_pipeline(const PipelineOffset& committed, Instant at);
+
+  // The final offset of the group cannot be fetched.
+  void skip_pipeline(std::string_view group) const { (void)exactly_once_.skips("unread", {.group = group}); }
 
   [[nodiscard]] const Check& hanging() const { return hanging_; }
   [[nodiscard]] const Check& progress() const { return progress_; }
@@ -147,17 +167,20 @@ class TransactionChecks {
     std::optional<EpochGrant> grant{};
     std::vector<InstanceId> predecessors{};  // were initialised before this one started, and are not fenced yet
     std::optional<TransactionId> transaction{};
-    bool fenced = false;         // a successor is initialised
-    bool may_be_fenced = false;  // for any reason
-    bool late_end = false;       // a request of this epoch may still arrive, under the old protocol
-    bool late_offsets = false;
+    bool fenced = false;             // a successor is initialised
+    bool may_be_fenced = false;      // for any reason
+    bool late_end = false;           // an EndTxn of this epoch may still arrive, under the old protocol
+    bool has_stray_offsets = false;  // its next commit may include those of a late TxnOffsetCommit
+    bool has_unique_epoch = true;
+    Instant confirmed_at{};  // the coordinator had its epoch at this time or later
   };
   struct Transaction {
     InstanceId instance = 0;
     Instant began{};
     bool version_2 = false;
-    bool late_end = false;
-    bool late_offsets = false;
+    const WaiverRecord* may_hang = nullptr;  // wherever it writes, for this cause
+    std::string group{};                     // of its input
+    bool has_unanswered_offsets = false;
     bool by_zombie = false;  // the commit was requested after a successor had been initialised
     Outcome outcome = Outcome::open;
     Instant committed_at = end_of_time;
@@ -177,6 +200,8 @@ class TransactionChecks {
     const std::pair<const PipelineOffset, Input>* input = nullptr;
     std::int64_t offset = -1;
     bool by_zombie = false;
+    bool is_acknowledged = false;
+    bool depends_on_outcome = false;  // see `acknowledged`
     bool visible = false;
     bool in_final_read = false;
   };
@@ -193,20 +218,42 @@ class TransactionChecks {
     std::int32_t generation = 0;
   };
 
-  [[nodiscard]] bool is_waived(const Transaction& transaction) const;
-  [[nodiscard]] bool is_waived(const PipelineOffset& at, const Input& input) const;
+  // The unanswered TxnOffsetCommit requests of an epoch.
+  struct LateOffsets {
+    TransactionId first = 0;
+    Instant last_failed{};
+  };
+
+  const WaiverRecord& waive(const WaiverRule& rule, TransactionId id, const WaiverCause& cause);
+  void waive_hanging(TransactionId id, const WaiverRecord& waiver);
+  void waive_for_loss(TransactionId id, PartitionId partition, const WaiverRecord& loss);
+  void waive_offsets(std::string_view group, const WaiverCause& cause);
+  void waive_late_end(TransactionId id);
+  void waive_if_unverified(TransactionId id);
+  void waive_new_transaction(TransactionId id);
+  void waive_new_write(TransactionId id, std::optional<PartitionId> partition);
+  void lost(PartitionId id, const WaiverRecord& loss);
+  // A permitted loss of the partition's tail that was not over at `time`, or null.
+  [[nodiscard]] const WaiverRecord* loss_since(PartitionId id, Instant time) const;
+  // A permitted loss after which the coordinator has not confirmed the producer's epoch, or null.
+  [[nodiscard]] const WaiverRecord* state_loss(const Instance& instance) const;
+  // The subject includes a transaction with one of the outputs, and prefers one that has a waiver.
+  [[nodiscard]] Subject subject_of(const PipelineOffset& source, const Input& input) const;
+  [[nodiscard]] bool is_unread(const Record& record) const;
+  void check_atomicity(TransactionId id, bool is_final);
+  void check_survival(const Record& record);
   [[nodiscard]] bool is_missing(const Record& record) const;
   [[nodiscard]] std::string name_of(TransactionId transaction) const;
   [[nodiscard]] std::string name_of(const Record& record) const;
   [[nodiscard]] std::string name_of(const PipelineOffset& input) const;
   [[nodiscard]] Subject subject_of(TransactionId transaction) const;
-  [[nodiscard]] Subject subject_of(const PipelineOffset& input) const;
+  [[nodiscard]] Subject subject_of(const PipelineOffset& input, std::optional<TransactionId> by = {}) const;
   void note_duration(Instance& instance, Instant at);
   void became_visible(Record& record, Instant at);
-  void judge_transaction(TransactionId id, Instant at);
 
   const History* history_;
   CheckList& list_;
+  ClockSource clocks_;
   Check atomic_{list_, transactions_atomic_check};
   Check reads_{list_, reads_committed_check};
   Check exactly_once_{list_, exactly_once_check};
@@ -223,12 +270,11 @@ class TransactionChecks {
   std::map<std::pair<std::int64_t, std::int32_t>, InstanceId> epoch_owners_;
   std::map<std::int64_t, std::string> producer_ids_;
   std::set<std::string> late_inits_;  // transactional ids whose InitProducerId may still arrive
-  std::set<PartitionId> used_;
-  std::set<std::string, std::less<>> expired_groups_;
+  std::map<InstanceId, LateOffsets> late_offsets_;
+  std::vector<TransactionWorkload> workloads_;
   TransactionCounts counts_;
   bool verifies_ = true;
-  bool may_miss_markers_ = false;
-  bool used_old_protocol_ = false;
+  bool sees_arrivals_ = false;
 };
 
 }  // namespace squall::scenarios

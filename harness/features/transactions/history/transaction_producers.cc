@@ -2,9 +2,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/assert.h"
 #include "harness/features/transactions/history/transaction_checks.h"
+#include "harness/features/transactions/history/transaction_waivers.h"
 
 namespace squall::scenarios {
 
@@ -12,8 +14,9 @@ namespace squall::scenarios {
 constexpr std::int32_t last_client_epoch = INT16_MAX - 1;
 
 InstanceId TransactionChecks::start_instance(InstanceStart start) {
-  uses(start.state_partition);
-  Instance instance{.start = std::move(start)};
+  Instance instance{.start = std::move(start), .confirmed_at = list_.now()};
+  if (const WaiverRecord* const loss = state_loss(instance))
+    list_.waivers().open(producer_epoch_lost_waiver, {.item = instance.start.transactional_id}, loss->cause);
   for (InstanceId id = 0; id < instances_.size(); ++id) {
     Instance& earlier = instances_[id];
     if (earlier.fenced || earlier.start.transactional_id != instance.start.transactional_id) continue;
@@ -28,17 +31,28 @@ InstanceId TransactionChecks::start_instance(InstanceStart start) {
   return static_cast<InstanceId>(instances_.size() - 1);
 }
 
+std::string_view TransactionChecks::transactional_id_of(std::string_view node) const {
+  for (const Instance& instance : std::views::reverse(instances_)) {
+    if (instance.start.node == node) return instance.start.transactional_id;
+  }
+  return {};
+}
+
 void TransactionChecks::granted(InstanceId instance, const EpochGrant& grant, Instant at) {
   Instance& owner = instances_[instance];
   const std::optional<EpochGrant> before = std::exchange(owner.grant, grant);
   for (const InstanceId id : std::exchange(owner.predecessors, {})) {
     if (!std::exchange(instances_[id].fenced, true)) ++counts_.producers_fenced;
   }
-  // After the transactional id has expired, a zombie's bump makes it the new owner.
-  if (owner.start.may_expire && before && !grant.by_end_txn && before->producer_id != grant.producer_id) owner.fenced = false;
+  // After the coordinator has expired or lost the transactional id, a zombie's bump makes it the new owner.
+  const bool has_new_id = before && !grant.by_end_txn && before->producer_id != grant.producer_id;
+  if ((has_new_id && clocks_().elapsed(owner.confirmed_at, at) >= owner.start.id_expiration) || state_loss(owner) != nullptr)
+    owner.fenced = false;
+  const auto later = epoch_owners_.lower_bound({grant.producer_id, grant.epoch});
+  owner.has_unique_epoch = later == epoch_owners_.end() || later->first.first != grant.producer_id;
+  if (owner.transaction) owner.confirmed_at = transactions_[*owner.transaction].began;
   owner.late_end = false;
-  owner.late_offsets = false;
-  if (may_have_lost_data()) return;
+  late_offsets_.erase(instance);
   const std::string& name = owner.start.transactional_id;
   const auto expect = [&](bool holds, std::string_view code, std::string_view problem) {
     epochs_.at(at).expect(holds, code, {.item = name}, [&] {
@@ -52,7 +66,7 @@ void TransactionChecks::granted(InstanceId instance, const EpochGrant& grant, In
   expect(producer_ids_.try_emplace(grant.producer_id, name).first->second == name, "shared_id",
          "but that id has another transactional id");
   // A zombie's repeated request may get the epoch of its successor's fencing abort, but never the successor's own.
-  expect(epoch_owners_.try_emplace({grant.producer_id, grant.epoch}, instance).second, "reused_epoch",
+  expect(epoch_owners_.insert_or_assign({grant.producer_id, grant.epoch}, instance).second, "reused_epoch",
          "which was given out before");
   if (!before) return;
   const bool same_id = before->producer_id == grant.producer_id;
@@ -74,23 +88,19 @@ void TransactionChecks::attempt_failed(InstanceId instance, TransactionRequest r
   sender.may_be_fenced = true;
   if (request == TransactionRequest::end) sender.late_end = true;
   if (request == TransactionRequest::offset_commit) {
-    sender.late_offsets = true;
-    transactions_[*sender.transaction].late_offsets = true;
+    late_offsets_.try_emplace(instance, LateOffsets{.first = *sender.transaction}).first->second.last_failed = list_.now();
+    transactions_[*sender.transaction].has_unanswered_offsets = true;
+    if (!sees_arrivals_) offsets_appended([](Instant) { return true; });
   }
-}
-
-void TransactionChecks::marker_arrived_late(std::int64_t producer_id, std::int32_t epoch, Instant opened) {
-  const auto owner = epoch_owners_.find({producer_id, epoch});
-  if (owner == epoch_owners_.end()) return;
-  const auto ended = std::find_if(transactions_.rbegin(), transactions_.rend(),
-                                  [&](const Transaction& one) { return one.instance == owner->second && one.began <= opened; });
-  if (ended != transactions_.rend() && !ended->version_2) ended->late_end = true;
 }
 
 void TransactionChecks::note_duration(Instance& instance, Instant at) {
-  if (instance.transaction && at - transactions_[*instance.transaction].began >= instance.start.safe_duration) {
-    instance.may_be_fenced = true;
-  }
+  if (instance.may_be_fenced) return;
+  const ClockHistory& clocks = clocks_();
+  const auto may_exceed = [&](Instant from, Duration limit) { return clocks.elapsed(from, at) >= limit - limit / 10; };
+  instance.may_be_fenced =
+      may_exceed(instance.confirmed_at, instance.start.id_expiration) ||
+      (instance.transaction && may_exceed(transactions_[*instance.transaction].began, instance.start.timeout));
 }
 
 void TransactionChecks::failed_fatally(InstanceId instance, std::string_view error, Instant at) {
@@ -98,9 +108,9 @@ void TransactionChecks::failed_fatally(InstanceId instance, std::string_view err
   note_duration(failed, at);
   // A deposed coordinator rejects an epoch that it does not know.
   const bool coordinator_moved = history_->partition(failed.start.state_partition).superseded_at(0) != end_of_time;
-  const bool has_cause = failed.may_be_fenced || failed.start.may_expire || coordinator_moved ||
-                         late_inits_.contains(failed.start.transactional_id) || may_hang();
-  epochs_.at(at).expect(has_cause, "fenced_without_cause", {.item = failed.start.transactional_id}, [&] {
+  const bool has_cause = failed.may_be_fenced || coordinator_moved || late_inits_.contains(failed.start.transactional_id);
+  const Subject subject = failed.transaction ? subject_of(*failed.transaction) : Subject{.item = failed.start.transactional_id};
+  epochs_.at(at).expect(has_cause, "fenced_without_cause", subject, [&] {
     return fmt::format("producer \"{}\" failed fatally without a successor, a timeout or a failover: {}",
                        failed.start.transactional_id, error);
   });
@@ -108,14 +118,11 @@ void TransactionChecks::failed_fatally(InstanceId instance, std::string_view err
 
 TransactionId TransactionChecks::begin(InstanceId instance, bool version_2, Instant at) {
   Instance& owner = instances_[instance];
-  used_old_protocol_ = used_old_protocol_ || !version_2;
-  transactions_.push_back({.instance = instance,
-                           .began = at,
-                           .version_2 = version_2,
-                           .late_end = owner.late_end,
-                           .late_offsets = owner.late_offsets});
-  owner.transaction = static_cast<TransactionId>(transactions_.size() - 1);
-  return *owner.transaction;
+  const auto id = static_cast<TransactionId>(transactions_.size());
+  transactions_.push_back({.instance = instance, .began = at, .version_2 = version_2});
+  owner.transaction = id;
+  waive_new_transaction(id);
+  return id;
 }
 
 std::uint32_t TransactionChecks::sent(TransactionId transaction, const RecordTag& tag,
@@ -131,21 +138,30 @@ std::uint32_t TransactionChecks::sent(TransactionId transaction, const RecordTag
     auto& entry = *inputs_.try_emplace(*input).first;
     entry.second.outputs.push_back(number);
     records_.back().input = &entry;
+    owner.group = input->group;
   }
+  waive_new_write(transaction, tag.partition);
   return number;
 }
 
-void TransactionChecks::acknowledged(std::uint32_t record, std::int64_t offset, Instant at) {
+bool TransactionChecks::acknowledged(std::uint32_t record, std::int64_t offset, Instant at, bool is_compacted) {
   Record& acked = records_[record];
   if (offset >= 0) acked.offset = offset;
-  zombies_.at(at).expect(!acked.by_zombie || may_hang(), "zombie_write", subject_of(acked.transaction), [&] {
+  zombies_.at(at).expect(!acked.by_zombie, "zombie_write", subject_of(acked.transaction), [&] {
     return fmt::format("{} was acknowledged, although it was sent after a successor had fenced its producer", name_of(acked));
   });
+  // A coordinator that lost its state gives out an epoch again, and a leader then takes a new batch for a duplicate.
+  const Instance& sender = instances_[transactions_[acked.transaction].instance];
+  acked.is_acknowledged = true;
+  acked.depends_on_outcome = is_compacted || state_loss(sender) != nullptr;
+  return !acked.depends_on_outcome;
 }
 
 void TransactionChecks::offset_sent(TransactionId transaction, const PipelineOffset& offset, std::int32_t generation) {
   commits_[{offset.group, offset.partition}].push_back(
       {.transaction = transaction, .offset = offset.offset, .generation = generation});
+  transactions_[transaction].group = offset.group;
+  waive_new_write(transaction, std::nullopt);
 }
 
 void TransactionChecks::commit_requested(TransactionId transaction) {
@@ -163,11 +179,19 @@ void TransactionChecks::committed(TransactionId transaction, Instant at) {
   SQUALL_ASSERT(ended.outcome == Outcome::commit_requested, "a commit is requested before it is acknowledged");
   ended.outcome = Outcome::committed;
   ended.committed_at = at;
-  note_duration(instances_[ended.instance], at);
-  zombies_.at(at).expect(!ended.by_zombie || may_have_lost_data(), "zombie_commit", subject_of(transaction), [&] {
+  Instance& owner = instances_[ended.instance];
+  note_duration(owner, at);
+  if (state_loss(owner) != nullptr) {
+    owner.fenced = false;
+  } else {
+    list_.waivers().close(producer_epoch_lost_waiver, {.item = owner.start.transactional_id}, at);
+  }
+  owner.confirmed_at = ended.began;
+  owner.has_stray_offsets = !sees_arrivals_ && late_offsets_.contains(ended.instance);
+  zombies_.at(at).expect(!ended.by_zombie, "zombie_commit", subject_of(transaction), [&] {
     return fmt::format("{} was committed after a successor had fenced its producer", name_of(transaction));
   });
-  reads_.at(at).expect(!ended.overtaken || is_waived(ended), "read_past_open", subject_of(transaction), [&] {
+  reads_.at(at).expect(!ended.overtaken, "read_past_open", subject_of(transaction), [&] {
     return fmt::format("a read_committed consumer read past {} while that transaction was open",
                        name_of(records_[ended.overtaken.value_or(0)]));
   });
@@ -176,6 +200,7 @@ void TransactionChecks::committed(TransactionId transaction, Instant at) {
 void TransactionChecks::aborted(TransactionId transaction, Instant at) {
   Transaction& ended = transactions_[transaction];
   ended.outcome = Outcome::aborted;
+  waive_if_unverified(transaction);
   note_duration(instances_[ended.instance], at);
 }
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <limits>
 
+#include "harness/features/transactions/history/transaction_waivers.h"
 #include "protocol/compression.h"
 #include "protocol/framing.h"
 #include "protocol/internal_topics.h"
@@ -57,44 +58,46 @@ bool may_follow_stored(const protocol::TransactionLogValue& before, const protoc
   return false;
 }
 
+Subject state_log_subject(std::int32_t index) { return {.topic = protocol::transaction_state_topic_name, .partition = index}; }
+
 }  // namespace
 
 // ---- __transaction_state ----
 
-void TransactionMonitor::read_state(const StateLeader& leader) {
-  StateLog& log = logs_[leader.partition];
-  // A deposed leader may lack later records, but what it commits must agree with them.
-  const bool agrees = log.committed.has(leader.log.prefix(std::min(leader.high_watermark, log.committed.end)));
-  if (!agrees || (leader.epoch >= log.committed_in && !leader.log.has(log.committed.whole()))) has_lost_state_ = true;
-  while (!has_lost_state_ && log.committed.end < leader.high_watermark) {
-    read_batch(leader.batch_at(log.committed.end), log);
-    log.committed_in = std::max(log.committed_in, leader.epoch);
-  }
+void TransactionMonitor::waive(const Partition& partition, std::string_view event) {
+  check_.list().waivers().open(transaction_log_unobserved_waiver, {.topic = partition.first, .partition = partition.second},
+                               {check_.list().now(), fmt::format("{}/{} {}", partition.first, partition.second, event)});
 }
 
-void TransactionMonitor::read_batch(ByteView bytes, StateLog& log) {
-  protocol::RecordBatchView batch;
-  if (!protocol::BatchCursor{bytes}.next(batch) || batch.base_offset() != log.committed.end) {
-    has_lost_state_ = true;
-    return;
-  }
-  log.committed.append({.base = batch.base_offset(), .end = batch.next_offset(), .epoch = batch.partition_leader_epoch()});
-  protocol::Compressor compressor;
-  ByteBuffer scratch;
-  auto records = protocol::RecordReader::open(batch, compressor, scratch, stored_batch_bytes_max);
-  for (protocol::RecordView record; records && records->next(record);) {
+bool TransactionMonitor::skips(std::int64_t producer_id) const {
+  const auto known = producer_logs_.find(producer_id);
+  if (known != producer_logs_.end()) return check_.skips("", state_log_subject(known->second));
+  return std::ranges::any_of(logs_, [this](const auto& log) { return check_.skips("", state_log_subject(log.first)); });
+}
+
+void TransactionMonitor::read_state(const LeaderLog& leader) {
+  const Subject subject = state_log_subject(leader.partition);
+  const auto read = [&](const protocol::RecordView& record) {
     const auto key = protocol::decode_transaction_key(record.key.value_or(ByteView{}));
     const auto value = protocol::decode_transaction_value(0, record.value.value_or(ByteView{}));
-    if (!check_.expect(key && (value || !record.value), "format", {.topic = protocol::transaction_state_topic_name},
-                       "offset {} of __transaction_state is not in Kafka's format", record.offset)) {
-      continue;
-    }
+    if (!check_.expect(key && (value || !record.value), "format", subject,
+                       "offset {} of __transaction_state is not in Kafka's format", record.offset))
+      return;
     state_committed(std::get<protocol::TransactionLogKey>(*key).transactional_id,
-                    value ? &std::get<protocol::TransactionLogValue>(*value) : nullptr);
-  }
+                    value ? &std::get<protocol::TransactionLogValue>(*value) : nullptr, leader.partition);
+  };
+  CommittedRecords& log = logs_[leader.partition];
+  log.follow(leader, read, [&] {
+    waive({std::string{subject.topic}, leader.partition}, "lost committed records");
+    std::erase_if(transactions_, [&](const auto& one) { return one.second.log == leader.partition; });
+  });
+  if (!log.is_lost()) check_.list().waivers().close(transaction_log_unobserved_waiver, subject, check_.list().now());
 }
 
-void TransactionMonitor::state_committed(const std::string& id, const protocol::TransactionLogValue* value) {
+void TransactionMonitor::state_committed(const std::string& id, const protocol::TransactionLogValue* value, std::int32_t log) {
+  // Compaction has removed some transitions from a log that is replayed.
+  const bool is_replay = check_.skips("", state_log_subject(log));
+  if (is_replay) transactions_.erase(id);
   const auto before = transactions_.find(id);
   if (value == nullptr) {
     if (before == transactions_.end()) return;
@@ -103,22 +106,23 @@ void TransactionMonitor::state_committed(const std::string& id, const protocol::
     transactions_.erase(before);
     return;
   }
-  Transaction after{.value = *value, .partitions = {}};
+  Transaction after{.value = *value, .partitions = {}, .log = log, .stored = check_.list().now()};
+  producer_logs_[value->producer_id] = log;
   if (value->transaction_partitions) {
     for (const auto& topic : *value->transaction_partitions) {
       for (const std::int32_t index : topic.partition_ids) after.partitions.emplace(topic.topic, index);
     }
   }
-  if (before == transactions_.end()) {
+  if (before != transactions_.end()) {
+    check_transition(id, before->second, after);
+  } else if (!is_replay) {
     check_.expect(stored_state(*value) == StoredState::empty, "first_state", {.item = id},
                   "the transactional id '{}' begins in {}", id, stored_state_name(*value));
-  } else {
-    check_transition(id, before->second, after);
   }
   if (stored_state(*value) == StoredState::ongoing) {
     added_[{value->producer_id, value->producer_epoch}].insert(after.partitions.begin(), after.partitions.end());
   }
-  if (is_stored_decision(*value)) decided_[marker_of_decision(*value)] = after.partitions;
+  if (is_stored_decision(*value)) decided_[marker_of_decision(*value)] = is_replay ? std::set<Partition>{} : after.partitions;
   transactions_[id] = std::move(after);
 }
 
@@ -135,7 +139,7 @@ void TransactionMonitor::check_transition(const std::string& id, const Transacti
     check_.expect(after.value.transaction_start_timestamp_ms == before.value.transaction_start_timestamp_ms, "start_time",
                   {.item = id}, "the transaction of '{}' changes its start time, on which its timeout depends", id);
   }
-  if (is_stored_decision(before.value)) check_markers(id, marker_of_decision(before.value));
+  if (is_stored_decision(before.value)) check_markers(id, before);
 }
 
 void TransactionMonitor::check_epoch(const std::string& id, const protocol::TransactionLogValue& before,
@@ -159,11 +163,11 @@ void TransactionMonitor::check_epoch(const std::string& id, const protocol::Tran
                 stored_state_name(after));
 }
 
-void TransactionMonitor::check_markers(const std::string& id, const Marker& marker) {
-  for (const auto& [topic, index] : std::exchange(decided_[marker], {})) {
-    check_.expect(deleted_topics_.contains(topic) || unobserved_.contains({topic, index}), "marker_missing",
-                  {.topic = topic, .partition = index, .item = id},
-                  "the transaction of '{}' completes without a committed marker in {}/{}", id, topic, index);
+void TransactionMonitor::check_markers(const std::string& id, const Transaction& decision) {
+  for (const auto& [topic, index] : std::exchange(decided_[marker_of_decision(decision.value)], {})) {
+    check_.during(decision.stored)
+        .expect(deleted_topics_.contains(topic), "marker_missing", {.topic = topic, .partition = index, .item = id},
+                "the transaction of '{}' completes without a committed marker in {}/{}", id, topic, index);
   }
 }
 
@@ -189,8 +193,8 @@ std::optional<TransactionMonitor::UndecidedEnd> TransactionMonitor::batch_append
 
 // The transaction need not be open any more: a deposed leader may append after its end.
 void TransactionMonitor::records_appended(NodeId leader, const Partition& partition, const Producer& producer, Instant now) {
-  if (has_lost_state_) return;
   opened_.try_emplace({producer, partition}, now);
+  if (skips(producer.first)) return;
   const auto added = added_.find(producer);
   check_.expect(added != added_.end() && added->second.contains(partition), "partition_not_added",
                 {.topic = partition.first, .partition = partition.second, .server = leader},
@@ -201,21 +205,26 @@ void TransactionMonitor::records_appended(NodeId leader, const Partition& partit
 
 std::optional<TransactionMonitor::UndecidedEnd> TransactionMonitor::marker_appended(NodeId leader, const Partition& partition,
                                                                                     const Marker& marker, Offset end) {
-  if (has_lost_state_) return std::nullopt;
   const auto decision = decided_.find(marker);
-  check_.expect(decision != decided_.end(), "undecided_marker",
-                {.topic = partition.first, .partition = partition.second, .server = leader},
-                "broker {} writes {} marker for producer {} with epoch {} to {}/{}, but no such decision is committed", leader,
-                std::string_view{marker.commit ? "a commit" : "an abort"}, marker.producer_id, marker.epoch, partition.first,
-                partition.second);
+  const bool is_unknown = skips(marker.producer_id);
+  if (!is_unknown) {
+    check_.expect(decision != decided_.end(), "undecided_marker",
+                  {.topic = partition.first, .partition = partition.second, .server = leader},
+                  "broker {} writes {} marker for producer {} with epoch {} to {}/{}, but no such decision is committed",
+                  leader, std::string_view{marker.commit ? "a commit" : "an abort"}, marker.producer_id, marker.epoch,
+                  partition.first, partition.second);
+  }
   uncommitted_.push_back({leader, partition, marker, end});
   const Producer producer{marker.producer_id, marker.epoch};
   const auto open = opened_.extract({producer, partition});
-  if (open.empty() || decision == decided_.end() || decision->second.contains(partition)) return std::nullopt;
+  if (open.empty() || (!is_unknown && (decision == decided_.end() || decision->second.contains(partition))))
+    return std::nullopt;
   return UndecidedEnd{.producer = producer, .opened = open.mapped()};
 }
 
 void TransactionMonitor::partition_committed(NodeId leader, std::string_view topic, std::int32_t index, Offset end) {
+  if (check_.has_waivers() && topic != protocol::transaction_state_topic_name)
+    check_.list().waivers().close(transaction_log_unobserved_waiver, {.topic = topic, .partition = index}, check_.list().now());
   std::erase_if(uncommitted_, [&](const UncommittedMarker& one) {
     if (one.leader != leader || one.partition.second != index || one.end > end || one.partition.first != topic) return false;
     if (const auto lacking = decided_.find(one.marker); lacking != decided_.end()) lacking->second.erase(one.partition);
@@ -223,14 +232,18 @@ void TransactionMonitor::partition_committed(NodeId leader, std::string_view top
   });
 }
 
-void TransactionMonitor::leader_unobserved(const Partition& partition) {
-  unobserved_.insert(partition);
-  if (partition.first == protocol::transaction_state_topic_name) has_lost_state_ = true;
+void TransactionMonitor::leader_unobserved(const Partition& partition, LeaderEpoch epoch) {
+  if (partition.first == protocol::transaction_state_topic_name) logs_[partition.second].lose_track(epoch);
+  if (!logs_.empty()) waive(partition, "has a damaged leader");
 }
 
 void TransactionMonitor::topic_deleted(std::string_view topic) {
   deleted_topics_.emplace(topic);
-  if (topic == protocol::transaction_state_topic_name) has_lost_state_ = true;
+  if (topic != protocol::transaction_state_topic_name) return;
+  for (auto& [index, log] : logs_) {
+    log.lose_track(no_epoch);
+    waive({std::string{topic}, index}, "was deleted");
+  }
 }
 
 }  // namespace squall::scenarios

@@ -1,12 +1,8 @@
 // The invariants of two-phase commit (KIP-98, KIP-890). The monitor sees only the committed records of `__transaction_state`
 // and the transactional batches in the partitions' logs, and shares no code with the coordinator.
-//
-// Kafka permits the loss of committed records in some cases (see PartitionMonitor). If `__transaction_state` loses any, the
-// monitor checks nothing more.
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -16,7 +12,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "harness/model/logs/log_shape.h"
+#include "harness/model/logs/committed_records.h"
 #include "harness/verdict/check.h"
 #include "protocol/messages/transaction_records.h"
 
@@ -42,21 +38,13 @@ class TransactionMonitor {
     Producer producer;
     Instant opened{};  // when the transaction first wrote to the partition
   };
-  // A leader of `__transaction_state`.
-  struct StateLeader {
-    std::int32_t partition = 0;
-    LeaderEpoch epoch;
-    Offset high_watermark;
-    const LogShape& log;
-    std::function<ByteBuffer(Offset)> batch_at;
-  };
 
   explicit TransactionMonitor(CheckList& checks) : check_{checks, transaction_decisions_valid_check} {}
 
   // Reads the records that are newly committed.
-  void read_state(const StateLeader& leader);
+  void read_state(const LeaderLog& leader);
   // A null `value` is a tombstone.
-  void state_committed(const std::string& id, const protocol::TransactionLogValue* value);
+  void state_committed(const std::string& id, const protocol::TransactionLogValue* value, std::int32_t log = 0);
   // A leader has appended a transactional batch or a marker.
   std::optional<UndecidedEnd> batch_appended(NodeId leader, const Partition& partition, ByteView bytes, Instant now);
   void records_appended(NodeId leader, const Partition& partition, const Producer& producer, Instant now = {});
@@ -65,16 +53,14 @@ class TransactionMonitor {
   void partition_committed(NodeId leader, std::string_view topic, std::int32_t index, Offset end);
   void topic_deleted(std::string_view topic);
   // The partition's leader is damaged, so its appends are not seen.
-  void leader_unobserved(const Partition& partition);
+  void leader_unobserved(const Partition& partition, LeaderEpoch epoch);
 
  private:
-  struct StateLog {
-    LogShape committed;
-    LeaderEpoch committed_in = no_epoch;
-  };
   struct Transaction {
     protocol::TransactionLogValue value;
     std::set<Partition> partitions;
+    std::int32_t log = 0;
+    Instant stored{};
   };
   struct UncommittedMarker {
     NodeId leader;
@@ -83,22 +69,23 @@ class TransactionMonitor {
     Offset end;
   };
 
-  void read_batch(ByteView bytes, StateLog& log);
+  void waive(const Partition& partition, std::string_view event);
+  // Whether the monitor may have missed the state of this producer. Counts a waived comparison if so.
+  [[nodiscard]] bool skips(std::int64_t producer_id) const;
   void check_transition(const std::string& id, const Transaction& before, const Transaction& after);
   void check_epoch(const std::string& id, const protocol::TransactionLogValue& before,
                    const protocol::TransactionLogValue& after);
-  void check_markers(const std::string& id, const Marker& marker);
+  void check_markers(const std::string& id, const Transaction& decision);
 
   Check check_;
-  bool has_lost_state_ = false;
-  std::map<std::int32_t, StateLog> logs_;
+  std::map<std::int32_t, CommittedRecords> logs_;
+  std::map<std::int64_t, std::int32_t> producer_logs_;
   std::map<std::string, Transaction> transactions_;
   std::map<Producer, std::set<Partition>> added_;             // to any transaction so far
   std::map<Marker, std::set<Partition>> decided_;             // the partitions that still lack the marker
   std::map<std::pair<Producer, Partition>, Instant> opened_;  // the first batch after the last marker
   std::vector<UncommittedMarker> uncommitted_;
   std::set<std::string, std::less<>> deleted_topics_;
-  std::set<Partition> unobserved_;
 };
 
 }  // namespace squall::scenarios

@@ -114,7 +114,7 @@ bool ServerObserver::is_observed_after_corruption(const broker::Partition& parti
   monitor.unobserved(id_, partition.log().log_start_offset());
   if (partition.core().leader() != nullptr) {
     monitor.unobserved_leader(leader_view_of(id_, partition), partition.high_watermark());
-    cluster_.transactions.leader_unobserved({name.topic, name.partition.value()});
+    cluster_.transactions.leader_unobserved({name.topic, name.partition.value()}, partition.leader_epoch());
   }
   if (cluster_.tiers != nullptr) {
     const log::Log& log = partition.log();
@@ -224,15 +224,16 @@ void ServerObserver::renaming(const std::string& from, const std::string& to) {
       .expect(replica.monitor.is_compacted() || !times, "policy_is_delete", subject(replica.partition),
               "{} compacts {}, whose cleanup.policy is delete", machine_.name(), path);
   replica.monitor.set_compacted();
-  const bool is_timed = times && !cluster_.scope.steps_clocks;
-  const std::int64_t now_ms = to_ms(machine_.clock().wall(machine_.simulation().now()));
+  const bool is_timed = times && !check(compaction_valid_check).skips("times", subject(replica.partition));
+  const WallClockBounds wall = cluster_.scope.wall_clock(machine_.index());
   cleaner_.swap_begins(replica.files.disk(), path,
                        {.log_start = log.log_start_offset(),
                         .log_end = log.log_end_offset(),
                         .high_watermark = log.high_watermark(),
-                        .now_ms = is_timed ? std::optional{now_ms} : std::nullopt,
-                        .min_lag_ms = times ? times->min_lag_ms : 0,
-                        .delete_retention_ms = times ? times->delete_retention_ms : 0,
+                        .now_ms = wall.highest_ms,
+                        .clock_lead_ms = wall.lead_ms,
+                        .min_lag_ms = is_timed ? times->min_lag_ms : 0,
+                        .delete_retention_ms = is_timed ? std::optional{times->delete_retention_ms} : std::nullopt,
                         .producers_may_expire = producers_may_expire()});
 }
 
@@ -435,16 +436,11 @@ void ServerObserver::appended(Replica& replica, Offset end) {
 void ServerObserver::note_committed(Replica& replica, Offset end) {
   const log::TopicPartition& name = replica.partition.name();
   cluster_.transactions.partition_committed(id_, name.topic, name.partition.value(), end);
-  if (cluster_.tiers != nullptr && name.topic == broker::remote_metadata_topic) {
-    cluster_.tiers->read_metadata(name.partition.value(), replica.partition.leader_epoch(), end, replica.monitor.log(id_),
-                                  replica.files);
-  }
-  if (name.topic != protocol::transaction_state_topic_name) return;
-  cluster_.transactions.read_state({.partition = name.partition.value(),
-                                    .epoch = replica.partition.leader_epoch(),
-                                    .high_watermark = end,
-                                    .log = replica.monitor.log(id_),
-                                    .batch_at = [&](Offset offset) { return replica.files.batch_at(offset); }});
+  const auto leader = [&] {
+    return LeaderLog{name.partition.value(), replica.partition.leader_epoch(), end, replica.monitor.log(id_), replica.files};
+  };
+  if (cluster_.tiers != nullptr && name.topic == broker::remote_metadata_topic) cluster_.tiers->read_metadata(leader());
+  if (name.topic == protocol::transaction_state_topic_name) cluster_.transactions.read_state(leader());
 }
 
 // A broker publishes an image after its replicas have applied it.

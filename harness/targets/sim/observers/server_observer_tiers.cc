@@ -80,12 +80,11 @@ void ServerObserver::local_start_moved(Replica& replica, Offset start) {
 }
 
 LogStartMove ServerObserver::start_move(const Replica& replica, Offset from, Offset to) const {
-  const std::int64_t now_ms = to_ms(machine_.clock().wall(machine_.simulation().now()));
   return {.node = machine_.name(),
           .from = from,
           .to = to,
           .high_watermark = replica.partition.log().high_watermark(),
-          .now_ms = cluster_.scope.steps_clocks ? std::nullopt : std::optional{now_ms},
+          .now_ms = cluster_.scope.wall_clock(machine_.index()).highest_ms,
           .server = id_};
 }
 

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 #include <sys/signalfd.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -56,7 +55,9 @@ Json broker_port_json(const BrokerPort& broker) {
 std::expected<void, std::string> LiveOutside::open(const Plan& plan) {
   static_cast<void>(std::signal(SIGCHLD, SIG_DFL));  // if it is ignored, the command's status is lost
   if (!options_.command.empty()) {
-    if (auto prepared = command_.prepare(); !prepared) return prepared;
+    auto guard = ChildProcess::start_guard();
+    if (!guard) return std::unexpected(guard.error());
+    guard_.emplace(std::move(*guard));
   }
   sigset_t handled;
   sigemptyset(&handled);
@@ -103,8 +104,14 @@ std::expected<void, std::string> LiveOutside::announce(Cluster& run) {
     return std::unexpected(options_.ready_file + " cannot be written");
   }
   print_serve_line("ready", line);
-  if (options_.command.empty()) return {};
-  return command_.start(options_.command, variables_, options_.command_output_to_stderr);
+  if (!guard_) return {};
+  auto command = ChildProcess::start({.command = options_.command,
+                                      .output_descriptor = options_.command_output_to_stderr ? STDERR_FILENO : -1,
+                                      .variables = variables_,
+                                      .guard = guard_->pid()});
+  if (!command) return std::unexpected(command.error());
+  command_.emplace(std::move(*command));
+  return {};
 }
 
 void LiveOutside::start_serving(ServedCluster& cluster) {
@@ -134,7 +141,8 @@ void LiveOutside::stop_serving() {
 }
 
 void LiveOutside::release() {
-  command_.kill_group();
+  command_.reset();
+  guard_.reset();
   ports_.close();
   control_.close();
   for (ControlQueue::Call& call : std::exchange(commands_, {})) call.reply.set_value(std::nullopt);
@@ -185,14 +193,14 @@ void LiveOutside::handle_signals() {
                  signal);
     }
   }
-  const std::optional<int> status = command_.reap();
+  const std::optional<ExitStatus> status = command_ ? command_->exit_status() : std::nullopt;
   if (!status) return;
+  command_.reset();
   stop_at_ = Clock::now() + command_drain;
-  if (WIFEXITED(*status)) exit_code_ = WEXITSTATUS(*status);
+  if (status->signal == 0) exit_code_ = status->code;
   if (!failure_.empty() || exit_code_ == 0) return;
-  failure_ = exit_code_
-                 ? fmt::format("the command exited with code {}", *exit_code_)
-                 : fmt::format("the command was killed by signal {} ({})", WTERMSIG(*status), strsignal(WTERMSIG(*status)));
+  failure_ = exit_code_ ? fmt::format("the command exited with code {}", *exit_code_)
+                        : fmt::format("the command was killed by signal {} ({})", status->signal, strsignal(status->signal));
 }
 
 void LiveOutside::handle_control_calls() {
@@ -210,9 +218,9 @@ void LiveOutside::handle_control_calls() {
 void LiveOutside::begin_stop(std::string failure, int signal) {
   if (stop_at_) return;
   stop_at_ = Clock::now();
-  if (!command_.running()) return;
+  if (!command_) return;
   failure_ = std::move(failure);
-  command_.signal_group(signal);
+  command_->send(signal);
   *stop_at_ += command_stop_grace;
 }
 

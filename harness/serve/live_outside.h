@@ -11,11 +11,11 @@
 #include <vector>
 
 #include "harness/scenario/plan/plan.h"
-#include "harness/serve/child_command.h"
 #include "harness/serve/control_queue.h"
 #include "harness/serve/pacer.h"
 #include "harness/serve/ports.h"
 #include "harness/serve/session.h"
+#include "harness/targets/process/child_process.h"
 
 namespace squall::scenarios {
 
@@ -77,7 +77,8 @@ class LiveOutside final : public Outside {
   std::size_t open_extensions_ = 0;
   std::vector<ServeVariable> variables_;
   runtime::UniqueFd signals_;
-  ChildCommand command_;
+  std::optional<ChildProcess> guard_;
+  std::optional<ChildProcess> command_;  // while it runs
   ControlQueue control_;
   BrokerPorts ports_;
   ServedCluster* cluster_ = nullptr;

@@ -23,7 +23,6 @@
 #include <utility>
 
 #include "base/text.h"
-#include "runtime/linux/unique_fd.h"
 
 namespace squall::scenarios {
 namespace {
@@ -33,22 +32,22 @@ constexpr std::streamoff log_tail_bytes = 16'384;
 // Prepared before the fork, because the child may not allocate.
 struct ExecArguments {
   const char* program = nullptr;
-  const char* directory = nullptr;
   std::vector<char*> command;
   std::vector<char*> environment;
   int input = -1;
   int output = -1;
-  int network_namespace = -1;
   pid_t parent = 0;
 };
 
 // Returns only on failure, with errno set.
-void exec_in_child(const ExecArguments& arguments) {
-  if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != arguments.parent || setpgid(0, 0) != 0) return;
-  if (arguments.network_namespace >= 0 && setns(arguments.network_namespace, CLONE_NEWNET) != 0) return;
-  if (dup2(arguments.input, STDIN_FILENO) < 0 || dup2(arguments.output, STDOUT_FILENO) < 0) return;
-  if (dup2(arguments.output, STDERR_FILENO) < 0 || chdir(arguments.directory) != 0) return;
-  for (const int number : {SIGINT, SIGTERM, SIGHUP, SIGPIPE}) (void)std::signal(number, SIG_DFL);
+void exec_in_child(const ChildOptions& options, const ExecArguments& arguments) {
+  if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != arguments.parent || setpgid(0, options.guard) != 0) return;
+  if (options.network_namespace >= 0 && setns(options.network_namespace, CLONE_NEWNET) != 0) return;
+  // A background process group would be stopped by reading the terminal.
+  if ((options.guard == 0 || isatty(STDIN_FILENO) == 1) && dup2(arguments.input, STDIN_FILENO) < 0) return;
+  if (arguments.output >= 0 && (dup2(arguments.output, STDOUT_FILENO) < 0 || dup2(arguments.output, STDERR_FILENO) < 0)) return;
+  if (!options.directory.empty() && chdir(options.directory.c_str()) != 0) return;
+  for (const int number : {SIGINT, SIGTERM, SIGPIPE}) (void)std::signal(number, SIG_DFL);
   // A sweep limits the CPU time of its workers.
   if (rlimit cpu{}; getrlimit(RLIMIT_CPU, &cpu) == 0) {
     cpu.rlim_cur = cpu.rlim_max;
@@ -57,17 +56,48 @@ void exec_in_child(const ExecArguments& arguments) {
   sigset_t none;
   sigemptyset(&none);
   pthread_sigmask(SIG_SETMASK, &none, nullptr);
-  (void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
+  if (options.guard == 0) {
+    (void)std::signal(SIGHUP, SIG_DFL);
+    (void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
+  }
   execve(arguments.program, arguments.command.data(), arguments.environment.data());
 }
 
-std::vector<char*> environment_for_servers() {
-  std::vector<char*> entries;
-  for (char* const* entry = environ; *entry != nullptr; ++entry) {
-    if (!std::string_view{*entry}.starts_with("SQUALL_")) entries.push_back(*entry);
+[[noreturn]] void guard_command_group(int lifeline, int write_end) {
+  sigset_t all;
+  sigfillset(&all);
+  sigprocmask(SIG_SETMASK, &all, nullptr);
+  if (setpgid(0, 0) != 0) _exit(1);
+  close(write_end);
+  for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    if (stream != lifeline) close(stream);
   }
-  entries.push_back(nullptr);
+  char byte = 0;
+  while (read(lifeline, &byte, 1) < 0 && errno == EINTR) {
+  }
+  kill(0, SIGKILL);
+  _exit(1);
+}
+
+std::vector<std::string> child_environment(const ChildOptions& options) {
+  std::vector<std::string> entries;
+  for (const char* const* entry = environ; *entry != nullptr; ++entry) {
+    if (options.guard != 0 || !std::string_view{*entry}.starts_with("SQUALL_")) entries.emplace_back(*entry);
+  }
+  for (const auto& [name, value] : options.variables) {
+    const std::string prefix = name + "=";
+    std::erase_if(entries, [&](const std::string& entry) { return entry.starts_with(prefix); });
+    entries.push_back(prefix + value);
+  }
   return entries;
+}
+
+std::vector<char*> null_terminated_pointers(std::vector<std::string>& strings) {
+  std::vector<char*> pointers;
+  pointers.reserve(strings.size() + 1);
+  for (std::string& text : strings) pointers.push_back(text.data());
+  pointers.push_back(nullptr);
+  return pointers;
 }
 
 }  // namespace
@@ -79,45 +109,57 @@ std::string ExitStatus::to_string() const {
 }
 
 std::expected<ChildProcess, std::string> ChildProcess::start(const ChildOptions& options) {
+  const std::string& name = options.command.front();
   const auto failure = [&](int error) {
-    return std::unexpected(fmt::format("cannot run {}: {}", options.command.front(), std::generic_category().message(error)));
+    return std::unexpected(fmt::format("cannot run {}: {}", shell_quoted(name), std::generic_category().message(error)));
   };
-  const std::optional<std::string> program = find_executable(options.command.front());
-  if (!program) return failure(ENOENT);
+  const std::optional<std::string> program = find_executable(name);
+  if (!program) return failure(name.contains('/') && access(name.c_str(), F_OK) == 0 ? EACCES : ENOENT);
   const runtime::UniqueFd input{open("/dev/null", O_RDONLY | O_CLOEXEC)};
-  const runtime::UniqueFd output{open(options.output.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644)};
+  const runtime::UniqueFd output{
+      options.output.empty() ? -1 : open(options.output.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644)};
   std::array<int, 2> ends{};
-  if (!input || !output || pipe2(ends.data(), O_CLOEXEC) != 0) return failure(errno);
+  if (!input || (!output && !options.output.empty()) || pipe2(ends.data(), O_CLOEXEC) != 0) return failure(errno);
   const runtime::UniqueFd error_reader{ends[0]};
   runtime::UniqueFd error_writer{ends[1]};
 
   std::vector<std::string> words = options.command;
-  ExecArguments arguments{.program = program->c_str(),
-                          .directory = options.directory.c_str(),
-                          .command = {},
-                          .environment = environment_for_servers(),
-                          .input = input.get(),
-                          .output = output.get(),
-                          .network_namespace = options.network_namespace,
-                          .parent = getpid()};
-  for (std::string& word : words) arguments.command.push_back(word.data());
-  arguments.command.push_back(nullptr);
-
+  std::vector<std::string> environment = child_environment(options);
+  const ExecArguments arguments{.program = program->c_str(),
+                                .command = null_terminated_pointers(words),
+                                .environment = null_terminated_pointers(environment),
+                                .input = input.get(),
+                                .output = output ? output.get() : options.output_descriptor,
+                                .parent = getpid()};
   const pid_t pid = fork();
   if (pid < 0) return failure(errno);
   int error = 0;
   if (pid == 0) {
-    exec_in_child(arguments);
+    exec_in_child(options, arguments);
     error = errno;
     _exit(write(error_writer.get(), &error, sizeof error) < 0 ? 126 : 127);
   }
   ChildProcess child{pid};
+  child.guard_ = options.guard;
   error_writer.reset();
   if (TEMP_FAILURE_RETRY(read(error_reader.get(), &error, sizeof error)) > 0) return failure(error);
   return child;
 }
 
-ChildProcess::ChildProcess(ChildProcess&& other) noexcept : pid_{std::exchange(other.pid_, 0)}, status_{other.status_} {}
+std::expected<ChildProcess, std::string> ChildProcess::start_guard() {
+  std::array<int, 2> ends{-1, -1};
+  const pid_t pid = pipe2(ends.data(), O_CLOEXEC) == 0 ? fork() : -1;
+  if (pid == 0) guard_command_group(ends[0], ends[1]);
+  const runtime::UniqueFd read_end{ends[0]};
+  ChildProcess guard{std::max(pid, 0)};
+  guard.lifeline_.reset(ends[1]);
+  if (pid < 0) return std::unexpected("cannot start a process: " + std::generic_category().message(errno));
+  setpgid(pid, pid);  // the group must exist before a command joins it, whichever process runs first
+  return guard;
+}
+
+ChildProcess::ChildProcess(ChildProcess&& other) noexcept
+    : pid_{std::exchange(other.pid_, 0)}, guard_{other.guard_}, lifeline_{std::move(other.lifeline_)}, status_{other.status_} {}
 
 ChildProcess::~ChildProcess() {
   if (pid_ == 0) return;
@@ -126,14 +168,18 @@ ChildProcess::~ChildProcess() {
 }
 
 void ChildProcess::send(int signal) const {
-  if (pid_ != 0) (void)kill(-pid_, signal);
+  if (pid_ == 0) return;
+  // A command may leave its guard's group, as `timeout` and `setsid` do.
+  if (const pid_t group = getpgid(pid_); group != guard_) (void)kill(group == pid_ ? -pid_ : pid_, signal);
+  if (guard_ != 0) (void)kill(-guard_, signal);
 }
 
 std::optional<ExitStatus> ChildProcess::exit_status() {
   if (pid_ == 0) return status_;
   siginfo_t info{};
   if (waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid == 0) return std::nullopt;
-  send(SIGKILL);  // to any process that it left behind; the group's id is not reused before the process is reaped
+  // Kills any process that it left behind. The group's id is not reused before the process is reaped.
+  if (guard_ == 0) send(SIGKILL);
   (void)TEMP_FAILURE_RETRY(waitpid(std::exchange(pid_, 0), nullptr, 0));
   status_ = info.si_code == CLD_EXITED ? ExitStatus{.code = info.si_status} : ExitStatus{.signal = info.si_status};
   return status_;

@@ -6,15 +6,22 @@
 #include <expected>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
+
+#include "runtime/linux/unique_fd.h"
 
 namespace squall::scenarios {
 
 struct ChildOptions {
   std::vector<std::string> command;
-  std::string directory;       // the working directory
-  std::string output;          // a file; standard output and standard error are appended to it
+  std::string directory{};     // empty: that of the harness
+  std::string output{};        // a file; standard output and standard error are appended to it
+  int output_descriptor = -1;  // receives both instead; with neither, they are inherited
   int network_namespace = -1;  // a descriptor; -1: that of the harness
+  std::vector<std::pair<std::string, std::string>> variables{};  // override the environment
+  // For a user's command: the guard whose process group it joins. It also inherits all variables and open descriptors.
+  pid_t guard = 0;
 };
 
 struct ExitStatus {
@@ -28,9 +35,12 @@ struct ExitStatus {
 
 class ChildProcess {
  public:
-  // Call it on the main thread: the kernel kills the child when the calling thread ends. The child has its own process group,
-  // so Ctrl-C reaches only the harness. Variables that would override a broker's settings are removed from its environment.
+  // Call it on the main thread: the kernel kills the child when the calling thread ends. The child is in another process group,
+  // so Ctrl-C reaches only the harness. Without a guard, it gets no input and no SQUALL_ variables, which a broker would read.
   [[nodiscard]] static std::expected<ChildProcess, std::string> start(const ChildOptions& options);
+  // A guard leads a process group, and kills it when the harness exits, even by SIGKILL. It is a copy of the harness, so start
+  // it while that is still small and has one thread.
+  [[nodiscard]] static std::expected<ChildProcess, std::string> start_guard();
   ChildProcess(ChildProcess&& other) noexcept;
   ChildProcess& operator=(ChildProcess&&) = delete;
   ChildProcess(const ChildProcess&) = delete;
@@ -38,6 +48,8 @@ class ChildProcess {
   // Kills the process group, and blocks until the process is gone.
   ~ChildProcess();
 
+  // 0 once `exit_status` has returned a status.
+  [[nodiscard]] pid_t pid() const { return pid_; }
   // To the whole process group. Does nothing once the process has exited.
   void send(int signal) const;
   // Empty while the process exists. Does not block.
@@ -47,6 +59,8 @@ class ChildProcess {
   explicit ChildProcess(pid_t pid) : pid_{pid} {}
 
   pid_t pid_;  // 0 once the process is reaped
+  pid_t guard_ = 0;
+  runtime::UniqueFd lifeline_;  // of a guard: the pipe whose end it waits for
   std::optional<ExitStatus> status_;
 };
 

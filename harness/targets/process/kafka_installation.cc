@@ -1,11 +1,8 @@
 #include "harness/targets/process/kafka_installation.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <poll.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,14 +10,16 @@
 #include <cerrno>
 #include <charconv>
 #include <chrono>
-#include <csignal>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <sstream>
 #include <system_error>
+#include <thread>
 #include <utility>
 #include <vector>
+
+#include "harness/targets/process/child_process.h"
 
 namespace squall::scenarios {
 namespace {
@@ -42,51 +41,24 @@ int take_version_part(std::string_view& text) {
 }
 
 struct JavaOutput {
-  int code = -1;  // -1: it was killed, or could not be started
+  int code = -1;  // -1: it was killed
   std::string text;
 };
 
-// False if the time ran out first.
-bool read_java_output(int pipe, std::string& into) {
-  const auto deadline = std::chrono::steady_clock::now() + java_probe_limit;
-  std::array<char, 4096> buffer{};
-  while (std::chrono::steady_clock::now() < deadline) {
-    pollfd readable{.fd = pipe, .events = POLLIN, .revents = 0};
-    if (::poll(&readable, 1, 1000) <= 0) continue;
-    const ssize_t count = ::read(pipe, buffer.data(), buffer.size());
-    if (count <= 0) return true;
-    into.append(buffer.data(), static_cast<std::size_t>(count));
-  }
-  return false;
-}
-
 // Captures both standard output and standard error.
 JavaOutput run_java(CommandLine command) {
-  std::vector<char*> arguments;
-  for (std::string& word : command) arguments.push_back(word.data());
-  arguments.push_back(nullptr);
-  std::array<int, 2> ends{};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return {.text = std::strerror(errno)};
-  const pid_t child = ::fork();
-  if (child == 0) {
-    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    ::dup2(ends[1], STDOUT_FILENO);
-    ::dup2(ends[1], STDERR_FILENO);
-    ::execvp(arguments.front(), arguments.data());
-    ::_exit(java_not_executable);
-  }
-  JavaOutput output{.text = child < 0 ? std::strerror(errno) : ""};
-  ::close(ends[1]);
-  if (child > 0) {
-    if (!read_java_output(ends[0], output.text)) {
-      ::kill(child, SIGKILL);
-      output.text = fmt::format("it did not exit within {} s", java_probe_limit.count());
-    }
-    int status = 0;
-    if (::waitpid(child, &status, 0) == child && WIFEXITED(status)) output.code = WEXITSTATUS(status);
-  }
-  ::close(ends[0]);
-  return output;
+  const runtime::UniqueFd file{memfd_create("java", MFD_CLOEXEC)};
+  if (!file) return {.text = std::strerror(errno)};
+  auto child = ChildProcess::start({.command = std::move(command), .output_descriptor = file.get()});
+  if (!child) return {java_not_executable, child.error()};
+  const auto deadline = std::chrono::steady_clock::now() + java_probe_limit;
+  while (!child->exit_status() && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::sleep_for(std::chrono::milliseconds{5});
+  const std::optional<ExitStatus> status = child->exit_status();
+  if (!status) return {.text = fmt::format("it did not exit within {} s", java_probe_limit.count())};
+  std::string text(static_cast<std::size_t>(std::max<off_t>(lseek(file.get(), 0, SEEK_END), 0)), '\0');
+  if (pread(file.get(), text.data(), text.size(), 0) < 0) return {.text = std::strerror(errno)};
+  return {status->signal == 0 ? status->code : -1, std::move(text)};
 }
 
 // The first lines, without stack frames and the messages of logging libraries.

@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/json.h"
-#include "tools/squall/host/base64.h"
+#include "protocol/sasl/crypto.h"
 
 namespace squall::tools {
 namespace {
@@ -118,7 +118,7 @@ Recording read_bundle_recording(JsonView json) {
   const JsonView input = json["input"];
   const std::int64_t wall_start_ms = *bundle_field(input, "wall_start_ms", &JsonView::integer);
   if (wall_start_ms < 0 || wall_start_ms > year_2200_ms) throw corrupt_bundle(R"("wall_start_ms" is out of range)");
-  auto blocks = from_base64(*bundle_field(input, "data", &JsonView::string));
+  auto blocks = protocol::sasl::from_base64(*bundle_field(input, "data", &JsonView::string));
   if (!blocks) throw corrupt_bundle("the recorded input is not Base64");
   if (crc32c(*blocks) != *bundle_field(input, "crc32c", &JsonView::unsigned_integer)) {
     throw corrupt_bundle("the recorded input does not match its checksum");
@@ -153,7 +153,7 @@ std::string bundle_text(const scenarios::Scenario& scenario, std::string_view ru
   if (recording != nullptr) {
     json.add("input", Json::object({{"wall_start_ms", recording->wall_start_ms},
                                     {"crc32c", crc32c(recording->blocks)},
-                                    {"data", to_base64(recording->blocks)}}));
+                                    {"data", protocol::sasl::to_base64(recording->blocks)}}));
   }
   return json.dump({.ascii = true, .indent = 2}) + "\n";
 }

@@ -154,6 +154,8 @@ struct Cluster {
   mutable Told told;
   // Whether a client was promised more partitions of a topic than `announced` returns for it. May be empty.
   std::function<bool(const std::function<std::int32_t(const std::string& topic)>& announced)> lacks_partitions;
+  // Called when a fault wipes or corrupts the disk of a ZooKeeper server.
+  std::function<void(NodeIndex, bool is_corrupt)> on_ensemble_damage;
 
   [[nodiscard]] Instant now() const { return target.now(); }
   [[nodiscard]] const ClusterView& view() const { return target.view(); }

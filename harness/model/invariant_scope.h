@@ -32,8 +32,6 @@ struct ReplicaDamage {
 
 // The faults of a run that weaken the invariants.
 struct InvariantScope {
-  // Whether faults have destroyed the metadata. No invariant holds after that.
-  std::function<bool()> suspended = [] { return false; };
   // Whether a fault corrupted any server's disk. The next two say where.
   std::function<bool()> disk_corrupted = [] { return false; };
   // The damage to a server's log with this directory name.
@@ -44,8 +42,6 @@ struct InvariantScope {
   std::function<bool(std::uint32_t node)> had_disk_errors = [](std::uint32_t) { return false; };
   // Whether any file of the server may be corrupt.
   std::function<bool(NodeId)> has_unlocated_damage = [](NodeId) { return false; };
-  // Called when the checks stop because the committed metadata is no longer known.
-  std::function<void()> lost_track = [] {};
   // Whether a fault wiped a controller's disk, or corrupted it undetectably. The quorum may then lose committed metadata.
   std::function<bool()> may_lose_metadata = [] { return false; };
   // Whether a metadata file of the server that has no checksum may be corrupt.

@@ -22,12 +22,8 @@ class MetadataAtlas {
   // The server with this name may have lost metadata that it had replayed.
   void on_metadata_forgotten(std::function<void(const std::string&)> listener) { on_forgotten_.push_back(std::move(listener)); }
   // A fault has wiped or corrupted the disk of a ZooKeeper server.
-  void znodes_lost(bool is_corrupt) {
-    are_znodes_lost_ = true;
-    for (const auto& listener : on_znodes_lost_) listener(is_corrupt);
-  }
+  void znodes_lost() { are_znodes_lost_ = true; }
   [[nodiscard]] bool are_znodes_lost() const { return are_znodes_lost_; }
-  void on_znodes_lost(std::function<void(bool is_corrupt)> listener) { on_znodes_lost_.push_back(std::move(listener)); }
   // A controller that lost its disk votes again, under its new one.
   void votes_again(NodeId server) { lost_controllers_.erase(server); }
   // The server's metadata log is intact again, and the server has everything that it needs to vote.
@@ -96,7 +92,6 @@ class MetadataAtlas {
   std::set<NodeId> undetectable_metadata_damage_;
   std::vector<std::function<void()>> on_destroyed_;
   std::vector<std::function<void(const std::string&)>> on_forgotten_;
-  std::vector<std::function<void(bool)>> on_znodes_lost_;
   bool is_metadata_destroyed_ = false;
   bool are_znodes_lost_ = false;
   bool controller_wiped_ = false;

@@ -97,59 +97,12 @@ TEST(DamageRun, ReplicaIsCheckedAgainOnceTheScrubberHasRepairedAPhantomWrite) {
   EXPECT_GT(10 * comparisons_of(damaged, "logs_never_diverge"), 9 * comparisons_of(intact, "logs_never_diverge"));
 }
 
-const std::string scrubbed_quorum = "controllers = 3\nconfig.squall.log.scrub.interval.ms = 500";
-
-TEST(DamageRun, InvariantsContinueWhileEachControllerInTurnIsCorrupt) {
-  Incident incident{.cluster = scrubbed_quorum};
-  const Played intact{incident};
-  for (const int controller : {1, 2, 3}) {
-    incident.rest +=
-        fault_at(fmt::format("{}s", (2 * controller) - 1),
-                 fmt::format("bit_rot = {{ node = 'controller.{}', file = 'metadata_log', field = 'records' }}", controller));
-  }
-  const Played damaged{incident};
-  EXPECT_EQ(damaged.emitters(runtime::EventName::log_repaired, "__cluster_metadata", "flipped").size(), 3U);
-  for (const char* check : {"votes_valid", "isr_has_committed", "metadata_durable", "api_conforms"}) {
-    EXPECT_THAT(subjects_waived_for(damaged, check), testing::IsEmpty()) << check;
-  }
-  for (const char* check : {"quorum_commit_durable", "metadata_state_committed", "isr_has_committed"}) {
-    EXPECT_GT(10 * comparisons_of(damaged, check), 9 * comparisons_of(intact, check)) << check;
-  }
-}
-
-TEST(DamageRun, InvariantsStopOnceAMajorityOfControllersIsCorrupt) {
-  Incident incident{.cluster = scrubbed_quorum, .seconds = 3};
-  for (const char* node : {"controller.1", "controller.2"}) {
-    incident.rest += fault_at("1s", fmt::format("bit_rot = {{ node = '{}', file = 'metadata_log', field = 'records' }}", node));
-  }
-  EXPECT_THAT(subjects_waived_for(Played{incident}, "votes_valid"), testing::ElementsAre("the rest of the run"));
-}
-
-TEST(DamageRun, VoterThatStartsWithACorruptLogStaysChecked) {
-  const Played run{{.cluster = "controllers = 3",
-                    .rest = fault_at("1s", "restart = { node = 'controller.1', for = '1s' }") +
-                            fault_at("1900ms", "bit_rot = { node = 'controller.1', file = 'metadata_log', field = 'records' }"),
-                    .seconds = 5}};
-  EXPECT_THAT(run.emitters(runtime::EventName::log_repaired, "__cluster_metadata", "flipped"),
-              testing::ElementsAre("controller-1"));
-  EXPECT_THAT(subjects_waived_for(run, "quorum_commit_durable"), testing::ElementsAre("controller-1"));
-  EXPECT_THAT(subjects_waived_for(run, "votes_valid"), testing::IsEmpty());
-}
-
 TEST(DamageRun, ScrubberStartsWithoutAHighWatermarkCheckpoint) {
   const Played run{{.cluster = kraft_mode + "\nconfig.squall.log.scrub.interval.ms = 300\n"
                                             "config.replica.high.watermark.checkpoint.interval.ms = 3600000",
                     .rest = fault_at("1s", "bit_rot = { node = 'follower(orders/0)', file = 'segment', field = 'records' }"),
                     .seconds = 3}};
   EXPECT_EQ(run.emitters(runtime::EventName::log_repaired, "orders-0", "flipped").size(), 1U);
-}
-
-TEST(DamageRun, WipedVoterMayRepeatItsRepairBeforeItServes) {
-  const Played run{{.cluster = "controllers = 3\ncombined = true",
-                    .rest = fault_at("1s", "wipe = { node = 'broker.1', for = '100ms' }") +
-                            fault_at("5s", "restart = { node = 'broker.1', for = '100ms' }"),
-                    .seconds = 6}};
-  EXPECT_THAT(subjects_waived_for(run, "quorum_commit_durable"), testing::IsEmpty());
 }
 
 TEST(DamageRun, ReplicaIsNotElectedWhileItsLogIsReplaced) {

@@ -55,7 +55,7 @@ Offset committed_end(Cluster& cluster, std::string_view log) {
 }
 
 void note_stored_damage(Cluster& cluster, ClusterModel& model, const ServerNode* server, const AppliedFault& fault) {
-  if (server == nullptr) return model.atlas.znodes_lost(/*is_corrupt=*/true);
+  if (server == nullptr) return model.atlas.znodes_lost();
   if (fault.watch_damage && cluster.plan.is_cluster()) {
     return fault.watch_damage([&cluster, &model, id = server->plan->id](std::optional<StoredDamage> damage) {
       damage ? model.atlas.damaged_at(id, *std::move(damage), Offset{0}, cluster.now()) : model.atlas.damaged(id);
@@ -238,6 +238,8 @@ void FaultScheduler::degrade_node(const FaultSpec& spec, NodeIndex node, Random&
   std::optional<AppliedFault> fault = injector_->inject_on_node(spec, node, random);
   if (!fault) return;
   if (fault_info(spec.kind).harm == Harm::stored) note_stored_damage(cluster_, model_, server, *fault);
+  if (fault_info(spec.kind).harm == Harm::stored && cluster_.ensemble_at(node) != nullptr)
+    cluster_.on_ensemble_damage(node, /*is_corrupt=*/true);
   model_.quiet.fault_target(spec.kind, node);
   if (delays_flushes(spec.kind, server != nullptr)) model_.atlas.slowed(cluster_.now(), cluster_.now() + fault->lasts);
   const bool fails_syncs =
@@ -273,7 +275,8 @@ void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& rand
   }
   if (EnsembleNode* one = cluster_.ensemble_at(node)) {
     one->wanted = false;
-    if (harm == Harm::stored) model_.atlas.znodes_lost(/*is_corrupt=*/false);
+    if (harm == Harm::stored) cluster_.on_ensemble_damage(node, /*is_corrupt=*/false);
+    if (harm == Harm::stored) model_.atlas.znodes_lost();
   }
   if (ServerNode* one = cluster_.destination.server_at(node)) one->wanted = one->serving = false;
   if (ClientNode* client = cluster_.client_at(node)) {

@@ -5,6 +5,7 @@
 #include "broker/config/config.h"
 #include "harness/engine/cluster_run.h"
 #include "harness/engine/engine_checks.h"
+#include "harness/features/quorum/history/quorum_waivers.h"
 #include "harness/features/quorum/quorum_watch.h"
 #include "harness/targets/node_inspector.h"
 
@@ -35,6 +36,19 @@ void settle_voters(const Cluster& cluster, CheckList& checks, RunDriver& driver)
   check.fail("disagreement", {}, "the nodes disagree on the set of voters");
 }
 
+// The monitors cannot know which comparisons they have missed, so each invariant that applies to the run counts one more.
+void count_stopped_invariants(const Plan& plan, CheckList& checks) {
+  if (std::ranges::count(checks.waivers().records(), &metadata_unknown_waiver, &WaiverRecord::rule) == 0) return;
+  const auto has = [&](WorkloadKind kind) { return std::ranges::count(plan.workloads, kind, &WorkloadPlan::kind) > 0; };
+  for (const WaiverRule::Target& target : metadata_unknown_waiver.targets()) {
+    const std::string_view name = target.check->name;
+    const bool applies = checks.counts(*target.check).compared > 0 || (name.starts_with("tiered_") && plan.store) ||
+                         (name == "compaction_valid" && has(WorkloadKind::table)) ||
+                         (name == "transaction_decisions_valid" && has(WorkloadKind::transactions));
+    if (applies) static_cast<void>(Check{checks, *target.check}.skips("", {}));
+  }
+}
+
 }  // namespace
 
 QuorumFeature::QuorumFeature(ClusterRun& run)
@@ -42,6 +56,7 @@ QuorumFeature::QuorumFeature(ClusterRun& run)
       linearizable_{run.checks},
       watch_{std::make_shared<QuorumWatch>(run.cluster, run.model.atlas, durable_)} {
   Cluster& cluster = run.cluster;
+  run.hooks.on(RunStage::finish, [&run] { count_stopped_invariants(run.cluster.plan, run.checks); });
   if (!cluster.plan.has_brokers()) return;
   cluster.lacks_partitions = [this](const auto& announced) { return durable_.lacks_partitions(announced); };
   run.hooks.on_event([this](const runtime::ProductEvent& event) { watch_->event(event); });

@@ -34,9 +34,11 @@ class ImageView final : public MetadataDurable::NodeView {
 QuorumWatch::QuorumWatch(Cluster& cluster, Atlas& atlas, MetadataDurable& durable)
     : cluster_{cluster}, atlas_{atlas}, durable_{durable} {
   atlas.on_metadata_destroyed([this] {
-    checks_.list.waivers().open(metadata_destroyed_waiver, {}, {cluster_.now(), "a controller lost its metadata"});
+    const WaiverCause cause{cluster_.now(), "a wipe or corruption left no intact majority of controllers"};
+    checks_.list.waivers().open(metadata_destroyed_waiver, {}, cause);
+    if (cluster_.inspector != nullptr) checks_.list.waivers().open(metadata_unknown_waiver, {}, cause);
   });
-  atlas.on_metadata_forgotten([this](const std::string& server) { checks_.never_truncated.recovered(server, Offset{0}); });
+  atlas.on_metadata_forgotten([this](const std::string& server) { checks_.never_truncated.shortened(server); });
 }
 
 void QuorumWatch::event(const runtime::ProductEvent& event) {
@@ -130,7 +132,7 @@ bool QuorumWatch::all_have_images() const {
 }
 
 bool QuorumWatch::settled() const {
-  if (atlas_.metadata_destroyed()) return true;
+  if (Check{checks_.list, recovers_check}.is_waived("metadata_lags", {})) return true;
   if (cluster_.znodes_decide) return cluster_.brokers_told_alike();
   const auto first = std::ranges::find(cluster_.servers, false, &ServerNode::absent);
   const auto agrees = [&](const ServerNode& one) { return one.absent || replayed_by(one) == replayed_by(*first); };
@@ -155,7 +157,7 @@ void QuorumWatch::compare(RunDriver& driver) {
                                              fmt::format("{} has replayed the metadata up to {}, others up to {}", server.name,
                                                          replayed_by(server), newest_offset()));
   }
-  if (!driver.stopped() && all_have_images() && !atlas_.metadata_destroyed()) compare_copies();
+  if (!driver.stopped()) compare_copies();
 }
 
 void QuorumWatch::compare_copies() {
@@ -169,7 +171,8 @@ void QuorumWatch::compare_copies() {
     if (cluster_.znodes_decide) continue;
     const ServerInspector& process = *cluster_.inspect(server);
     const auto status = process.quorum();
-    if (!status || atlas_.has_damage(raft::metadata_log_name, server.plan->id)) continue;
+    const NodeId id = server.plan->id;
+    if (!status || (atlas_.has_damage(raft::metadata_log_name, id) && skips_metadata_files(checks_.log_matching, id))) continue;
     logs.push_back({server.name, status->log_start, status->committed,
                     cluster_.inspector->stored_batches(server.node, process.metadata_log_path())});
   }

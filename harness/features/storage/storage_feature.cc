@@ -15,7 +15,6 @@ namespace squall::scenarios {
 namespace {
 
 void start_invariant_checks(ClusterRun& run, TransactionChecks& transactions) {
-  const auto suspended = [&run] { return run.model.atlas.metadata_destroyed() || run.model.atlas.are_znodes_lost(); };
   const auto is_overdue = [&run](Instant start, Duration delay) {
     return run.cluster.now() - start > delay + 2 * run.model.quiet.allowances().response + std::chrono::seconds{1} &&
            run.model.quiet.covers(start);
@@ -31,8 +30,7 @@ void start_invariant_checks(ClusterRun& run, TransactionChecks& transactions) {
   };
   run.cluster.inspector->check_invariants(
       run.checks,
-      {.suspended = suspended,
-       .disk_corrupted = [&run] { return !run.model.atlas.damaged_servers().empty(); },
+      {.disk_corrupted = [&run] { return !run.model.atlas.damaged_servers().empty(); },
        .replica_damage = replica_damage,
        .had_disk_errors = [&run](std::uint32_t node) { return run.model.quiet.had_disk_errors(node); },
        .has_unlocated_damage = [&run](NodeId id) { return run.model.atlas.unlocated_damage().contains(id); },

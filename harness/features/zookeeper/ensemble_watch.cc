@@ -3,10 +3,25 @@
 #include <algorithm>
 #include <vector>
 
+#include "harness/features/zookeeper/history/zookeeper_waivers.h"
 #include "harness/targets/node_inspector.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
+
+// The znodes stay guaranteed, unless the `ZabObserver` sees the server support a leader that it would have rejected before.
+void EnsembleWatch::damaged(NodeIndex node, bool is_corrupt) {
+  WaiverLedger& ledger = checks_.list.waivers();
+  const Subject server{.node = cluster_.node_names[node]};
+  const WaiverCause cause{cluster_.now(),
+                          fmt::format("the disk of {} was {}", server.node, is_corrupt ? "corrupted" : "wiped")};
+  if (cluster_.inspector == nullptr) ledger.open(znodes_lost_waiver, {}, cause);
+  ledger.open(is_corrupt ? zookeeper_server_corrupt_waiver : zookeeper_server_wiped_waiver, server, cause);
+  if (is_corrupt) corrupt_.insert(node);
+  if (!is_corrupt && corrupt_.erase(node) > 0) ledger.close(zookeeper_server_corrupt_waiver, server, cause.at);
+  if (2 * corrupt_.size() < cluster_.ensemble.size()) return ledger.close(ensemble_majority_corrupt_waiver, {}, cause.at);
+  ledger.open(ensemble_majority_corrupt_waiver, {}, cause);
+}
 
 void EnsembleWatch::event(const runtime::ProductEvent& event) {
   using runtime::EventName;
@@ -18,10 +33,18 @@ void EnsembleWatch::event(const runtime::ProductEvent& event) {
     leading_since_.try_emplace(event.node, event.at);
     if (event.text("role") != "leading") leading_since_.erase(event.node);
     // Before, two may both try to begin the same epoch: a majority follows one of them at most.
-    if (number("serves") == 1) checks_.one_leader.leads(event.node_name, number("epoch"), number("leader"));
+    if (number("serves") != 1) return;
+    checks_.one_leader.leads(event.node_name, number("epoch"), number("leader"));
+    checks_.list.waivers().close(zookeeper_server_wiped_waiver, {.node = event.node_name}, event.at);
   } else if (event.name == EventName::session_expired) {
     const auto leader = leading_since_.find(event.node);
-    checks_.session_expiries[number("session")] = {event.at, leader == leading_since_.end() ? Instant{} : leader->second};
+    checks_.session_expiries[number("session")] = {event.at, leader == leading_since_.end() ? Instant{} : leader->second,
+                                                   std::string{event.node_name}};
+    for (const auto& fault : cluster_.target.fault_statistics().entries()) {
+      if (fault.target != event.node_name || fault.kind != fault_info(FaultKind::clock_drift).name) continue;
+      checks_.list.waivers().open(zookeeper_clock_drifted_waiver, {.node = fault.target},
+                                  {fault.injected_at, fmt::format("the clock of {} began to drift", fault.target)});
+    }
     checks_.ephemerals.ending(zookeeper::SessionId{number("session")});
   }
 }

@@ -37,11 +37,10 @@ void ZnodeReporter::judge_expiry() {
       !clients_.model.quiet.covers(std::max(started_, now - session_->timeout())), "zookeeper_session_expired", {},
       "ZooKeeper session {:#x} expired, but its client was running and no fault was active", id);
   const auto decided = checks_.session_expiries.find(id);
-  const bool drifts = std::ranges::count(cluster_.plan.faults, FaultKind::clock_drift, &FaultSpec::kind) > 0;
-  if (decided == checks_.session_expiries.end() || drifts || clients_.model.quiet.had_data_destroyed()) return;
+  if (decided == checks_.session_expiries.end()) return;
   const Duration silence = decided->second.at - std::max(last_write_sent_, decided->second.leader_since);
   Check{checks_.list, responses_valid_check}.expect(
-      silence >= session_->timeout(), "early_session_expiry", {},
+      silence >= session_->timeout(), "early_session_expiry", {.node = decided->second.leader},
       "ZooKeeper session {:#x} expired {} after its last write or the leader's election, but its timeout is {}", id,
       show(silence), show(session_->timeout()));
 }

@@ -93,8 +93,8 @@ class ZnodeRound {
   // ---- verdicts ----
   bool expect(bool holds, std::string_view path, std::string_view problem) {
     is_active_ = is_active_ && holds;
-    Check{clients_.checks.list, api_conforms_check}.expect(holds || clients_.model.quiet.had_data_destroyed(), "znode_request",
-                                                           {.item = root_}, "a ZooKeeper request with op code {} for {} {}",
+    Check{clients_.checks.list, api_conforms_check}.expect(holds, "znode_request", {.item = root_},
+                                                           "a ZooKeeper request with op code {} for {} {}",
                                                            static_cast<int>(op_), path, problem);
     return holds;
   }

@@ -5,7 +5,6 @@
 
 #include "harness/engine/cluster_run.h"
 #include "harness/features/zookeeper/ensemble_watch.h"
-#include "harness/features/zookeeper/history/zookeeper_waivers.h"
 #include "harness/features/zookeeper/migration_operator.h"
 
 namespace squall::scenarios {
@@ -36,11 +35,8 @@ void add_migration_hooks(ClusterRun& run, const ZnodeClients& clients) {
 ZooKeeperFeature::ZooKeeperFeature(ClusterRun& run, ImpactMeter& impact, StaysAvailable& availability)
     : checks_{run.checks}, clients_{run.cluster, run.model, checks_} {
   if (run.cluster.plan.ensemble == 0) return;
-  run.model.atlas.on_znodes_lost([&run](bool is_corrupt) {
-    const WaiverCause cause{run.cluster.now(), "a ZooKeeper server lost its data"};
-    run.checks.waivers().open(znodes_lost_waiver, {}, cause);
-    if (is_corrupt) run.checks.waivers().open(ensemble_corrupt_waiver, {}, cause);
-  });
+  const auto watch = std::make_shared<EnsembleWatch>(run.cluster, checks_);
+  run.cluster.on_ensemble_damage = [watch](NodeIndex node, bool is_corrupt) { watch->damaged(node, is_corrupt); };
   run.hooks.on_set_up(std::bind_front(create_znodes, std::cref(clients_)), Turn::early);
   run.hooks.add_workload(
       [](const WorkloadPlan& workload) { return workload.kind == WorkloadKind::znodes; },
@@ -54,7 +50,6 @@ ZooKeeperFeature::ZooKeeperFeature(ClusterRun& run, ImpactMeter& impact, StaysAv
   add_task(RunStage::final_read, "reading all znodes", final_read_limit, sweep_znodes);
   if (run.cluster.plan.migration) add_migration_hooks(run, clients_);
   if (run.cluster.inspector == nullptr) return;
-  const auto watch = std::make_shared<EnsembleWatch>(run.cluster, checks_);
   run.hooks.on_event([watch](const runtime::ProductEvent& event) { watch->event(event); });
   run.hooks.on(RunStage::compare, [watch, &run] { watch->compare(run.driver); });
 }

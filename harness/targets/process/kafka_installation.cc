@@ -53,7 +53,7 @@ JavaOutput run_java(CommandLine command) {
   if (!child) return {java_not_executable, child.error()};
   const auto deadline = std::chrono::steady_clock::now() + java_probe_limit;
   while (!child->exit_status() && std::chrono::steady_clock::now() < deadline)
-    std::this_thread::sleep_for(std::chrono::milliseconds{5});
+    std::this_thread::sleep_for(std::chrono::milliseconds{5});  // allowed: it waits for a real process, before any run
   const std::optional<ExitStatus> status = child->exit_status();
   if (!status) return {.text = fmt::format("it did not exit within {} s", java_probe_limit.count())};
   std::string text(static_cast<std::size_t>(std::max<off_t>(lseek(file.get(), 0, SEEK_END), 0)), '\0');

@@ -30,7 +30,17 @@ TEST_F(QuorumInvariants, OneVotePerEpoch) {
   expect_violation("votes_valid", "voted for nodes 1 and 3");
 }
 
-TEST_F(QuorumInvariants, WipeCancelsOnlyTheEarlierVotesOfThatNode) {
+using QuorumInsideWaiver = QuorumInvariants;
+using QuorumOutsideWaiver = QuorumInvariants;
+
+TEST_F(QuorumInsideWaiver, voter_wiped) {
+  elections.voted(key(two), epoch, one, vote_for(one));
+  elections.wiped(two);
+  elections.voted(key(two), epoch, three, vote_for(three));
+  EXPECT_EQ(checks.counts(votes_valid_check).anomalies, 1U);
+}
+
+TEST_F(QuorumOutsideWaiver, voter_wiped) {
   elections.voted(key(two), epoch, one, vote_for(one));
   elections.voted(key(three), epoch, three, vote_for(three));
   elections.wiped(two);

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "harness/features/quorum/history/quorum_waivers.h"
 #include "harness/features/quorum/nodes/committed_metadata.h"
 #include "harness/features/quorum/nodes/quorum_monitor.h"
 #include "harness/model/invariant_scope.h"
@@ -26,12 +27,13 @@ class MetadataTracker {
   MetadataTracker(const MetadataTracker&) = delete;
   MetadataTracker& operator=(const MetadataTracker&) = delete;
 
-  [[nodiscard]] bool is_checked() const { return !has_lost_track_ && !scope.suspended(); }
-  // The committed metadata is no longer known, so nothing is checked from now on.
-  void lose_track() {
-    has_lost_track_ = true;
-    scope.lost_track();
+  // No invariant can be evaluated once the committed metadata is unknown. Each call then counts one `skipped` comparison.
+  [[nodiscard]] bool can_check(const CheckInfo& skipped) const {
+    return !has_failed && !(state_.is_waived("", {}) && Check{checks, skipped}.skips("", {}));
   }
+  [[nodiscard]] bool is_checked() const { return can_check(metadata_state_committed_check); }
+  // `fault` says what has made the committed metadata unknown.
+  void lose_track(std::string fault) { checks.waivers().open(metadata_unknown_waiver, {}, {checks.now(), std::move(fault)}); }
 
   CheckList& checks;
   const InvariantScope scope;
@@ -40,9 +42,10 @@ class MetadataTracker {
   CommittedMetadata metadata;
   std::function<void()> on_commit;
   std::map<NodeId, std::pair<sim::Node*, std::string>> metadata_logs;  // the machine and path of each copy
+  bool has_failed = false;  // a commit could not be replayed, and that violation ends the run
 
  private:
-  bool has_lost_track_ = false;
+  Check state_{checks, metadata_state_committed_check};
 };
 
 }  // namespace squall::scenarios

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "harness/features/quorum/history/quorum_waivers.h"
 #include "raft/metadata/image_builder.h"
+#include "raft/metadata/metadata_topic.h"
 
 namespace squall::scenarios {
 namespace {
@@ -98,12 +100,28 @@ void LogMatching::files(std::span<const ReplicaContent> logs) const {
 void CommittedNeverTruncated::replayed(std::string_view node, Offset end) {
   Offset& known = committed(node);
   known = std::max(known, end);
+  if (const auto waiver = waivers_.find(node); waiver != waivers_.end()) {
+    known = end;
+    waiver->second->until = list().now();
+    waivers_.erase(waiver);
+  }
 }
 
-void CommittedNeverTruncated::recovered(std::string_view node, Offset end) { committed(node) = std::min(committed(node), end); }
+void CommittedNeverTruncated::shortened(const std::string& node) {
+  if (committed(node) == Offset{0} || waivers_.contains(node)) return;
+  waivers_[node] =
+      &list().waivers().open(metadata_log_shortened_waiver, {.offsets = {0, committed(node).value()}, .node = node},
+                             {list().now(), node + " lost power or stored data"});
+}
+
+void CommittedNeverTruncated::recovered(std::string_view node, Offset end) {
+  committed(node) = std::min(committed(node), end);
+  if (const auto waiver = waivers_.find(node); waiver != waivers_.end() && end > Offset{0})
+    waiver->second->scope.offsets.to = committed(node).value();
+}
 
 void CommittedNeverTruncated::truncated(std::string_view node, Offset end) {
-  expect(end >= committed(node), "truncated", {.node = node},
+  expect(end >= committed(node), "truncated", {.offsets = {end.value(), end.value() + 1}, .node = node},
          "{} truncated its metadata log to {}, but had replayed everything below {} as committed", node, end, committed(node));
 }
 
@@ -126,6 +144,16 @@ void LeaderCompleteness::elected(std::string_view node, LeaderEpoch epoch, Offse
   expect(has == required.replayed_epoch, "other_record", {.node = node},
          "{} leads the quorum in epoch {} with a record of epoch {} before offset {}, but one of epoch {} was committed there",
          node, epoch, has, required.replayed_end, required.replayed_epoch);
+}
+
+bool skips_metadata_files(const Check& check, NodeId server) {
+  const Subject replica = log_subject(raft::metadata_log_name, server);
+  if (!check.is_waived("metadata_files", replica)) {
+    check.list().waivers().open(
+        metadata_log_damaged_waiver, replica,
+        {check.list().now(), fmt::format("node {} used its metadata log after a storage fault", server)});
+  }
+  return check.skips("metadata_files", replica);
 }
 
 void compare_images(CheckList& checks, std::span<const NodeImage> images) {

@@ -72,10 +72,13 @@ class CommittedNeverTruncated final : public Check {
   void truncated(std::string_view node, Offset end);
   // A start has recovered the log up to `end`. A leader may have replayed records that only its followers had flushed.
   void recovered(std::string_view node, Offset end);
+  // A fault may have removed records that the node had replayed. Checking starts again with its next replay.
+  void shortened(const std::string& node);
 
  private:
   [[nodiscard]] Offset& committed(std::string_view node) { return committed_.try_emplace(std::string{node}, 0).first->second; }
   std::map<std::string, Offset> committed_;
+  std::map<std::string, WaiverRecord*, std::less<>> waivers_;  // the open ones
 };
 
 // Raft guarantees this only for commits of earlier epochs: a delayed vote can elect a leader after its successor has committed.
@@ -98,6 +101,9 @@ class LeaderCompleteness final : public Check {
   Commits known_;
   std::map<LeaderEpoch, Commits> required_;  // of the leader of each epoch
 };
+
+// Counts a comparison that needs the server's metadata files as waived, because a fault has damaged them. Returns true.
+[[nodiscard]] bool skips_metadata_files(const Check& check, NodeId server);
 
 struct NodeImage {
   std::string node;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "harness/features/quorum/history/quorum_waivers.h"
+
 namespace squall::scenarios {
 namespace {
 
@@ -33,9 +35,10 @@ void ElectionMonitor::voted(const raft::ReplicaKey& voter, LeaderEpoch epoch, No
                                   (stored->epoch == epoch && (stored->voted.id == candidate || stored->leader != no_node)));
   votes_.expect(durable, "vote_not_durable", {.server = voter.id},
                 "node {} sent its vote for node {} in epoch {} before the vote was durable", voter.id, candidate, epoch);
-  const NodeId first = cast_.try_emplace({epoch, voter}, candidate).first->second;
-  votes_.expect(first == candidate, "double_vote", {.server = voter.id}, "node {} voted for nodes {} and {} in epoch {}",
-                voter.id, first, candidate, epoch);
+  const std::pair vote{candidate, wipes_[voter.id]};
+  const auto [first, wipes] = std::exchange(cast_.try_emplace({epoch, voter}, vote).first->second, vote);
+  votes_.expect(first == candidate, wipes < vote.second ? "before_wipe" : "double_vote", {.server = voter.id},
+                "node {} voted for nodes {} and {} in epoch {}", voter.id, first, candidate, epoch);
 }
 
 void ElectionMonitor::granted(const raft::ReplicaKey& voter, const raft::VoteRequest& request, LogPrefix acknowledged,
@@ -59,13 +62,21 @@ void ElectionMonitor::elected(const raft::ReplicaKey& node, LeaderEpoch epoch, c
   quorum_leader_.expect(2 * grants > voters.size(), "few_votes", {.server = node.id},
                         "node {} leads the quorum in epoch {} with {} votes of {} voters", node.id, epoch, grants,
                         voters.size());
-  quorum_leader_.expect(!announced_.contains({epoch, node.id}), "second_term", {.server = node.id},
+  const auto term = announced_.find({epoch, node.id});
+  const bool is_new = term == announced_.end();
+  quorum_leader_.expect(is_new, !is_new && term->second < wipes_[node.id] ? "before_wipe" : "second_term", {.server = node.id},
                         "node {} leads the quorum in epoch {} for the second time", node.id, epoch);
 }
 
 void ElectionMonitor::wiped(NodeId node) {
-  std::erase_if(cast_, [node](const auto& vote) { return vote.first.second.id == node; });
-  std::erase_if(announced_, [node](const auto& term) { return term.second == node; });
+  ++wipes_[node];
+  recovering_.insert(node);
+  checks_.waivers().open(voter_wiped_waiver, {.server = node},
+                         {checks_.now(), fmt::format("node {} started after a wipe", node)});
+}
+
+void ElectionMonitor::caught_up(NodeId node) {
+  if (recovering_.erase(node) > 0) checks_.waivers().close(voter_wiped_waiver, {.server = node}, checks_.now());
 }
 
 // ---- a leader's term ----

@@ -29,9 +29,12 @@ class ElectionMonitor {
   void became_candidate(const raft::ReplicaKey& node, LeaderEpoch epoch, const raft::VoterSet& voters);
   void elected(const raft::ReplicaKey& node, LeaderEpoch epoch, const raft::VoterSet& voters);
   // Another node may have seen `node` lead `epoch`.
-  void announced(NodeId node, LeaderEpoch epoch) { announced_.emplace(epoch, node); }
+  void announced(NodeId node, LeaderEpoch epoch) { announced_[{epoch, node}] = wipes_[node]; }
   // `node` has lost its quorum state, so it may vote and lead again in an old epoch.
   void wiped(NodeId node);
+  // It has everything again that it had acknowledged.
+  void caught_up(NodeId node);
+  [[nodiscard]] bool has_wiped_voter() const { return !recovering_.empty(); }
 
  private:
   using Grants = std::map<std::pair<LeaderEpoch, NodeId>, std::set<raft::ReplicaKey>>;  // by epoch and candidate
@@ -39,10 +42,12 @@ class ElectionMonitor {
   CheckList& checks_;
   Check votes_{checks_, votes_valid_check};
   Check quorum_leader_{checks_, quorum_leader_valid_check};
-  std::map<std::pair<LeaderEpoch, raft::ReplicaKey>, NodeId> cast_;
+  std::map<std::pair<LeaderEpoch, raft::ReplicaKey>, std::pair<NodeId, int>> cast_;  // the candidate, and the voter's wipes
   Grants grants_;
   Grants pre_votes_;
-  std::set<std::pair<LeaderEpoch, NodeId>> announced_;
+  std::map<std::pair<LeaderEpoch, NodeId>, int> announced_;  // with the leader's wipes
+  std::map<NodeId, int> wipes_;
+  std::set<NodeId> recovering_;
 };
 
 // One term of one leader. Times are on the leader's own clock.

@@ -1,7 +1,9 @@
 #include "harness/features/quorum/nodes/quorum_observer.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "harness/features/quorum/nodes/quorum_checks.h"
 #include "protocol/record_batch.h"
 #include "raft/quorum/quorum.h"
 #include "raft/quorum/quorum_state.h"
@@ -24,8 +26,10 @@ LogShape shape_of_index(const raft::LogIndex& index) {
 
 // A fiber of a process that has just died may still run until its next wait.
 bool QuorumObserver::is_checked() const {
-  return process_ && process_->is_started && machine_.state() == sim::NodeState::running && cluster_.is_checked() &&
-         (process_->may_vote || !cluster_.scope.disk_corrupted() || !cluster_.scope.has_undetectable_metadata_damage(id_));
+  return process_ && process_->is_started && machine_.state() == sim::NodeState::running &&
+         cluster_.can_check(quorum_commit_durable_check) &&
+         (process_->may_vote || !cluster_.scope.disk_corrupted() || !cluster_.scope.has_undetectable_metadata_damage(id_) ||
+          !skips_files(metadata_state_));
 }
 
 // ---- damage to the metadata log ----
@@ -35,6 +39,17 @@ bool QuorumObserver::is_damaged() const {
   if (!cluster_.scope.disk_corrupted()) return false;
   const ReplicaDamage damage = cluster_.scope.replica_damage(id_, raft::metadata_log_name);
   return damage.is_unrepaired || damage.faults != process_->repaired_faults;
+}
+
+// The caller has found that a fault damaged the files which the comparison needs.
+bool QuorumObserver::skips_files(const Check& check) const { return skips_metadata_files(check, id_); }
+
+// Returns `holds`. A loss of committed metadata is permitted only while a wiped or undetectably corrupt controller can vote.
+bool QuorumObserver::keeps_metadata(bool holds) const {
+  if (!holds && cluster_.elections.has_wiped_voter()) cluster_.lose_track("a wiped voter rejoined without committed metadata");
+  if (!holds && cluster_.scope.disk_corrupted() && cluster_.scope.may_lose_metadata())
+    cluster_.lose_track("a controller with a corrupt or wiped disk took part in the quorum");
+  return holds;
 }
 
 // The node grants no vote until it has fetched everything that is committed.
@@ -56,6 +71,7 @@ void QuorumObserver::note_repair(Offset flushed_end) {
   process.is_installing = false;
   process.repaired_faults = damage.faults;
   process.has_reported_repair = false;
+  cluster_.checks.waivers().close(metadata_log_damaged_waiver, replica_, cluster_.checks.now());
   if (process.moved_start > process.log.start) log_start_moved(process.moved_start);
 }
 
@@ -91,22 +107,32 @@ void QuorumObserver::quorum_started(const raft::Quorum& quorum, Instant now) {
   process.may_vote = quorum.config().may_vote;
   if (!is_checked()) return;
   // The node may have forgotten or invented a vote.
-  if (cluster_.scope.has_undetectable_metadata_damage(id_)) return cluster_.lose_track();
+  if (cluster_.scope.has_undetectable_metadata_damage(id_))
+    return cluster_.lose_track(machine_.name() + " restarted after a corruption that it cannot detect");
   process.self = quorum.config().local;
   // A sole voter has elected itself by now, and has not written its first record yet.
   const Offset end = quorum.epoch_start().value_or(quorum.log().end());
-  if (!is_damaged()) {
+  if (!is_damaged() || !skips_files(durability_)) {
     process.log = process.files.load(quorum.log().start(), end);
     claims_.flushed(process.files, end, "its recovery");
     claims_.opened(process.files);
     check_log_start();
   }
-  votes_.expect(quorum.epoch() >= epoch_sent_, "epoch_forgotten", replica_,
+  if (is_wiped_ && (process.may_vote || epoch_sent_ > LeaderEpoch{0})) cluster_.elections.wiped(id_);
+  votes_.expect(quorum.epoch() >= epoch_sent_, is_wiped_ ? "before_wipe" : "epoch_forgotten", replica_,
                 "{} restarted in epoch {}, but had sent epoch {} before", machine_.name(), quorum.epoch(), epoch_sent_);
   const LogPrefix last{quorum.log().epoch_before(end), end};
-  quorum_commit_.expect(last >= acknowledged_ || awaits_repair(), "log_forgotten", replica_,
+  // A node that has lost records must know it, and must not vote. It may also have copied a corrupt epoch from its leader.
+  const bool repairs = !is_wiped_ && awaits_repair();
+  const std::string_view code = repairs ? "metadata_files" : "log_forgotten";
+  quorum_commit_.expect(repairs && !is_damaged() ? keeps_metadata(last >= acknowledged_) : last >= acknowledged_,
+                        is_wiped_ ? "before_wipe" : code, replica_,
                         "{} restarted with a metadata log that ends at {} in epoch {}, but had acknowledged {} in epoch {}",
                         machine_.name(), last.offset, last.epoch, acknowledged_.offset, acknowledged_.epoch);
+  if (std::exchange(is_wiped_, false)) {
+    forgotten_epoch_ = std::max(forgotten_epoch_, std::exchange(epoch_sent_, LeaderEpoch{0}));
+    forgotten_log_ = std::max(forgotten_log_, std::exchange(acknowledged_, {}));
+  }
   if (quorum.is_leader()) check_election(quorum, now);
   remember(quorum);
 }
@@ -119,7 +145,8 @@ void QuorumObserver::quorum_stepped(const raft::Quorum& quorum, const raft::Even
   process.messages.stepped(event, {process.epoch, process.last.offset, process.leadership.has_value()},
                            {quorum.epoch(), quorum.log().end(), quorum.is_leader()});
   if (const auto* request = std::get_if<raft::RequestReceived>(&event)) received(quorum, *request, now);
-  if (const auto* created = std::get_if<raft::SnapshotCreated>(&event); created != nullptr && !has_damage) {
+  if (const auto* created = std::get_if<raft::SnapshotCreated>(&event);
+      created != nullptr && !(has_damage && skips_files(metadata_state_))) {
     check_snapshot(created->snapshot.id);
   }
   if (const auto* ready = std::get_if<raft::SnapshotReady>(&event); ready != nullptr && ready->id == quorum.log().last()) {
@@ -134,9 +161,7 @@ void QuorumObserver::quorum_stepped(const raft::Quorum& quorum, const raft::Even
   if (quorum.high_watermark() > process.high_watermark && cluster_.is_checked()) {
     const Offset end = quorum.high_watermark();
     const LogPrefix claimed{quorum.log().epoch_before(end), end};
-    const bool holds = cluster_.metadata.log().has(claimed);
-    if (!holds && cluster_.scope.may_lose_metadata()) return cluster_.lose_track();
-    quorum_commit_.expect(holds, "high_watermark", replica_,
+    quorum_commit_.expect(keeps_metadata(cluster_.metadata.log().has(claimed)), "high_watermark", replica_,
                           "{} has the metadata high watermark {} in epoch {}, which no leader committed", machine_.name(), end,
                           claimed.epoch);
   }
@@ -225,7 +250,7 @@ void QuorumObserver::check_election(const raft::Quorum& quorum, Instant now) {
   Process& process = *process_;
   const Offset start = *quorum.epoch_start();
   const bool is_written = process.log.end == start && process.log.has({quorum.log().epoch_before(start), start});
-  const raft::VoterSetPtr stored = is_written && !is_damaged() ? stored_voters() : nullptr;
+  const raft::VoterSetPtr stored = is_written && !(is_damaged() && skips_files(quorum_leader_)) ? stored_voters() : nullptr;
   quorum_leader_.expect(stored == nullptr || same_voters(*stored, quorum.voters()), "stored_voters", replica_,
                         "{} leads the quorum with the voters {}, but its log has others", machine_.name(),
                         quorum.voters().to_string());
@@ -233,9 +258,7 @@ void QuorumObserver::check_election(const raft::Quorum& quorum, Instant now) {
   process.leadership.emplace(cluster_.checks, process.self, quorum.epoch(), quorum.config().fetch_timeout, now);
   const LogPrefix committed = cluster_.metadata.log().whole();
   if (!is_written || committed.epoch >= quorum.epoch()) return;
-  const bool is_complete = process.log.has(committed);
-  if (!is_complete && cluster_.scope.may_lose_metadata()) return cluster_.lose_track();
-  quorum_leader_.expect(is_complete, "incomplete_leader", replica_,
+  quorum_leader_.expect(keeps_metadata(process.log.has(committed)), "incomplete_leader", replica_,
                         "{} leads the quorum in epoch {} without the metadata that is committed up to {} in epoch {}",
                         machine_.name(), quorum.epoch(), committed.offset, committed.epoch);
 }
@@ -249,14 +272,15 @@ void QuorumObserver::commit(const raft::Quorum& quorum) {
   cluster_.elections.announced(process.self.id, process.leadership->epoch());
   if (quorum.log().flushed_end() >= prefix.offset) acknowledged_ = std::max(acknowledged_, prefix);
   if (prefix.offset <= metadata.log().end) return;
-  if (!process.log.has(metadata.log().whole())) {
-    quorum_commit_.expect(cluster_.scope.may_lose_metadata(), "commit_replaced", replica_,
-                          "{} committed metadata that replaces committed records", machine_.name());
-    return cluster_.lose_track();
+  if (!keeps_metadata(process.log.has(metadata.log().whole()))) {
+    return quorum_commit_.fail("commit_replaced", replica_,
+                               machine_.name() + " committed metadata that replaces committed records");
   }
   while (metadata.log().end < prefix.offset) {
     const ByteBuffer batch = committed_batch(metadata.log().end);
-    if ((batch.empty() && is_damaged()) || !metadata.commit(batch)) return cluster_.lose_track();
+    if (batch.empty() && is_damaged()) return cluster_.lose_track("every copy of a committed metadata batch is corrupt");
+    cluster_.has_failed = !metadata.commit(batch);
+    if (cluster_.has_failed) return;
   }
   cluster_.on_commit();
 }
@@ -264,18 +288,17 @@ void QuorumObserver::commit(const raft::Quorum& quorum) {
 // A follower of a deposed leader may remove records that a later leader commits.
 void QuorumObserver::check_truncation(const raft::Quorum& quorum) const {
   const LogShape& committed = cluster_.metadata.log();
-  if (quorum.epoch() < committed.whole().epoch || process_->log.whole() != process_->last || cluster_.scope.may_lose_metadata())
-    return;
+  if (quorum.epoch() < committed.whole().epoch || process_->log.whole() != process_->last) return;
   const LogPrefix first_removed = process_->log.prefix(quorum.log().end() + 1);
-  quorum_commit_.expect(first_removed.epoch == no_epoch || !committed.has(first_removed), "commit_truncated", replica_,
-                        "{} truncates its metadata log to {}, but it is committed up to {}", machine_.name(),
+  quorum_commit_.expect(keeps_metadata(first_removed.epoch == no_epoch || !committed.has(first_removed)), "commit_truncated",
+                        replica_, "{} truncates its metadata log to {}, but it is committed up to {}", machine_.name(),
                         quorum.log().end(), committed.end);
 }
 
 // ---- messages ----
 
 std::optional<raft::ElectionState> QuorumObserver::durable_election_state() const {
-  if (cluster_.scope.has_undetectable_metadata_damage(id_)) return process_->election;
+  if (cluster_.scope.has_undetectable_metadata_damage(id_) && skips_files(votes_)) return process_->election;
   const StoredLog& files = process_->files;
   const auto text = durable_content(files.disk(), fmt::format("{}/{}", files.path(), raft::quorum_state_name));
   if (!text) return std::nullopt;
@@ -295,7 +318,7 @@ void QuorumObserver::sent_epoch(LeaderEpoch epoch) {
 }
 
 void QuorumObserver::claims_log(LogPrefix prefix, std::string_view message) {
-  if (is_damaged()) return;
+  if (is_damaged() && skips_files(quorum_commit_)) return;
   Process& process = *process_;
   const bool durable = process.log.has(prefix) && process.files.is_durable(prefix.offset);
   quorum_commit_.expect(durable, "log_not_durable", replica_,
@@ -312,6 +335,9 @@ void QuorumObserver::sending(const raft::OutboundRequest& request) {
     sent_epoch(fetch->epoch);
     claims_log(fetch->position, "Fetch");
     acknowledged_ = fetch->position;
+    if (fetch->epoch >= forgotten_epoch_ && acknowledged_ >= forgotten_log_ && cluster_.elections.has_wiped_voter() &&
+        acknowledged_ >= cluster_.metadata.log().whole())
+      cluster_.elections.caught_up(id_);
   } else if (const auto* vote = std::get_if<raft::VoteRequest>(&request.body)) {
     sent_epoch(vote->epoch);
     claims_log(vote->last, "Vote request");
@@ -353,7 +379,7 @@ void QuorumObserver::event(const runtime::ProductEvent& event) {
   if (event.name == EventName::log_truncated) process.moved_start = std::min(process.moved_start, offset("offset"));
   if (event.name == EventName::log_flushed && is_damaged()) note_repair(offset("offset"));
   const bool is_of_loader = event.name == EventName::metadata_loaded || event.name == EventName::metadata_replayed;
-  if (!is_of_loader && is_damaged()) return;
+  if (!is_of_loader && is_damaged() && skips_files(durability_)) return;
   switch (event.name) {
     case EventName::records_appended:
       for (const BatchHeader& batch : process.files.extend(offset("last") + 1)) process.log.append(batch);

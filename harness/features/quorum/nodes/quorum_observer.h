@@ -27,10 +27,7 @@ class QuorumObserver final : public raft::MetadataObserver {
   void process_started(std::string log_path, Duration session_timeout);
   void process_ended() { process_.reset(); }
   // The node's disks were wiped, which cancels its promises.
-  void wiped() {
-    epoch_sent_ = LeaderEpoch{0};
-    acknowledged_ = {};
-  }
+  void wiped() { is_wiped_ = true; }
   // An event of the metadata log or of the metadata loader.
   void event(const runtime::ProductEvent& event);
 
@@ -86,6 +83,8 @@ class QuorumObserver final : public raft::MetadataObserver {
 
   [[nodiscard]] bool is_checked() const;
   [[nodiscard]] bool is_damaged() const;
+  [[nodiscard]] bool skips_files(const Check& check) const;
+  [[nodiscard]] bool keeps_metadata(bool holds) const;
   [[nodiscard]] bool awaits_repair() const;
   void note_repair(Offset flushed_end);
   void log_start_moved(Offset start);
@@ -122,6 +121,9 @@ class QuorumObserver final : public raft::MetadataObserver {
   // The promises that this node has made to others. They must survive its restarts.
   LeaderEpoch epoch_sent_{0};
   LogPrefix acknowledged_{};
+  bool is_wiped_ = false;  // since the last start of its quorum
+  LeaderEpoch forgotten_epoch_{0};
+  LogPrefix forgotten_log_{};
 };
 
 }  // namespace squall::scenarios

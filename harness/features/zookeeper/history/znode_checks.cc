@@ -227,9 +227,10 @@ void TreesEqual::applied(std::string_view server, Zxid zxid, std::uint32_t crc) 
 
 void TreesEqual::compare(std::span<const TreeSeen> trees) const {
   for (const TreeSeen& tree : trees) {
-    if (tree.applied != trees.front().applied) continue;
-    expect(tree.digest == trees.front().digest, "digest", {.node = tree.server},
-           "{} and {} have both applied {:#x}, but their znodes or sessions differ", trees.front().server, tree.server,
+    const TreeSeen& first = *std::ranges::find(trees, tree.applied, &TreeSeen::applied);
+    if (&first == &tree || tree.applied == Zxid{}) continue;
+    expect(tree.digest == first.digest, "digest", {.node = tree.server},
+           "{} and {} have both applied {:#x}, but their znodes or sessions differ", first.server, tree.server,
            tree.applied.value());
   }
 }

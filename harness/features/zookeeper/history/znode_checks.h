@@ -182,6 +182,7 @@ struct ZnodeChecks {
   struct SessionExpiry {
     Instant at{};
     Instant leader_since{};
+    std::string leader{};
   };
   std::map<std::int64_t, SessionExpiry> session_expiries;  // a leader's last decision for each session id
 };

@@ -25,6 +25,8 @@ void CommittedZnodes::commit(zookeeper::Zxid zxid, ByteView bytes) {
   if (reader.failed()) return;
   for (const zookeeper::Change& change : transaction.changes) {
     if (const auto* create = std::get_if<zookeeper::CreateZnode>(&change.record)) {
+      // Only a broker's claim is ephemeral.
+      if (create->path == zookeeper::controller_path && create->owner != zookeeper::no_session) is_mirror_ = false;
       written(zxid, create->path, znode_bytes(create->data), 0);
     } else if (const auto* set = std::get_if<zookeeper::SetZnodeData>(&change.record)) {
       written(zxid, set->path, znode_bytes(set->data), set->version);
@@ -46,7 +48,7 @@ void CommittedZnodes::written(zookeeper::Zxid zxid, std::string_view path, ByteV
   } else if (!child_of(zookeeper::broker_configs_path, path).empty()) {
     unclean_.by_default = unclean_.by_default || enables_unclean_elections(data);
   }
-  if (ignores_partitions_ || !path.starts_with(zookeeper::topics_path) || path.size() == zookeeper::topics_path.size()) return;
+  if (!path.starts_with(zookeeper::topics_path) || path.size() == zookeeper::topics_path.size()) return;
   // The rest is TOPIC, or TOPIC/partitions/INDEX/state.
   std::string_view rest = path.substr(zookeeper::topics_path.size() + 1);
   const std::string_view topic = rest.substr(0, rest.find('/'));
@@ -70,7 +72,7 @@ void CommittedZnodes::topic_written(std::string_view name, ByteView data) {
     raft::NodeList replicas{topic.assignment.partitions[static_cast<std::size_t>(index)].replicas};
     if (replicas == state.replicas) continue;
     state.replicas = std::move(replicas);
-    listener_({topic.assignment.id, index}, name, state, false);
+    if (!is_mirror_) listener_({topic.assignment.id, index}, name, state, false);
   }
 }
 
@@ -78,9 +80,6 @@ void CommittedZnodes::state_written(std::string_view name, std::int32_t index, c
   const auto found = topics_.find(name);
   if (found == topics_.end() || index < 0 || index >= std::ssize(found->second.assignment.partitions)) return;
   Topic& topic = found->second;
-  stale_controller_.expect(state.controller_epoch == controller_epoch_, "stale_write", {name, index},
-                           "the controller of epoch {} changed {}-{}, but the controller epoch is {}", state.controller_epoch,
-                           name, index, controller_epoch_);
   raft::PartitionImage next;
   next.replicas = raft::NodeList{topic.assignment.partitions[static_cast<std::size_t>(index)].replicas};
   next.in_sync_replicas = raft::NodeList{state.in_sync};
@@ -88,6 +87,10 @@ void CommittedZnodes::state_written(std::string_view name, std::int32_t index, c
   next.leader_epoch = state.leader_epoch;
   next.partition_epoch = state.partition_epoch;
   next.recovery = static_cast<raft::LeaderRecovery>(state.recovery);
+  if (is_mirror_) return static_cast<void>(topic.partitions.insert_or_assign(index, std::move(next)));
+  stale_controller_.expect(state.controller_epoch == controller_epoch_, "stale_write", {name, index},
+                           "the controller of epoch {} changed {}-{}, but the controller epoch is {}", state.controller_epoch,
+                           name, index, controller_epoch_);
   const auto [known, is_new] = topic.partitions.try_emplace(index);
   const PartitionTransition change{name, index, known->second, next};
   if (!is_new) check_transition(partition_changes_, change, unclean_.by_default || unclean_.topics.contains(name));

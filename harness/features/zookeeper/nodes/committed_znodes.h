@@ -23,8 +23,9 @@ class CommittedZnodes {
   void commit(zookeeper::Zxid zxid, ByteView transaction);
   // The znode was created with version 0, or changed.
   void written(zookeeper::Zxid zxid, std::string_view path, ByteView data, std::int32_t version);
-  // A KRaft controller has taken over: the znodes are only a delayed copy of its metadata from now on.
-  void ignore_partitions() { ignores_partitions_ = true; }
+  // A KRaft controller has taken over: the znodes are only a delayed copy of its metadata, until a rollback.
+  void become_mirror() { is_mirror_ = true; }
+  [[nodiscard]] bool is_mirror() const { return is_mirror_; }
 
   // Null if the partition has no state.
   [[nodiscard]] const raft::PartitionImage* find(std::string_view topic, raft::PartitionKey key) const;
@@ -48,7 +49,7 @@ class CommittedZnodes {
   std::map<std::string, Topic, std::less<>> topics_;
   std::map<NodeId, std::int64_t> broker_epochs_;
   zookeeper::ControllerEpoch controller_epoch_{0};
-  bool ignores_partitions_ = false;
+  bool is_mirror_ = false;
 };
 
 }  // namespace squall::scenarios

@@ -5,6 +5,8 @@
 #include <charconv>
 #include <utility>
 
+#include "harness/features/zookeeper/history/zookeeper_waivers.h"
+
 namespace squall::scenarios {
 namespace {
 
@@ -38,7 +40,20 @@ ZabObserver::ZabObserver(MetadataTracker& cluster, CommittedZnodes& znodes, Ense
 }
 
 // A fiber of a process that has just died may still run until its next wait.
-bool ZabObserver::is_checked() const { return machine_.state() == sim::NodeState::running && cluster_.is_checked(); }
+bool ZabObserver::is_checked() const {
+  return machine_.state() == sim::NodeState::running && cluster_.can_check(zab_commit_durable_check);
+}
+
+bool ZabObserver::is_damaged() const { return zab_commit_.is_waived("promised_epoch", server_); }
+
+// Two majorities may have only this server in common, so the order of writes can start again.
+void ZabObserver::lose_znodes(zookeeper::Epoch epoch) const {
+  const std::string event =
+      fmt::format("{} restarted with a wiped or corrupt disk, and the leader of epoch {} is behind its earlier promises",
+                  machine_.name(), epoch);
+  cluster_.checks.waivers().open(znodes_lost_waiver, {}, {cluster_.checks.now(), event});
+  cluster_.lose_track(event);
+}
 
 void ZabObserver::process_started(std::string data_dir) {
   data_dir_ = std::move(data_dir);
@@ -46,6 +61,9 @@ void ZabObserver::process_started(std::string data_dir) {
   is_electing_ = true;
   reported_leaders_.clear();
   scan_ = {};
+  if (!is_damaged()) return;
+  forgotten_zxid_ = std::max(acknowledged_, ensemble_.committed);
+  forgotten_epoch_ = std::max(forgotten_epoch_, std::exchange(durable_epochs_, {}).accepted);
 }
 
 // ---- the disk; the formats are in docs/reference/formats/ensemble.md ----
@@ -192,11 +210,13 @@ void ZabObserver::stepped(const zookeeper::Notification* heard, zookeeper::Serve
 void ZabObserver::sending(const zookeeper::LinkMessage& message) {
   if (!is_checked()) return;
   if (const auto* ack = std::get_if<zookeeper::Ack>(&message)) {
+    const zookeeper::Epoch epoch = zookeeper::leader_epoch(ack->zxid);
+    if (epoch < forgotten_epoch_ && is_damaged()) return lose_znodes(epoch);
     const bool durable = is_durable(ack->zxid);
     zab_commit_.expect(durable, "ack_not_durable", server_,
                        "{} acknowledged zxid {:#x}, but its log is durable only up to {:#x}", machine_.name(),
                        ack->zxid.value(), scan_.zxid.value());
-    zab_commit_.expect(are_durable({.current = zookeeper::leader_epoch(ack->zxid)}), "ack_epoch", server_,
+    zab_commit_.expect(are_durable({.current = epoch}), "ack_epoch", server_,
                        "{} acknowledged zxid {:#x} before that epoch was durable", machine_.name(), ack->zxid.value());
     acknowledged_ = std::max(acknowledged_, ack->zxid);
   } else if (const auto* info = std::get_if<zookeeper::LeaderInfo>(&message)) {
@@ -224,12 +244,17 @@ void ZabObserver::applied(Zxid zxid, ByteView transaction) {
 
 void ZabObserver::leading(zookeeper::Epoch epoch, Zxid applied) {
   if (!is_checked()) return;
+  for (const ZabObserver* server : ensemble_.servers) {
+    const bool is_behind = applied < server->forgotten_zxid_ || epoch <= server->forgotten_epoch_;
+    if (is_behind && server->is_damaged()) return server->lose_znodes(epoch);
+  }
   zab_commit_.expect(applied >= ensemble_.committed || zookeeper::leader_epoch(ensemble_.committed) > epoch,
                      "incomplete_leader", server_, "{} leads epoch {} with transactions up to {:#x}, but {:#x} is committed",
                      machine_.name(), epoch, applied.value(), ensemble_.committed.value());
   // Another server may be replacing its file with a later epoch at this moment, so its visible content counts.
   const auto followers = std::ranges::count_if(ensemble_.servers, [&](const ZabObserver* server) {
     if (server == this) return are_durable({.current = epoch});
+    if (server->is_damaged() && zookeeper::leader_epoch(server->acknowledged_) >= epoch) return true;
     if (server->data_dir_.empty()) return false;
     const auto bytes = server->machine_.disk(server->data_dir_).peek(server->data_dir_ + "/epochs");
     return bytes && epochs_in(as_text(*bytes)).current >= epoch;

@@ -53,6 +53,8 @@ class ZabObserver final : public zookeeper::Observer {
   };
 
   [[nodiscard]] bool is_checked() const;
+  [[nodiscard]] bool is_damaged() const;
+  void lose_znodes(zookeeper::Epoch epoch) const;
   [[nodiscard]] bool is_durable(zookeeper::Zxid zxid);
   void check_last_log(std::string_view moment) const;
   void check_new_epochs(const std::string& from, const std::string& to) const;
@@ -78,6 +80,9 @@ class ZabObserver final : public zookeeper::Observer {
   zookeeper::Epochs durable_epochs_;  // as last found on disk
   zookeeper::Epoch promised_{};       // the last epoch that it accepted from a leader
   zookeeper::Zxid acknowledged_{};    // the highest, across restarts
+  // Its promises before a start with a wiped or corrupt disk.
+  zookeeper::Zxid forgotten_zxid_{};
+  zookeeper::Epoch forgotten_epoch_{};
 };
 
 }  // namespace squall::scenarios

@@ -8,7 +8,7 @@ ClusterState::ClusterState(CheckList& the_checks, InvariantScope the_scope)
     : MetadataTracker{
           the_checks, std::move(the_scope),
           [this](raft::PartitionKey key, std::string_view topic, const raft::PartitionImage& state, bool is_unclean) {
-            znodes.ignore_partitions();
+            znodes.become_mirror();
             partition_committed(key, topic, state, is_unclean);
           },
           [this] { update_rules(); }},
@@ -20,11 +20,10 @@ void ClusterState::update_rules() {
   const bool is_kraft = !scope.migrates && metadata.log().end > Offset{0};
   rules_ = {.checks_broker_epochs = is_kraft,
             .excludes_unclean_restarts = is_kraft && metadata.always_had_elr(),
-            .has_exact_partition_epochs = !scope.migrates};
+            .has_exact_partition_epochs = !scope.migrates || metadata.log().end == Offset{0}};
 }
 
 void ClusterState::wiped(NodeId server) {
-  elections.wiped(server);
   for (auto& [key, partition] : partitions_) partition.removed(server);
 }
 
@@ -38,7 +37,7 @@ PartitionMonitor& ClusterState::monitor(raft::PartitionKey key, std::string_view
   PartitionMonitor& added =
       partitions_.try_emplace(key, checks, rules_, fmt::format("{}-{}", topic, key.partition)).first->second;
   const raft::PartitionImage* state = metadata.image().find(key);
-  if (state == nullptr && metadata.log().end == Offset{0}) state = znodes.find(topic, key);
+  if (!znodes.is_mirror()) state = znodes.find(topic, key);
   if (state != nullptr) added.committed(*state, false);
   return added;
 }

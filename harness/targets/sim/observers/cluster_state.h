@@ -24,7 +24,7 @@ class ClusterState : public MetadataTracker {
   [[nodiscard]] bool is_undamaged(NodeId server, std::string_view log) const {
     return !scope.disk_corrupted() || !scope.replica_damage(server, log).has_occurred();
   }
-  // Forgets the votes and the flushed records of a server whose disks were wiped.
+  // Forgets the flushed records of a server whose disks were wiped.
   void wiped(NodeId server);
 
   // Only a partition that has had records or an unclean election has a monitor. Null for the others.

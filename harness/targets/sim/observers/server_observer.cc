@@ -48,7 +48,7 @@ std::vector<std::uint64_t> record_digests_of(ByteView batch) {
 
 // A fiber of a process that has just died may still run until its next wait.
 bool ServerObserver::is_checked() const {
-  return broker_ != nullptr && machine_.state() == sim::NodeState::running && cluster_.is_checked();
+  return broker_ != nullptr && machine_.state() == sim::NodeState::running && cluster_.can_check(isr_has_committed_check);
 }
 
 Subject ServerObserver::subject(const broker::Partition& partition) const {
@@ -247,11 +247,6 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
     case EventName::log_start_moved: return log_event(event);
     case EventName::metadata_loaded:
     case EventName::metadata_replayed: return quorum_.event(event);
-    case EventName::controller_elected:
-      // After the rollback of a migration, the controller continues from a delayed copy of the metadata.
-      if (broker_ != nullptr && broker_->config().uses_znodes() && cluster_.metadata.image().topics.size() > 0)
-        cluster_.lose_track();
-      return;
     case EventName::log_dir_failed:
       failed_directories_.emplace_back(event.text("dir").value_or(""));
       if (is_checked()) lifecycle_->directory_failed(failed_directories_.back() == broker_->config().metadata_log_dir);

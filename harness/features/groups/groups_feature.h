@@ -29,7 +29,7 @@ class GroupsFeature {
   GroupsFeature(ClusterRun& run, ImpactMeter& impact, HistoryChecks& records, TransactionChecks& transactions);
 
   [[nodiscard]] GroupChecks& checks() { return checks_; }
-  [[nodiscard]] const GroupWatch& watch() const { return watch_; }
+  [[nodiscard]] GroupWatch& watch() { return watch_; }
 
  private:
   void track();

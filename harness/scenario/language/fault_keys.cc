@@ -257,6 +257,15 @@ schema::Keys schema::keys_of(FaultSpec& spec) {
   keys.add("every", &spec.every, duration(), "", "triggers repeatedly, alone or after another trigger");
   keys.add("times", &spec.times, count(), "", "maximum number of injections (default: 1, or unlimited with `every`)");
   keys.add("chance", &spec.chance, probability(), "1", "probability that a run includes the fault");
+  keys.add("cluster", "", R"("destination" runs add_broker, reassign or alter_config in the destination of a [link])")
+      .reads([&](Section& in, KeyName key) {
+        const std::string name = in.text(key).value_or("source");
+        spec.in_destination = name == "destination";
+        if (!spec.in_destination && name != "source") in.fail(key, R"(must be "source" or "destination")");
+      })
+      .writes([&](Table& out, KeyName key) {
+        if (spec.in_destination) out.word(key, "destination");
+      });
   keys.add("spare_last_copy", &spec.spare_last_copy, flag(), "false",
            "a destructive fault skips a server that holds the last good copy of some data");
   keys.validate = [&](Section& in) {

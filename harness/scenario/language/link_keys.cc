@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "harness/scenario/language/destination.h"
 #include "harness/scenario/language/parse_internal.h"
 
 namespace squall::scenarios {
@@ -48,7 +49,8 @@ std::optional<std::string> missing_destination_node(const Scenario& scenario, co
   using enum Selector::Kind;
   if (!scenario.link) return std::string{needs_link_table};
   const DestinationSpec& destination = scenario.link->destination;
-  if (selector.kind == broker && selector.number > destination.brokers) {
+  const auto adds_one = [](const FaultSpec& one) { return one.in_destination && one.kind == FaultKind::add_broker; };
+  if (selector.kind == broker && selector.number > destination.brokers + std::ranges::count_if(scenario.faults, adds_one)) {
     return fmt::format("there is no {}; raise `brokers` in [destination]", selector.to_string());
   }
   if (selector.kind == controller && selector.number > destination.controller_count()) {
@@ -93,11 +95,15 @@ void check_link_fault(const Scenario& scenario, const FaultSpec& fault, ErrorSin
     const std::optional<Selector>& selector = key == "from" ? fault.from : key == "to" ? fault.to : fault.node;
     if (!selector || !selector->in_destination) continue;
     if (auto wrong = missing_destination_node(scenario, *selector)) fail(place, key, std::move(*wrong));
-    if (applies_to_destination(fault.kind)) continue;
-    fail(place, key,
-         fmt::format("{} cannot target the destination; use a fault that loses no data, such as crash, restart, pause or "
-                     "partition",
-                     action));
+  }
+  if (is_request_fault(fault.kind) && fault.from && fault.to && fault.from->in_destination != fault.to->in_destination) {
+    fail(fault.place, action, "needs clients and brokers of one cluster; use destination(...) in both `from` and `to`");
+  }
+  if (!fault.in_destination) return;
+  if (!scenario.link) fail(fault.place, "cluster", std::string{needs_link_table});
+  if (fault.kind != FaultKind::add_broker && fault.kind != FaultKind::reassign && fault.kind != FaultKind::alter_config) {
+    fail(fault.place, "cluster",
+         "applies only to add_broker, reassign and alter_config; other faults take a selector such as destination(any.broker)");
   }
 }
 
@@ -105,8 +111,6 @@ void check_link_table(const Scenario& scenario, ErrorSink& errors) {
   const LinkSpec& link = *scenario.link;
   const auto fail = [&](std::string message) { errors.report(link.place, "link", std::move(message)); };
   if (scenario.clients == Clients::outside) fail("cannot be served to outside clients; remove the table");
-  if (scenario.migration) fail("cannot be combined with [migration]; remove one of them");
-  if (scenario.security) fail("cannot be combined with [security]; remove one of them");
   if (scenario.topics.empty()) fail("has nothing to mirror; add a [[topic]]");
   for (const std::string& topic : link.topics) {
     if (auto wrong = unmirrored_topic(scenario, topic)) errors.report(link.topics_place, "link.topics", std::move(*wrong));
@@ -165,6 +169,7 @@ std::optional<LinkSpec> parse_link(Section& document) {
 void check_link_references(const Scenario& scenario, ErrorSink& errors) {
   if (scenario.link) check_link_table(scenario, errors);
   for (const FaultSpec& fault : scenario.faults) check_link_fault(scenario, fault, errors);
+  if (scenario.link && !errors.first()) check_step_references(destination_of(scenario), errors);
   if (scenario.swarm && std::ranges::count(scenario.swarm->kinds, FaultKind::lose_region) > 0) {
     errors.report({}, "swarm.faults", "\"lose_region\" can happen only once in a run; write it as a [[fault]]");
   }

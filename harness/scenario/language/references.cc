@@ -163,7 +163,7 @@ void check_server(const Scenario& scenario, Place place, const std::string& key,
   const bool any_broker_at_all = selector.kind == any_broker || selector.kind == all_brokers;
   if (any_broker_at_all && cluster.brokers == 0) absent(0, "broker");
   if (selector.is_zookeeper() && std::max(selector.number, 1) > cluster.ensemble) absent(cluster.ensemble, "ZooKeeper server");
-  const std::int64_t brokers = cluster.brokers + std::ranges::count(scenario.faults, FaultKind::add_broker, &FaultSpec::kind);
+  const std::int64_t brokers = cluster.brokers + count_own_faults(scenario.faults, FaultKind::add_broker);
   if (selector.kind == broker && selector.number > brokers) absent(brokers, "broker");
   const std::int64_t controllers = possible_controllers(cluster);
   if (selector.kind == controller && selector.number > controllers) absent(controllers, "controller");

@@ -34,6 +34,7 @@ using KeyPlaces = std::vector<std::pair<std::string, Place>>;
 // own, or, if `combined`, the first of the brokers. Beside an ensemble there may be no broker.
 struct ClusterSpec {
   ClusterSpec();
+  std::string name;  // empty for the scenario's first cluster
   std::int64_t brokers{};
   std::int64_t controllers = 0;
   bool combined = false;
@@ -215,6 +216,8 @@ struct WorkloadSpec : ClientSpec,
   Place place, name_place, start_place, stop_place;  // line 0: not given
   KeyPlaces places;
 
+  std::int64_t first_client = 0;  // the number of its first client, if that does not follow from the earlier workloads
+
   [[nodiscard]] bool uses(std::string_view name_of_topic) const {
     return topic == name_of_topic || std::ranges::count(more_topics, name_of_topic) > 0;
   }
@@ -264,6 +267,7 @@ struct FaultSpec {
   std::optional<Value> times;    // at most so often; absent: once, or with `every` without end
   Value chance;                  // of being in the run at all
   bool spare_last_copy = false;  // it does not strike where the atlas knows of no other good copy
+  bool in_destination = false;   // `cluster`
   bool of_swarm = false;         // drawn by [swarm]: it might have come at any other time
   bool loses_region = false;     // in a plan: the power cut that stands for a lose_region
 
@@ -278,7 +282,15 @@ struct FaultSpec {
   Place place;
 
   [[nodiscard]] const Value& value(std::string_view parameter) const;
+  [[nodiscard]] bool targets_destination() const {
+    return in_destination || (node && node->in_destination) || (from && from->in_destination) || (to && to->in_destination);
+  }
 };
+
+// Leaves out the faults that target the destination of a link.
+[[nodiscard]] inline std::int64_t count_own_faults(std::span<const FaultSpec> faults, FaultKind kind) {
+  return std::ranges::count_if(faults, [kind](const FaultSpec& one) { return one.kind == kind && !one.targets_destination(); });
+}
 
 // Faults drawn for the run: `count` of them, of kinds drawn from `faults`, each at a drawn time with default parameters.
 struct SwarmSpec {

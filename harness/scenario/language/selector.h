@@ -57,7 +57,7 @@ struct Selector {
   std::int32_t number = 0;
   std::string topic;
   std::int32_t partition = 0;
-  bool in_destination = false;  // it names servers of a link's destination cluster
+  bool in_destination = false;  // it names nodes of a link's destination cluster
 
   [[nodiscard]] static std::expected<Selector, std::string> parse(std::string_view text);
   [[nodiscard]] std::string to_string() const;

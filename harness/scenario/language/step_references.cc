@@ -43,6 +43,7 @@ class StepReferences {
   StepReferences(const Scenario& scenario, ErrorSink& errors)
       : scenario_{scenario}, cluster_{scenario.cluster}, errors_{errors} {
     for (const FaultSpec& fault : scenario.faults) {
+      if (fault.targets_destination()) continue;
       if (fault.kind == FaultKind::add_broker) additions_.push_back(&fault);
       if (fault.kind == FaultKind::remove_broker && fault.chance.least() == probability_certain) removals_.push_back(&fault);
     }
@@ -65,7 +66,7 @@ class StepReferences {
     for (const std::int32_t id : fault.step.replicas) check_broker(fault, "to", id);
     if (fault.step.broker > 0) check_broker(fault, "broker", fault.step.broker);
     if (fault.kind == FaultKind::add_broker) check_addition(fault);
-    if (fault.node && !fault.node->in_destination) check_targets(fault, *fault.node);
+    if (fault.node) check_targets(fault, *fault.node);
   }
 
  private:
@@ -96,7 +97,9 @@ class StepReferences {
   void check_addition(const FaultSpec& fault) {
     constexpr std::int64_t brokers_max = 64;
     if (cluster_.controllers == 0 && cluster_.ensemble == 0) {
-      return fail(fault, "", "a single-node cluster cannot grow; set `controllers` in [cluster], such as controllers = 1");
+      return fail(fault, "",
+                  fmt::format("a single-node cluster cannot grow; set `controllers` in [{}], such as controllers = 1",
+                              cluster_.name.empty() ? "cluster" : cluster_.name));
     }
     const std::int64_t initial = cluster_.drawn_brokers ? cluster_.drawn_brokers->greatest() : cluster_.brokers;
     if (initial + std::ssize(additions_) > brokers_max) {
@@ -200,7 +203,7 @@ void check_step_references(const Scenario& scenario, ErrorSink& errors) {
   if (!errors.first()) check_rate_change_totals(scenario, errors);
   StepReferences references{scenario, errors};
   for (const FaultSpec& fault : scenario.faults) {
-    if (is_operator_step(fault.kind) && !errors.first()) references.check(fault);
+    if (is_operator_step(fault.kind) && !fault.targets_destination() && !errors.first()) references.check(fault);
   }
 }
 

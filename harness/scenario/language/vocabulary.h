@@ -147,13 +147,6 @@ enum class FaultTrait : std::uint8_t {
 [[nodiscard]] inline bool is_operator_step(FaultKind kind) { return has_trait(kind, FaultTrait::operator_step); }
 [[nodiscard]] inline bool is_link_step(FaultKind kind) { return has_trait(kind, FaultTrait::link_step); }
 
-// Whether the fault may target the destination of a link. The fault atlas knows only the source, so these lose no data.
-[[nodiscard]] constexpr bool applies_to_destination(FaultKind kind) {
-  using enum FaultKind;
-  const bool of_process_or_network = kind <= disk_limit && kind != power_cut;
-  return of_process_or_network || (kind >= fiber_delay && kind <= short_io) || kind == drop_cache || kind == clock_drift;
-}
-
 struct FaultInfo {
   FaultKind kind;
   std::string_view name;

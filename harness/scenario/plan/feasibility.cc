@@ -108,8 +108,8 @@ std::optional<Obstacle> removal_obstacle(const Plan& plan, const broker::BrokerC
   std::int64_t factor = config.integer(key);
   if (const auto text = plan.broker_value(key)) std::from_chars(text->data(), text->data() + text->size(), factor);
   const std::int64_t needed = std::min(plan.broker_count(), factor);
-  const std::int64_t left = std::ranges::count_if(plan.servers, &ServerPlan::is_broker) -
-                            std::ranges::count(plan.faults, FaultKind::remove_broker, &FaultSpec::kind);
+  const std::int64_t left =
+      std::ranges::count_if(plan.servers, &ServerPlan::is_broker) - count_own_faults(plan.faults, FaultKind::remove_broker);
   if (left >= needed || std::ranges::none_of(plan.workloads, creates_it)) return {};
   return Obstacle{
       "remove_broker",
@@ -140,6 +140,7 @@ std::optional<LanguageError> find_impossible_setting(const Scenario& scenario, c
                                                      std::span<const broker::BrokerConfig> configs) {
   if (configs.empty()) return {};
   for (const TopicSpec& topic : scenario.topics) {
+    if (!plan.is_first_cluster()) break;  // the source's workloads write the mirrors
     if (plan.is_table(topic.name) || plan.is_outside_topic(topic.name) || plan.has_keyed_producers(topic.name)) continue;
     const auto writes_unique_keys = [&](const WorkloadPlan& one) {
       return one.kind == WorkloadKind::transactions && one.topic == topic.name;
@@ -159,6 +160,7 @@ std::optional<LanguageError> find_impossible_setting(const Scenario& scenario, c
     }
   }
   for (const FaultSpec& fault : plan.faults) {
+    if (fault.targets_destination()) continue;
     if (auto error = find_impossible_step(scenario, plan, fault, configs.front())) return error;
   }
   return {};

@@ -22,8 +22,8 @@ void cap_replicas(const Plan& plan, const std::string& key, broker::ConfigValues
   std::int16_t factor = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), factor);
   if (error != std::errc{} || end != text.data() + text.size()) return;  // the broker reports it
-  const std::int64_t left = std::ranges::count_if(plan.servers, &ServerPlan::is_broker) -
-                            std::ranges::count(plan.faults, FaultKind::remove_broker, &FaultSpec::kind);
+  const std::int64_t left =
+      std::ranges::count_if(plan.servers, &ServerPlan::is_broker) - count_own_faults(plan.faults, FaultKind::remove_broker);
   const std::int64_t brokers = std::max<std::int64_t>(std::min(plan.broker_count(), left), 1);
   if (factor > brokers) text = std::to_string(brokers);
 }

@@ -194,27 +194,29 @@ Duration broker_time(const Plan& plan, std::string_view key, std::int64_t fallba
 // Brokers, then the controllers that are nodes of their own; each kind is dealt out to the racks in turn.
 std::vector<ServerPlan> lay_out(const ClusterSpec& cluster, const std::vector<FaultSpec>& faults) {
   std::vector<ServerPlan> servers;
+  const std::string broker = cluster.name.empty() ? "broker" : cluster.name;
+  const std::string controller = cluster.name.empty() ? "controller" : cluster.name + "-controller";
   const auto rack = [&](std::int64_t index) { return cluster.racks > 0 ? index % cluster.racks + 1 : 0; };
   for (std::int64_t index = 0; index < cluster.brokers; ++index) {
     // Beside an ensemble it has the metadata, unless there are controllers.
     const bool alone = cluster.controllers == 0 && cluster.ensemble == 0;
     const bool controls = alone || (cluster.combined && index < cluster.controllers);
     servers.push_back({NodeId{static_cast<std::int32_t>(index == 0 ? cluster.first_broker_id : index + 1)},
-                       fmt::format("broker-{}", index + 1), true, controls, rack(index)});
+                       fmt::format("{}-{}", broker, index + 1), true, controls, rack(index)});
   }
   for (const FaultSpec& fault : faults) {
-    if (fault.kind != FaultKind::add_broker) continue;
+    if (fault.kind != FaultKind::add_broker || fault.in_destination) continue;
     const std::int64_t index = std::ssize(servers);
     servers.push_back({.id = NodeId{static_cast<std::int32_t>(index + 1)},
-                       .name = fmt::format("broker-{}", index + 1),
+                       .name = fmt::format("{}-{}", broker, index + 1),
                        .is_controller = false,
                        .rack = fault.step.rack > 0 ? fault.step.rack : rack(index),
                        .added = true});
   }
   if (!cluster.dedicated_controllers()) return servers;
   for (std::int64_t index = 0; index < cluster.controllers; ++index) {
-    servers.push_back({NodeId{first_controller_id + static_cast<std::int32_t>(index)}, fmt::format("controller-{}", index + 1),
-                       false, true, rack(index)});
+    servers.push_back({NodeId{first_controller_id + static_cast<std::int32_t>(index)},
+                       fmt::format("{}-{}", controller, index + 1), false, true, rack(index)});
   }
   return servers;
 }
@@ -398,6 +400,7 @@ Plan make_plan(const Scenario& written, std::uint64_t seed) {
   const Scenario scenario = freeze(written, seed);
   const ClusterSpec& cluster = scenario.cluster;
   Plan plan;
+  plan.cluster_name = cluster.name;
   plan.servers = lay_out(cluster, scenario.faults);
   plan.core_first = scenario.run.core.least() > 0;
   plan.outside_clients = written.clients == Clients::outside;
@@ -422,8 +425,10 @@ Plan make_plan(const Scenario& written, std::uint64_t seed) {
                            static_cast<std::int16_t>(topic.replication), texts(topic.config), topic.preload_bytes,
                            topic.preload_time, scenario.run.duration});
   }
-  for (std::size_t at = 0; at < scenario.workloads.size(); ++at) {
+  for (std::size_t at = 0, number = 1; at < scenario.workloads.size(); number += plan.workloads[at++].clients) {
+    number = std::max(number, static_cast<std::size_t>(scenario.workloads[at].first_client));
     plan.workloads.push_back(plan_workload(scenario.workloads[at], at));
+    plan.workloads.back().first_client = number;
   }
   for (WorkloadPlan& workload : plan.workloads) {
     if (GroupPlan& group = workload.transactions.group; group.protocol == "consumer") {

@@ -141,6 +141,7 @@ struct WorkloadPlan {
   std::string user;  // empty: the super user
   ConfigEntries quota;
   std::size_t clients = 1;
+  std::size_t first_client = 1;  // the number in the name of its first client
   Duration start{};
   std::optional<Duration> stop;
   std::int64_t interval_ns = 0;  // of one client, between two records or operations; 0: as fast as it goes
@@ -211,6 +212,7 @@ struct MigrationPlan {
 };
 
 struct Plan {
+  std::string cluster_name;         // empty for the first cluster of a run
   std::vector<ServerPlan> servers;  // brokers first; none beside an ensemble alone
   std::int64_t ensemble = 0;        // servers of a ZooKeeper ensemble: `zookeeper-1`, …
   DrawnConfig ensemble_config;      // of all of them
@@ -237,6 +239,7 @@ struct Plan {
   bool outside_clients = false;   // `squall serve`: the harness does not know all traffic
   std::int64_t scale = 1;         // run.scale
 
+  [[nodiscard]] bool is_first_cluster() const { return cluster_name.empty(); }
   [[nodiscard]] bool is_cluster() const { return servers.size() > 1; }
   [[nodiscard]] bool has_brokers() const { return !servers.empty(); }
   // The node id of the broker that a scenario refers to by `number`.

@@ -26,16 +26,17 @@ std::string unknown_setting_message(const std::string& key) {
 
 LanguageError config_error(const Scenario& scenario, const broker::ConfigValues& values, const std::string& problem) {
   const ClusterSpec& cluster = scenario.cluster;
-  for (const auto& [table, places] : {std::pair{"cluster.config.", &cluster.config_places},
-                                      std::pair{"cluster.broker_config.", &cluster.broker_config_places},
-                                      std::pair{"cluster.controller_config.", &cluster.controller_config_places}}) {
+  for (const auto& [table, places] :
+       {std::pair{cluster.name.empty() ? "cluster.config." : "destination.config.", &cluster.config_places},
+        std::pair{"cluster.broker_config.", &cluster.broker_config_places},
+        std::pair{"cluster.controller_config.", &cluster.controller_config_places}}) {
     for (const auto& [key, place] : *places) {
       if (!causes_problem(values, key, problem)) continue;
       return {scenario.file, place, table + key,
               is_unknown_setting(key) ? unknown_setting_message(key) : without_location(problem, key)};
     }
   }
-  return {scenario.file, {}, "cluster.config", without_location(problem)};
+  return {scenario.file, {}, cluster.name.empty() ? "cluster.config" : "destination.config", without_location(problem)};
 }
 
 // What the broker would refuse about a topic, told where the scenario says it.

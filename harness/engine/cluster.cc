@@ -20,8 +20,8 @@ Cluster::Cluster(Target& the_target, const Scenario& the_scenario, Plan the_plan
       inspector{the_target.inspector()} {}
 
 ClientNode* Cluster::client_at(NodeIndex node) {
-  const bool is_client = node >= servers.size() && node - servers.size() < clients.size();
-  if (is_client) return clients[node - servers.size()].get();
+  const std::size_t first = first_node + servers.size();
+  if (node >= first && node - first < clients.size()) return clients[node - first].get();
   const auto outside = std::ranges::find(outside_clients, node, [](const auto& client) { return client->node; });
   return outside == outside_clients.end() ? nullptr : outside->get();
 }

@@ -48,7 +48,10 @@ struct ClientNode {
   const client::GroupConsumer* member = nullptr;  // while it is in a group, or about to be
   Duration stopped{};                             // before the heal: as a member that had let everything go, in all
   Duration stopped_longest{};
-  Instant unsteady_until{};  // when it last joined or left a group, was slow to poll, or misbehaved
+  Instant unsteady_until{};             // when it last joined or left a group, was slow to poll, or misbehaved
+  std::optional<Instant> first_served;  // its first acknowledgement, commit or assignment
+
+  void served(Instant now) { first_served = first_served.value_or(now); }
 };
 
 // A broker, a controller, or both, and its process.
@@ -82,21 +85,6 @@ struct EnsembleNode {
   bool wanted = true;  // the supervisor starts it again when its process ends
 };
 
-// The destination cluster of a link, and the clients in its region. These are the last nodes of a run. See harness/link/.
-struct DestinationNodes {
-  NodeIndex first = UINT32_MAX;
-  std::vector<ServerNode> servers;  // from `first` on
-  const Plan* plan = nullptr;
-  const ClusterView* view = nullptr;
-  std::optional<Instant> source_lost_at;  // by lose_region
-  bool source_stays_off = false;          // from then until the heal
-
-  [[nodiscard]] bool has_node(NodeIndex node) const { return node >= first; }
-  [[nodiscard]] ServerNode* server_at(NodeIndex node) {
-    return has_node(node) && node - first < servers.size() ? &servers[node - first] : nullptr;
-  }
-};
-
 // The state that all clusters of a run share.
 struct RunState {
   std::uint64_t seed = 1;
@@ -120,9 +108,15 @@ struct Cluster {
   StartHolds start_holds{target};
   std::vector<ServerNode> servers;  // as in the plan: brokers first
   std::vector<EnsembleNode> ensemble;
-  DestinationNodes destination;
-  bool znodes_decide = in_zookeeper_mode(plan);                     // a broker is the controller, and each is told on its own
-  std::string cluster_id = Uuid{0x53'5155'414c, 0x4c}.to_string();  // as its nodes tell it, or are to be formatted with
+  NodeIndex first_node = 0;  // its nodes are [first_node, end_node): the servers, the clients, then the others
+  NodeIndex end_node = UINT32_MAX;
+  // A standby gets its topics from another cluster. Its clients have not started, and count as finished.
+  bool is_standby = !plan.is_first_cluster();
+  std::optional<Instant> region_lost_at;
+  bool stays_off = false;                        // from the loss of its region until the heal
+  bool znodes_decide = in_zookeeper_mode(plan);  // a broker is the controller, and each is told on its own
+  std::string cluster_id =
+      Uuid{0x53'5155'414c, is_standby ? 0x44U : 0x4cU}.to_string();  // as its nodes tell it, or are to be formatted with
   std::vector<std::unique_ptr<ClientNode>> clients;
   // `squall serve` only: a node for each `client.id`, added as the run goes on. `client_at` finds them; they have no workload.
   std::vector<std::unique_ptr<ClientNode>> outside_clients;
@@ -130,7 +124,7 @@ struct Cluster {
   std::function<void(const Selector&, Random&, std::vector<std::size_t>& nodes)> select_outside;
   // Called before any broker can see a setting that an operator changes. `topic` is empty for a broker setting.
   std::vector<std::function<void(std::string_view topic, std::string_view key)>> setting_observers;
-  NodeIndex control = 0;                 // the run's own client
+  NodeIndex control = 0;                 // the run's own client, which all clusters share
   std::vector<std::string>& node_names;  // of all clusters, by index
   NodeInspector* inspector;              // null if the target has none, and after a failed assert
   Instant begun{};                       // when the topics were there: faults and workloads count from here
@@ -166,8 +160,11 @@ struct Cluster {
   [[nodiscard]] client::ClusterOptions cluster_options(std::string client_id, Duration request_timeout,
                                                        const ClientNode* client = nullptr) const;
 
-  // Each is null if the node has another role.
-  [[nodiscard]] ServerNode* server_at(NodeIndex node) { return node < servers.size() ? &servers[node] : nullptr; }
+  [[nodiscard]] bool has_node(NodeIndex node) const { return node >= first_node && node < end_node; }
+  // Each is null if the node has another role, or belongs to another cluster.
+  [[nodiscard]] ServerNode* server_at(NodeIndex node) {
+    return node >= first_node && node - first_node < servers.size() ? &servers[node - first_node] : nullptr;
+  }
   [[nodiscard]] ClientNode* client_at(NodeIndex node);
   [[nodiscard]] EnsembleNode* ensemble_at(NodeIndex node);
   // Null while the server has no process, or if nodes cannot be inspected.

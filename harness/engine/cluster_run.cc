@@ -1,6 +1,7 @@
 #include "harness/engine/cluster_run.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "harness/targets/node_inspector.h"
@@ -29,7 +30,8 @@ ClusterRun::ClusterRun(Target& target, const Scenario& scenario, Plan plan, RunS
   hooks.on(RunStage::start, [this] {
     cluster.begun = cluster.now();
     is_set_up = true;
-    cluster.timeline.add(cluster.now(), EntryKind::phase, "the workloads start").code = EntryCode::workloads_start;
+    if (!cluster.is_standby)
+      cluster.timeline.add(cluster.now(), EntryKind::phase, "the workloads start").code = EntryCode::workloads_start;
   });
 }
 
@@ -49,14 +51,31 @@ void ClusterRun::attach() {
            }});
 }
 
+void ClusterRun::start_clients() {
+  cluster.is_standby = false;
+  for (const auto& one : cluster.clients) {
+    const auto main = [this, &client = *one](runtime::World& world) {
+      ++client.incarnations;
+      hooks.main_of(cluster.plan.workloads[client.workload])(client, world);
+      client.finished = true;
+    };
+    one->finished = false;
+    cluster.target.start_client(one->node, "client", main, nullptr);
+  }
+}
+
+void ClusterRun::run_stage(RunStage stage) const {
+  using enum RunStage;
+  constexpr std::array of_clients{isolate, probe, stabilise, clients_recover, writers_stop, drain, final_read};
+  if (!cluster.is_standby || std::ranges::count(of_clients, stage) == 0) hooks.run(stage);
+}
+
 void ClusterRun::on_event(const runtime::ProductEvent& event) {
   cluster.timeline.event(event);
-  if (!cluster.destination.has_node(event.node)) {
-    hooks.event(event, Turn::early);
-    hooks.event(event, Turn::normal);
-    update_model(event);
-    hooks.event(event, Turn::late);
-  }
+  hooks.event(event, Turn::early);
+  hooks.event(event, Turn::normal);
+  update_model(event);
+  hooks.event(event, Turn::late);
   faults.event(event);
   state_.after_event(event);
 }

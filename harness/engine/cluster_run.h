@@ -23,6 +23,10 @@ class ClusterRun {
 
   // Call once, when the features have registered their hooks.
   void attach();
+  // Starts the workloads. A standby becomes an ordinary cluster.
+  void start_clients();
+  // A standby skips the stages that need its clients or write to its topics.
+  void run_stage(RunStage stage) const;
   // Call after each step of the driver.
   void sample();
   [[nodiscard]] bool stopped() const { return driver.stopped(); }

@@ -8,6 +8,9 @@ namespace squall::scenarios {
 inline const CheckInfo nothing_leaks_check{
     "nothing_leaks", CheckKind::safety, Listed::with_inspector,
     "A process exits on request, and has released its fibers, connections, files and locks."};
+inline const CheckInfo metadata_loads_check{
+    "metadata_loads", CheckKind::safety, Listed::never,
+    "A starting server finds its metadata corrupt only if a fault has damaged that server or a controller."};
 inline const CheckInfo expected_events_check{"expected_events", CheckKind::safety, Listed::never,
                                              "No server event happens more often than the scenario allows."};
 inline const CheckInfo voters_agree_check{"voters_agree", CheckKind::liveness, Listed::never,

@@ -23,8 +23,8 @@ struct WorkloadPlan;
 // In the order of a run. A hook may advance the run through the `RunDriver`. None is called once the run is stopped.
 enum class RunStage : std::uint8_t {
   preload,          // the cluster is up, and the set-up tasks are done
-  connect,          // to other clusters
   track,            // the model learns the partitions
+  connect,          // to other clusters
   start,            // the clients and faults start next
   started,          // they have started
   load_ended,       // `run.duration` is over

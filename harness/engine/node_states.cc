@@ -78,8 +78,9 @@ bool wants_no_answer(const Cluster& cluster, const OpenRequest& request) {
 void add_waits(Cluster& cluster, std::vector<OpenRequest> requests, std::vector<NodeState>& states) {
   constexpr Duration usual = std::chrono::seconds{1};  // a Fetch waits for half of it when all is well
   constexpr std::size_t told_max = 20;
-  std::erase_if(requests,
-                [&](const OpenRequest& one) { return cluster.now() - one.sent < usual || wants_no_answer(cluster, one); });
+  std::erase_if(requests, [&](const OpenRequest& one) {
+    return !cluster.has_node(one.from) || cluster.now() - one.sent < usual || wants_no_answer(cluster, one);
+  });
   std::ranges::sort(requests, {}, [](const OpenRequest& one) { return std::tie(one.sent, one.from, one.to, one.api); });
   for (std::size_t at = 0; at < std::min(told_max, requests.size()); ++at) {
     const OpenRequest& one = requests[at];
@@ -96,16 +97,14 @@ void add_waits(Cluster& cluster, std::vector<OpenRequest> requests, std::vector<
 
 std::vector<NodeState> node_states(Cluster& cluster) {
   std::vector<NodeState> states;
-  const auto add_server = [&](const ServerNode& server, const ClusterView& view) {
+  for (const ServerNode& server : cluster.servers) {
     NodeState state{server.name, std::string{process_state(cluster.target.state(server.node), server.serving)}, {}};
     if (const ServerInspector* process = cluster.inspect(server)) {
       if (const auto standing = process->quorum()) state.process += ", " + quorum_text(*standing);
-      for (const auto& replica : process->replicas()) state.replicas.push_back(replica_text(replica, view));
+      for (const auto& replica : process->replicas()) state.replicas.push_back(replica_text(replica, cluster.view()));
     }
     states.push_back(std::move(state));
-  };
-  for (const ServerNode& server : cluster.servers) add_server(server, cluster.view());
-  for (const ServerNode& server : cluster.destination.servers) add_server(server, *cluster.destination.view);
+  }
   for (const EnsembleNode& one : cluster.ensemble) states.push_back({one.name, ensemble_text(cluster, one), {}});
   if (const NodeInspector* inspector = cluster.target.inspector()) add_waits(cluster, inspector->open_requests(), states);
   return states;

@@ -32,9 +32,9 @@ void await_polled_view(const Cluster& cluster, runtime::World& world, Instant de
   while (!is_complete() && world.now() < deadline) world.sleep_until(world.now() + std::chrono::milliseconds{20});
 }
 
-std::expected<void, LanguageError> set_up_cluster(ClusterRun& run) {
+std::expected<void, LanguageError> set_up_cluster(ClusterRun& run, std::optional<NodeIndex> control) {
   const Cluster& cluster = run.cluster;
-  if (auto built = run.supervisor.build_cluster(); !built) return built;
+  if (auto built = run.supervisor.build_cluster(control); !built) return built;
   bool created = false;
   std::string why = "no server responded";
   run.driver.run_control_task(set_up_phase, set_up_limit(cluster.plan), [&](runtime::World& world, Instant deadline) {
@@ -42,21 +42,11 @@ std::expected<void, LanguageError> set_up_cluster(ClusterRun& run) {
     created = run.hooks.set_up(world, deadline, why);
     if (created && cluster.inspector == nullptr) await_polled_view(cluster, world, deadline);
   });
-  if (!created && !run.stopped()) run.hooks.reject({cluster.scenario.file, {}, "", "the cluster never came up: " + why});
-  for (const RunStage stage : {RunStage::preload, RunStage::connect, RunStage::track}) run.hooks.run(stage);
+  if (!created && !run.stopped())
+    run.hooks.reject({cluster.scenario.file, {}, cluster.scenario.cluster.name, "the cluster never came up: " + why});
+  for (const RunStage stage : {RunStage::preload, RunStage::track, RunStage::connect}) run.run_stage(stage);
   if (const auto& error = run.hooks.error()) return std::unexpected(*error);
   return {};
-}
-
-void start_clients(ClusterRun& run) {
-  for (const auto& one : run.cluster.clients) {
-    const auto main = [&run, &client = *one](runtime::World& world) {
-      ++client.incarnations;
-      run.hooks.main_of(run.cluster.plan.workloads[client.workload])(client, world);
-      client.finished = true;
-    };
-    run.cluster.target.start_client(one->node, "client", main, nullptr);
-  }
 }
 
 void check_event_count(ClusterRun& run, const EventExpectation& expected, std::int64_t count) {
@@ -116,7 +106,7 @@ void RunPhases::for_each(const std::function<void(ClusterRun&)>& action) {
 }
 
 void RunPhases::run_stages(std::initializer_list<RunStage> stages) {
-  for (const RunStage stage : stages) for_each([stage](ClusterRun& run) { run.hooks.run(stage); });
+  for (const RunStage stage : stages) for_each([stage](ClusterRun& run) { run.run_stage(stage); });
 }
 
 void RunPhases::announce(std::string phase) {
@@ -126,7 +116,7 @@ void RunPhases::announce(std::string phase) {
 std::expected<void, LanguageError> RunPhases::set_up() {
   std::expected<void, LanguageError> result;
   for_each([&](ClusterRun& run) {
-    if (result) result = set_up_cluster(run);
+    if (result) result = set_up_cluster(run, &run == &first_ ? std::nullopt : std::optional{first_.cluster.control});
   });
   return result;
 }
@@ -135,9 +125,9 @@ void RunPhases::run_under_faults(const std::function<void()>& advance) {
   const Cluster& cluster = first_.cluster;
   run_stages({RunStage::start});
   for_each([](ClusterRun& run) {
-    start_clients(run);
+    if (!run.cluster.is_standby) run.start_clients();
     run.faults.start();
-    run.hooks.run(RunStage::started);
+    run.run_stage(RunStage::started);
     run.under_faults = true;
   });
   if (first_.stopped()) return;
@@ -163,7 +153,7 @@ void RunPhases::heal_and_finish_steps() {
     OperatorSteps& steps = run.faults.steps();
     run.driver.run_until("operator steps", run.cluster.now() + steps.time_limit(),
                          [&] { return steps.idle() || steps.are_suspended(); });
-    run.hooks.run(RunStage::steps_ended);
+    run.run_stage(RunStage::steps_ended);
     if (run.stopped()) return;
     for (std::string& problem : steps.conclude()) run.hooks.add_unmet_requirement(std::move(problem));
   });
@@ -180,11 +170,11 @@ void RunPhases::recover() {
     first_.cluster.timeline.add(first_.cluster.now(), EntryKind::phase, "all faults are healed").code = EntryCode::healed;
   heal_and_finish_steps();
   for_each([](ClusterRun& run) {
-    run.hooks.run(before_recovery);
+    run.run_stage(before_recovery);
     run.cluster.healed = !run.stopped();
-    for (const RunStage stage : {healed, probe}) run.hooks.run(stage);
+    for (const RunStage stage : {healed, probe}) run.run_stage(stage);
     if (!run.cluster.plan.has_brokers()) return;
-    for (const RunStage stage : {RunStage::recover, repair, stabilise, recovered}) run.hooks.run(stage);
+    for (const RunStage stage : {RunStage::recover, repair, stabilise, recovered}) run.run_stage(stage);
   });
 }
 

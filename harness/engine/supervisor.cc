@@ -25,33 +25,38 @@ NodeIndex Supervisor::add_node(const NodeSpec& spec) {
   return node;
 }
 
-std::expected<void, LanguageError> Supervisor::build_cluster() {
+std::expected<void, LanguageError> Supervisor::build_cluster(std::optional<NodeIndex> control) {
   const Plan& plan = cluster_.plan;
   const auto configs = configure_servers(cluster_.scenario, plan);
   if (!configs) return std::unexpected(configs.error());
+  cluster_.first_node = static_cast<NodeIndex>(cluster_.node_names.size());
   cluster_.servers.reserve(plan.servers.size());
   for (const ServerPlan& server : plan.servers) {
     const NodeIndex node = add_node({.role = NodeRole::server, .name = server.name, .server = &server});
     cluster_.servers.push_back({.node = node,
                                 .name = server.name,
                                 .plan = &server,
-                                .config = std::make_shared<const broker::BrokerConfig>((*configs)[node]),
+                                .config = std::make_shared<const broker::BrokerConfig>((*configs)[node - cluster_.first_node]),
                                 .mode = modes_of(plan, server).front(),
                                 .absent = server.added || (plan.migration && server.is_controller)});
     if (!cluster_.servers.back().absent) start_server(cluster_, cluster_.servers.back());
   }
   model_.atlas.look_through(cluster_.view());
   add_clients();
-  cluster_.control = add_node({.name = "control"});
-  return add_ensemble();
+  cluster_.control = control ? *control : add_node({.name = "control"});
+  auto added = add_ensemble();
+  if (!plan.outside_clients) cluster_.end_node = static_cast<NodeIndex>(cluster_.node_names.size());
+  return added;
 }
 
 void Supervisor::add_clients() {
   for (const WorkloadPlan& workload : cluster_.plan.workloads) {
     for (std::size_t number = 0; number < workload.clients; ++number) {
       auto client = std::make_unique<ClientNode>();
-      client->name = fmt::format("client-{}", cluster_.clients.size() + 1);
-      client->node = add_node({.name = client->name});
+      client->name = fmt::format("client-{}", workload.first_client + number);
+      // A client that moves keeps its name, which is also its transactional id and its group instance id.
+      client->node = add_node({.name = (cluster_.is_standby ? "moved-" : "") + client->name});
+      client->finished = cluster_.is_standby;
       client->workload = workload.index;
       client->number = number;
       cluster_.clients.push_back(std::move(client));
@@ -98,7 +103,7 @@ void check_leftovers(const Check& check, const Subject& subject, std::string_vie
 }
 
 ServerLaunch Supervisor::launching(NodeIndex node) {
-  ServerNode& server = cluster_.servers[node];
+  ServerNode& server = *cluster_.server_at(node);
   if (exited_.erase(node) > 0) check_exit(node, true);
   permit_loss_by_failed_syncs(server);
   model_.atlas.launched(server.plan->id);
@@ -109,16 +114,19 @@ ServerLaunch Supervisor::launching(NodeIndex node) {
 }
 
 void Supervisor::started_serving(NodeIndex node) {
-  cluster_.servers[node].serving = true;
-  cluster_.servers[node].repairs_metadata = false;
-  if (!cluster_.servers[node].dir_failed) model_.atlas.flushes_resumed(cluster_.servers[node].plan->id);
-  model_.atlas.recovered(cluster_.servers[node].plan->id, cluster_.now());
+  cluster_.server_at(node)->serving = true;
+  cluster_.server_at(node)->repairs_metadata = false;
+  if (!cluster_.server_at(node)->dir_failed) model_.atlas.flushes_resumed(cluster_.server_at(node)->plan->id);
+  model_.atlas.recovered(cluster_.server_at(node)->plan->id, cluster_.now());
 }
 
 void Supervisor::start_failed(NodeIndex node, const std::string& reason, bool corrupt_metadata) {
   if (ServerNode* server = cluster_.server_at(node)) {
     server->dir_failed = true;
     server->metadata_damaged = corrupt_metadata;
+    Check{checks_, metadata_loads_check}.expect(
+        !corrupt_metadata || may_have_corrupt_metadata(*server), "corrupt", {.server = server->plan->id},
+        "{} reports corrupt metadata at its start, but no fault has damaged it: {}", server->name, reason);
   }
   cluster_.timeline.add(cluster_.now(), EntryKind::event, "failed to start: " + reason, cluster_.node_names[node]).code =
       EntryCode::start_failed;
@@ -140,7 +148,7 @@ void Supervisor::exited(NodeIndex node) {
 }
 
 void Supervisor::restart_if_wanted(NodeIndex node) {
-  if (cluster_.target.state(node) != ProcessState::stopped || cluster_.destination.source_stays_off) return;
+  if (cluster_.target.state(node) != ProcessState::stopped || cluster_.stays_off) return;
   ServerNode* server = cluster_.server_at(node);
   const bool wanted = server == nullptr ? cluster_.ensemble_at(node)->wanted : server->wanted && !server->absent;
   if (!wanted || cluster_.start_holds.defer(node, [this, node] { restart_if_wanted(node); })) return;
@@ -148,13 +156,16 @@ void Supervisor::restart_if_wanted(NodeIndex node) {
   cluster_.target.restart(node);
 }
 
-// A server does not start with a corrupt metadata log. If a fault corrupted or wiped its disk, an operator would remove the log
-// directories. Otherwise the corruption is the server's own bug, and it stays down.
+// It may have copied the log of a damaged controller.
+bool Supervisor::may_have_corrupt_metadata(const ServerNode& server) const {
+  const Atlas& atlas = model_.atlas;
+  return atlas.wipes(server.plan->id) > 0 || atlas.damaged_servers().contains(server.plan->id) ||
+         atlas.controller_corrupted() || atlas.metadata_destroyed();
+}
+
+// A server does not start with a corrupt metadata log, so an operator repairs it or removes the log directories.
 void Supervisor::remove_corrupt_metadata(ServerNode& server) {
-  const bool is_explained = model_.atlas.wipes(server.plan->id) > 0 ||
-                            model_.atlas.damaged_servers().contains(server.plan->id) || model_.atlas.controller_corrupted() ||
-                            model_.atlas.metadata_destroyed();
-  if (!std::exchange(server.metadata_damaged, false) || !is_explained) return;
+  if (!std::exchange(server.metadata_damaged, false)) return;
   // A reformatted voter of a static quorum could elect a leader that lacks committed records. The repair is tried first.
   const auto can_repair = [&] {
     return server.plan->is_controller && !cluster_.plan.dynamic_voters && !cluster_.plan.migration &&
@@ -188,9 +199,7 @@ void start_server(Cluster& cluster, ServerNode& server) {
 void start_again(Cluster& cluster, NodeIndex node) {
   if (cluster.target.has_process(node) || cluster.start_holds.defer(node, [&cluster, node] { start_again(cluster, node); }))
     return;
-  if (cluster.destination.source_stays_off && (cluster.server_at(node) != nullptr || cluster.ensemble_at(node) != nullptr))
-    return;
-  if (ServerNode* server = cluster.destination.server_at(node)) server->wanted = true;
+  if (cluster.stays_off && (cluster.server_at(node) != nullptr || cluster.ensemble_at(node) != nullptr)) return;
   if (ServerNode* server = cluster.server_at(node)) {
     if (server->absent) return;
     server->wanted = true;

@@ -15,25 +15,26 @@ class Supervisor final : public ProcessListener {
   Supervisor(Cluster& cluster, ClusterModel& model, CheckList& checks) : cluster_{cluster}, model_{model}, checks_{checks} {}
 
   // Adds all nodes and starts the servers, except those that an operator step or a migration starts later.
-  // Returns an error if a server rejects the scenario's configuration.
-  [[nodiscard]] std::expected<void, LanguageError> build_cluster();
+  // Returns an error if a server rejects the scenario's configuration. It adds a control client unless `control` names one.
+  [[nodiscard]] std::expected<void, LanguageError> build_cluster(std::optional<NodeIndex> control);
+  NodeIndex add_node(const NodeSpec& spec);
   // Reports a process that did not exit, or that leaked resources.
   void check_exit(NodeIndex node, bool exited) const;
 
   [[nodiscard]] ServerLaunch launching(NodeIndex node) override;
   [[nodiscard]] std::optional<Instant> certificate_expiry(NodeIndex node) const override {
-    return cluster_.servers[node].certificate_expires;
+    return cluster_.server_at(node)->certificate_expires;
   }
   void started_serving(NodeIndex node) override;
-  void stopped_serving(NodeIndex node) override { cluster_.servers[node].serving = false; }
-  [[nodiscard]] bool is_serving(NodeIndex node) const override { return cluster_.servers[node].serving; }
+  void stopped_serving(NodeIndex node) override { cluster_.server_at(node)->serving = false; }
+  [[nodiscard]] bool is_serving(NodeIndex node) const override { return cluster_.server_at(node)->serving; }
   [[nodiscard]] bool controller_is_in_zookeeper() const override { return cluster_.znodes_decide; }
   void start_failed(NodeIndex node, const std::string& reason, bool corrupt_metadata) override;
   void fatal_error(NodeIndex node, const std::string& reason) override;
   void exited(NodeIndex node) override;
 
  private:
-  NodeIndex add_node(const NodeSpec& spec);
+  [[nodiscard]] bool may_have_corrupt_metadata(const ServerNode& server) const;
   void add_clients();
   [[nodiscard]] std::expected<void, LanguageError> add_ensemble();
   void restart_if_wanted(NodeIndex node);

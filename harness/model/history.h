@@ -127,8 +127,19 @@ class PartitionHistory {
   // After the heal, the leader's log has the preloaded batches in [from, to).
   void note_verified_preload(std::int64_t from, std::int64_t to);
   [[nodiscard]] std::int64_t first_unverified(std::int64_t offset) const {
+    if (offset < inherited_preload_end()) return inherited_preload_end();
     return swept_.at(offset) ? swept_.run_end(offset) : offset;
   }
+
+  // The records below `end` come from another cluster, where those below `preloaded_end` were preloaded. The link's checks
+  // compare them. Its markers leave gaps.
+  void inherit(std::int64_t end, std::int64_t preloaded_end) {
+    allow_gaps();
+    inherited_end_ = end;
+    inherited_preload_end_ = preloaded_end;
+  }
+  [[nodiscard]] std::int64_t inherited_end() const { return inherited_end_; }
+  [[nodiscard]] std::int64_t inherited_preload_end() const { return std::min(inherited_preload_end_, excused_from()); }
 
   // ---- what may have been deleted on purpose ----
   // Records below may be gone. Retention by time or size: anything may.
@@ -213,6 +224,8 @@ class PartitionHistory {
   std::int64_t deletion_floor_ = INT64_MAX;
   std::vector<WaiverRecord*> losses_;
   bool has_gaps_ = false;
+  std::int64_t inherited_end_ = 0;
+  std::int64_t inherited_preload_end_ = 0;
   std::unique_ptr<CompactedKeys> compacted_keys_;
   std::uint64_t excused_records_ = 0;
 };

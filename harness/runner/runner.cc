@@ -13,11 +13,13 @@
 #include "harness/engine/faults/struck.h"
 #include "harness/engine/phases.h"
 #include "harness/features/groups/group_watch.h"
-#include "harness/features/link/link_run.h"
+#include "harness/features/link/link_feature.h"
 #include "harness/features/replication/gauges.h"
 #include "harness/runner/abstract_state.h"
 #include "harness/runner/features.h"
 #include "harness/runner/gates.h"
+#include "harness/scenario/language/destination.h"
+#include "harness/scenario/plan/freeze.h"
 #include "harness/targets/node_inspector.h"
 #include "harness/verdict/impact/explain.h"
 #include "harness/verdict/impact/meter.h"
@@ -44,6 +46,11 @@ struct AssembledCluster : MeteredCluster {
 
   Features features{run, impact};
   AbstractStates states{run.cluster};
+
+  [[nodiscard]] LinkEnd link_end() {
+    return {
+        run, impact, features.quorum.durable(), features.groups.checks(), features.transactions.checks(), features.replication};
+  }
 };
 
 class ScenarioRun {
@@ -61,7 +68,6 @@ class ScenarioRun {
       if (options_.progress) options_.progress({phase, target_.now(), limit, first_.run.model.tally});
     };
     state_.after_event = [this](const runtime::ProductEvent& event) {
-      if (link_) link_->event(event);
       if (options_.on_event) options_.on_event(event);
       if (options_.break_on == event.name && ++break_events_ == options_.break_count) first_.run.driver.interrupt();
     };
@@ -111,17 +117,13 @@ class ScenarioRun {
   }
 
   std::vector<ClusterRun*> connect_clusters() {
-    if (scenario_.link && target_.inspector() != nullptr) {
-      link_ = std::make_unique<LinkRun>(first_.run, first_.impact, first_.features.groups.checks(),
-                                        first_.features.transactions.checks());
-      first_.run.hooks.on_sample(
-          [this] {
-            auto* gauges = first_.features.replication.gauges();
-            if (gauges != nullptr && !state_.stopped) link_->sample(first_.run.cluster.stopping ? nullptr : &gauges->series());
-          },
-          Turn::late);
-    }
-    return {&first_.run};
+    Target* const second = scenario_.link ? target_.add_cluster() : nullptr;
+    if (second == nullptr) return {&first_.run};
+    const Scenario& mirror = destination_.emplace(destination_of(freeze(scenario_, state_.seed)));
+    AssembledCluster& destination = add_cluster(*second, mirror, make_plan(mirror, state_.seed));
+    first_.run.faults.add_cluster(destination.run.faults);
+    link_ = std::make_unique<LinkFeature>(first_.link_end(), destination.link_end());
+    return {&first_.run, &destination.run};
   }
 
   void add_execution(RunResult& result) {
@@ -181,8 +183,10 @@ class ScenarioRun {
     const NodeInspector* inspector = target_.inspector();
     add_execution(result);
     add_measures(result);
-    for (const AssembledCluster& one : clusters_) add_check_results(one.run.checks, inspector != nullptr, "", result);
-    if (!result.findings.empty()) result.journal = first_.impact.journal().entries();
+    for (const AssembledCluster& one : clusters_)
+      add_check_results(one.run.checks, inspector != nullptr, one.run.cluster.scenario.cluster.name, result);
+    const auto failed = std::ranges::find_if(clusters_, [](const auto& one) { return !one.run.checks.findings().empty(); });
+    if (failed != clusters_.end()) result.journal = failed->impact.journal().entries();
     if (scale_.to_real_units) scale_.to_real_units(result);
     result.explanations = explain(result.impact, result.findings, first_.impact.journal(), result.timeline, result.faults);
     result.verdict = decide(result);
@@ -198,9 +202,10 @@ class ScenarioRun {
   const RunnerOptions& options_;
   const ScaleHooks& scale_;
   RunState state_;
+  std::optional<Scenario> destination_;
   std::deque<AssembledCluster> clusters_;
   AssembledCluster& first_;
-  std::unique_ptr<LinkRun> link_;  // null without a [link]
+  std::unique_ptr<LinkFeature> link_;  // null without a [link]
   RunPhases phases_;
   std::uint64_t break_events_ = 0;
 };

@@ -43,7 +43,6 @@ class NodeInspector;
 struct Plan;
 struct Scenario;
 struct ServerPlan;
-struct TargetSetup;
 
 enum class NodeRole : std::uint8_t { server, client, zookeeper };
 
@@ -52,8 +51,6 @@ struct NodeSpec {
   std::string name;
   const ServerPlan* server = nullptr;  // for `NodeRole::server`
   std::int64_t zookeeper_id = 0;       // for `NodeRole::zookeeper`, from 1
-  // For a server of a link's destination: replaces the scenario's setup. Needs a target with an inspector.
-  const TargetSetup* destination = nullptr;
 };
 
 enum class ProcessState : std::uint8_t { stopped, powered_off, running, paused };
@@ -175,7 +172,9 @@ class Target {
   [[nodiscard]] virtual NodeInspector* inspector() { return nullptr; }
   [[nodiscard]] virtual DiskLoader* disk_loader() { return nullptr; }
   [[nodiscard]] virtual std::optional<HardwareCosts> hardware_costs() const { return std::nullopt; }
-  // Reports every Kafka request between two nodes from now on. Null ends the reports.
+  // A target for another cluster, with the same clock, network, object store and node numbers. It lives as long as this one.
+  [[nodiscard]] virtual Target* add_cluster() { return nullptr; }
+  // Reports every Kafka request to the cluster's servers from now on. Null ends the reports.
   virtual void observe_exchanges(ExchangeListener*) {}
   // Puts a WAN between two sets of nodes. A target with an inspector must implement it. A bandwidth of 0 is no limit.
   virtual void add_wan(const std::vector<NodeIndex>& /*near*/, const std::vector<NodeIndex>& /*far*/, Duration /*latency*/,

@@ -128,42 +128,44 @@ std::string downtime_text(FaultKind kind, const std::string& node, Duration last
 FaultScheduler::Injected FaultScheduler::inject(const FaultSpec& spec, Random& random) {
   Injected injected;
   if (spec.loses_region) {
-    cluster_.destination.source_lost_at = cluster_.now();
-    cluster_.destination.source_stays_off = true;
+    cluster_.region_lost_at = cluster_.now();
+    cluster_.stays_off = true;
   }
   if (spec.kind == FaultKind::reconnect_storm) {
     storm(spec, random, injected);
     return injected;
   }
   if (is_request_fault(spec.kind)) {
-    inject_on_requests(spec, random, injected);
+    const std::vector<NodeIndex> servers = select(*spec.to, random, &Firing::to);
+    owner_of(servers.empty() ? 0 : servers.front()).inject_on_requests(spec, servers, random, injected);
     return injected;
   }
   if (is_store_fault(spec.kind)) {
-    std::vector<NodeIndex> brokers = spec.node ? roles_.select(*spec.node, random, firing_.node) : std::vector<NodeIndex>{};
+    std::vector<NodeIndex> brokers = spec.node ? select(*spec.node, random, &Firing::node) : std::vector<NodeIndex>{};
     std::erase_if(brokers, [this](NodeIndex node) {
-      return cluster_.server_at(node) == nullptr || !cluster_.servers[node].plan->is_broker;
+      const ServerNode* server = owner_of(node).cluster_.server_at(node);
+      return server == nullptr || !server->plan->is_broker;
     });
     if (auto fault = injector_->inject_on_store(spec, brokers, random)) add_injected(*std::move(fault), injected);
     return injected;
   }
   if (!spec.from) {
-    std::vector<NodeIndex> nodes = without_placeholders(cluster_, roles_.select(*spec.node, random, firing_.node));
+    std::vector<NodeIndex> nodes = without_placeholders(cluster_, select(*spec.node, random, &Firing::node));
     if (spec.kind == FaultKind::swizzle) nodes = random_subset(nodes, random);
-    for (const NodeIndex node : nodes) inject_on_node(spec, node, random, injected);
+    for (const NodeIndex node : nodes) owner_of(node).inject_on_node(spec, node, random, injected);
     return injected;
   }
-  const std::vector<NodeIndex> from = roles_.select(*spec.from, random, firing_.from);
-  for (const auto& [one, other] : links_between(from, roles_.select(*spec.to, random, firing_.to))) {
+  const std::vector<NodeIndex> from = select(*spec.from, random, &Firing::from);
+  for (const auto& [one, other] : links_between(from, select(*spec.to, random, &Firing::to))) {
     add_injected(injector_->inject_on_link(spec, one, other, random), injected);
   }
   return injected;
 }
 
-void FaultScheduler::inject_on_requests(const FaultSpec& spec, Random& random, Injected& into) {
+void FaultScheduler::inject_on_requests(const FaultSpec& spec, std::vector<NodeIndex> servers, Random& random, Injected& into) {
   RequestScope scope;
-  scope.servers = roles_.select(*spec.to, random, firing_.to);
-  const std::vector<NodeIndex> clients = roles_.select(*spec.from, random, firing_.from);
+  scope.servers = std::move(servers);
+  const std::vector<NodeIndex> clients = select(*spec.from, random, &Firing::from);
   // These also match the outside clients that connect later.
   const bool all_clients = spec.from->kind == Selector::Kind::all_clients;
   const bool by_prefix =
@@ -174,10 +176,12 @@ void FaultScheduler::inject_on_requests(const FaultSpec& spec, Random& random, I
     if (by_prefix) return matches_wildcards(fmt::format("client({})", spec.from->topic), cluster_.node_names[node]);
     if (!all_clients) return std::ranges::count(clients, node) > 0;
     return node != cluster_.control && cluster_.server_at(node) == nullptr && cluster_.ensemble_at(node) == nullptr &&
-           !cluster_.destination.has_node(node);
+           cluster_.has_node(node);
   };
-  scope.from = by_prefix ? spec.from->to_string() : !all_clients && clients.size() == 1 ? firing_.from.front() : "clients";
-  scope.to = scope.servers.size() == 1 ? firing_.to.front() : "brokers";
+  scope.from = by_prefix                             ? spec.from->to_string()
+               : !all_clients && clients.size() == 1 ? first_->firing_.from.front()
+                                                     : "clients";
+  scope.to = scope.servers.size() == 1 ? first_->firing_.to.front() : "brokers";
   scope.on_effect = [this, name = spec.name, shown = std::size_t{0}](NodeIndex client, NodeIndex server,
                                                                      std::optional<protocol::ErrorCode> error,
                                                                      const std::string& effect) mutable {
@@ -278,7 +282,6 @@ void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& rand
     if (harm == Harm::stored) cluster_.on_ensemble_damage(node, /*is_corrupt=*/false);
     if (harm == Harm::stored) model_.atlas.znodes_lost();
   }
-  if (ServerNode* one = cluster_.destination.server_at(node)) one->wanted = one->serving = false;
   if (ClientNode* client = cluster_.client_at(node)) {
     if (client->finished) return;
     client->keep_down = true;
@@ -302,7 +305,6 @@ std::function<void()> FaultScheduler::keep_down(NodeIndex node, FaultId fault) {
     // A stop that is still under way ends in the supervisor's hands.
     if (ServerNode* one = cluster_.server_at(node)) one->wanted = true;
     if (EnsembleNode* one = cluster_.ensemble_at(node)) one->wanted = true;
-    if (ServerNode* one = cluster_.destination.server_at(node)) one->wanted = true;
     start_again(cluster_, node);
   };
 }
@@ -325,7 +327,7 @@ void FaultScheduler::pause_node(const FaultSpec& spec, NodeIndex node, Random& r
 }
 
 void FaultScheduler::storm(const FaultSpec& spec, Random& random, Injected& into) {
-  const std::vector<NodeIndex> struck = without_placeholders(cluster_, roles_.select(*spec.node, random, firing_.node));
+  const std::vector<NodeIndex> struck = without_placeholders(cluster_, select(*spec.node, random, &Firing::node));
   const auto rounds = static_cast<std::int64_t>(sample_count(spec, "rounds", random));
   if (struck.empty()) return;
   const FaultId fault =
@@ -334,8 +336,10 @@ void FaultScheduler::storm(const FaultSpec& spec, Random& random, Injected& into
   const auto reset_all = [this, struck, fault, cancelled] {
     if (*cancelled) return;
     for (const NodeIndex client : struck) {
-      for (const ServerNode& server : cluster_.servers) injector_->reset_connections(client, server.node, fault);
-      for (const EnsembleNode& server : cluster_.ensemble) injector_->reset_connections(client, server.node, fault);
+      for (const ServerNode& server : owner_of(client).cluster_.servers)
+        injector_->reset_connections(client, server.node, fault);
+      for (const EnsembleNode& server : owner_of(client).cluster_.ensemble)
+        injector_->reset_connections(client, server.node, fault);
     }
   };
   reset_all();

@@ -12,7 +12,27 @@ namespace squall::scenarios {
 FaultScheduler::FaultScheduler(Cluster& cluster, ClusterModel& model, CheckList& checks)
     : cluster_{cluster}, model_{model}, steps_{cluster, model, checks} {
   if (cluster.plan.outside_clients) cluster.plan.faults.reserve(cluster.plan.faults.size() + added_faults_max);
-  for (const FaultSpec& spec : cluster.plan.faults) arm(spec, "fault " + spec.name);
+  for (const FaultSpec& spec : cluster.plan.faults) {
+    cluster.plan.is_first_cluster() ? arm(spec, "fault " + spec.name) : steps_.make_optional(spec.name);
+  }
+}
+
+void FaultScheduler::add_cluster(FaultScheduler& other) {
+  other.first_ = this;
+  clusters_.push_back(&other);
+}
+
+FaultScheduler& FaultScheduler::owner_of(NodeIndex node) {
+  const auto found = std::ranges::find_if(first_->clusters_, [node](const auto* one) { return one->cluster_.has_node(node); });
+  return found == first_->clusters_.end() ? *first_ : **found;
+}
+
+std::vector<NodeIndex> FaultScheduler::select(const Selector& selector, Random& random,
+                                              std::vector<std::string> Firing::* names) {
+  const FaultScheduler& named = selector.in_destination ? *first_->clusters_.back() : *first_;
+  std::vector<NodeIndex> nodes = named.roles_.select(selector, random, first_->firing_.*names);
+  for (const NodeIndex node : nodes) owner_of(node).is_selected_ = true;
+  return nodes;
 }
 
 void FaultScheduler::arm(const FaultSpec& spec, const std::string& stream) {
@@ -78,6 +98,7 @@ bool FaultScheduler::fire(std::size_t index, EventNode event_node) {
   Armed& armed = armed_[index];
   const FaultSpec& spec = *armed.spec;
   firing_ = {};
+  for (FaultScheduler* one : clusters_) one->is_selected_ = !spec.node && !spec.from;
   firing_.fault = index;
   firing_.at = cluster_.now() - cluster_.begun;
   if (is_operator_step(spec.kind)) {
@@ -91,7 +112,9 @@ bool FaultScheduler::fire(std::size_t index, EventNode event_node) {
   Duration longest{};
   for (const AppliedFault& one : strikes) {
     longest = std::max(longest, one.lasts);
-    model_.quiet.fault(spec.kind, cluster_.now(), one.lasts);
+    for (FaultScheduler* owner : clusters_) {
+      if (owner->is_selected_) owner->model_.quiet.fault(spec.kind, cluster_.now(), one.lasts);
+    }
     cluster_.timeline.add_fault(cluster_.now(), spec.name, one.description, one.lasts, one.id);
     note_active(index, one);
   }
@@ -109,8 +132,10 @@ bool FaultScheduler::fire(std::size_t index, EventNode event_node) {
 void FaultScheduler::start_step(std::size_t index) {
   Armed& armed = armed_[index];
   const FaultSpec& spec = *armed.spec;
-  auto targets = spec.node ? roles_.select(*spec.node, armed.random, firing_.node) : std::vector<NodeIndex>{};
-  steps_.start(spec, std::move(targets), armed.random, [this, index, &spec] {
+  auto targets = spec.node ? select(*spec.node, armed.random, &Firing::node) : std::vector<NodeIndex>{};
+  FaultScheduler& owner = spec.targets_destination() ? *clusters_.back() : owner_of(targets.empty() ? 0 : targets.front());
+  steps_.make_optional(spec.name);  // it has started
+  owner.steps_.start(spec, std::move(targets), armed.random, [this, index, &spec] {
     follow(spec.name, true);
     if (spec.every) schedule(index, spec.every->draw_duration(armed_[index].random));
   });
@@ -128,7 +153,7 @@ void FaultScheduler::follow(const std::string& name, bool end) {
 
 void FaultScheduler::event(const runtime::ProductEvent& event) {
   if (event.name == runtime::EventName::node_started) filter_.node_started(event.node);
-  if (awaits_events_) count(event);
+  if (first_->awaits_events_) first_->count(event);
   // A disk call that failed before the heal may return after it. The server then gets the restart that the heal gave others.
   const bool fails_late = over_ && event.name == runtime::EventName::log_dir_failed && model_.quiet.had_disk_errors(event.node);
   if (fails_late && restarted_after_heal_.insert(event.node).second)
@@ -140,7 +165,8 @@ void FaultScheduler::count(const Occurrence& occurrence) {
   if (over_) return;
   for (std::size_t index = 0; index < armed_.size(); ++index) {
     Armed& armed = armed_[index];
-    if (armed.left <= 0 || armed.events_needed == 0 || !filter_.matches(*armed.spec, occurrence)) continue;
+    if (armed.left <= 0 || armed.events_needed == 0 || !owner_of(occurrence.node).filter_.matches(*armed.spec, occurrence))
+      continue;
     if (++armed.events_seen < armed.events_needed) continue;
     armed.events_seen = 0;
     armed.events_needed = armed.spec->event_count.draw(armed.random);
@@ -150,7 +176,7 @@ void FaultScheduler::count(const Occurrence& occurrence) {
 
 void FaultScheduler::later(Duration lasts, std::function<void()> undo) {
   cluster_.target.after(lasts, [this, undo = std::move(undo)] {
-    if (pending_starts_.contains(cluster_.now())) return waiting_ends_.push_back(undo);
+    if (first_->pending_starts_.contains(cluster_.now())) return first_->waiting_ends_.push_back(undo);
     if (!over_) undo();
   });
 }
@@ -182,7 +208,6 @@ bool FaultScheduler::disk_filled(NodeIndex node) {
 void FaultScheduler::enlarge_filled_disks() {
   if (std::exchange(filled_disks_, {}).empty()) return;
   for (const ServerNode& server : cluster_.servers) injector_->double_disk_sizes(server.node);
-  for (const ServerNode& server : cluster_.destination.servers) injector_->double_disk_sizes(server.node);
   for (const EnsembleNode& server : cluster_.ensemble) injector_->double_disk_sizes(server.node);
   cluster_.timeline.add(cluster_.now(), EntryKind::phase, "all disks are doubled in size");
 }
@@ -190,7 +215,7 @@ void FaultScheduler::enlarge_filled_disks() {
 void FaultScheduler::restore_cluster() {
   model_.quiet.healed(cluster_.now());
   cluster_.start_holds.clear();
-  cluster_.destination.source_stays_off = false;
+  cluster_.stays_off = false;
   if (injector_ != nullptr) injector_->heal_network();
   const auto revive = [this](NodeIndex node) {
     if (injector_ != nullptr) injector_->heal_node(node);
@@ -208,11 +233,6 @@ void FaultScheduler::restore_cluster() {
   for (EnsembleNode& server : cluster_.ensemble) {
     revive(server.node);
     server.wanted = true;  // it may still be stopping
-    start_again(cluster_, server.node);
-  }
-  for (ServerNode& server : cluster_.destination.servers) {
-    revive(server.node);
-    server.wanted = true;
     start_again(cluster_, server.node);
   }
   enlarge_filled_disks();

@@ -1,4 +1,5 @@
 // Fires the faults of a run: at times, on events, after each other, again and again; and lifts them all at the end.
+// Each cluster has a scheduler. That of the first cluster fires all faults, and hands each to the scheduler of its node.
 #pragma once
 
 #include <cstdint>
@@ -48,6 +49,8 @@ class FaultScheduler final {
   FaultScheduler(Cluster& cluster, ClusterModel& model, CheckList& checks);
   void on_fire(std::function<void(const Firing&)> observer) { on_fire_ = std::move(observer); }
 
+  void add_cluster(FaultScheduler& other);
+
   // Faults at times are scheduled from `run.begun` on; events count from this call.
   void start();
   // The run has branched off. What faults that are still to fire draw comes from the target's seed as it is now; and
@@ -94,6 +97,10 @@ class FaultScheduler final {
   // The node whose activity triggered a fault, if it has an `on` trigger.
   using EventNode = std::optional<NodeIndex>;
 
+  [[nodiscard]] FaultScheduler& owner_of(NodeIndex node);
+  // The nodes that the selector matches now, in any cluster. Adds their names to this member of the firing.
+  [[nodiscard]] std::vector<NodeIndex> select(const Selector& selector, Random& random,
+                                              std::vector<std::string> Firing::* names);
   void arm(const FaultSpec& spec, const std::string& stream);
   void await_trigger(std::size_t index);
   void schedule(std::size_t index, Duration delay, EventNode event_node = {});
@@ -121,7 +128,7 @@ class FaultScheduler final {
   using Injected = std::vector<AppliedFault>;
   [[nodiscard]] Injected inject(const FaultSpec& spec, Random& random);
   void inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into);
-  void inject_on_requests(const FaultSpec& spec, Random& random, Injected& into);
+  void inject_on_requests(const FaultSpec& spec, std::vector<NodeIndex> servers, Random& random, Injected& into);
   void degrade_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into);
   void go_down(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into);
   void pause_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into);
@@ -142,6 +149,9 @@ class FaultScheduler final {
 
   Cluster& cluster_;
   ClusterModel& model_;
+  FaultScheduler* first_ = this;
+  std::vector<FaultScheduler*> clusters_{this};                 // complete only in `first_`
+  bool is_selected_ = false;                                    // the current firing has a node of this cluster
   FaultInjector* injector_ = cluster_.target.fault_injector();  // null only if the plan has no fault that needs it
   NodeRoles roles_{cluster_};
   TriggerFilter filter_{cluster_};

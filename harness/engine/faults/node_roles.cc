@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "harness/engine/faults/destination_roles.h"
-
 namespace squall::scenarios {
 
 template <class Wanted>
@@ -11,7 +9,7 @@ std::vector<std::size_t> NodeRoles::servers_where(const Wanted& wanted) const {
   std::vector<std::size_t> list;
   for (std::size_t at = 0; at < cluster_.servers.size(); ++at) {
     if (cluster_.servers[at].plan->is_broker && cluster_.servers[at].absent) continue;  // not added yet, or removed
-    if (wanted(cluster_.servers[at])) list.push_back(at);
+    if (wanted(cluster_.servers[at])) list.push_back(cluster_.servers[at].node);
   }
   return list;
 }
@@ -68,7 +66,7 @@ std::vector<std::size_t> NodeRoles::standby_controllers() const {
   const NodeId active = cluster_.view().active_controller();
   std::vector<std::size_t> list = controllers();
   std::erase_if(list, [&](std::size_t at) {
-    const ServerNode& one = cluster_.servers[at];
+    const ServerNode& one = cluster_.servers[at - cluster_.first_node];
     return one.plan->id == active || !cluster_.target.has_process(one.node);
   });
   return list;
@@ -121,8 +119,7 @@ std::vector<std::size_t> NodeRoles::event_node() const {
 
 std::vector<NodeIndex> NodeRoles::select(const Selector& selector, Random& random, std::vector<std::string>& names) const {
   std::vector<NodeIndex> nodes;
-  std::vector<std::size_t> resolved =
-      selector.in_destination ? resolve(selector, DestinationRoles{cluster_}, random) : resolve(selector, *this, random);
+  std::vector<std::size_t> resolved = resolve(selector, *this, random);
   if (cluster_.select_outside) cluster_.select_outside(selector, random, resolved);
   for (const std::size_t node : resolved) {
     nodes.push_back(static_cast<NodeIndex>(node));

@@ -22,13 +22,12 @@ void TriggerFilter::node_started(NodeIndex node) {
 }
 
 bool TriggerFilter::is_server(NodeIndex node) const {
-  return cluster_.server_at(node) != nullptr || cluster_.ensemble_at(node) != nullptr ||
-         cluster_.destination.server_at(node) != nullptr;
+  return cluster_.server_at(node) != nullptr || cluster_.ensemble_at(node) != nullptr;
 }
 
 bool TriggerFilter::accepts_node(const FaultSpec& spec, NodeIndex node) const {
   if (selects_event_node(spec.node) || selects_event_node(spec.from) || selects_event_node(spec.to)) {
-    if (cluster_.destination.has_node(node) && (!is_server(node) || !applies_to_destination(spec.kind))) return false;
+    if (!cluster_.has_node(node)) return false;
     const ParameterKind wanted = fault_info(spec.kind).parameters.front().kind;
     if (!(is_server(node) ? wanted != ParameterKind::client : wanted != ParameterKind::broker && node != cluster_.control)) {
       return false;

@@ -37,6 +37,7 @@ StepResult run_alter_config(RunningStep& step) {
   const std::string name = spec.broker > 0 ? std::to_string(id.value()) : spec.topic;
   std::string subject = spec.topic.empty() ? "all brokers" : "topic " + name;
   if (spec.broker > 0) subject = broker_name(id);
+  if (step.spec.in_destination) subject += " of the destination";
   step.begin(fmt::format("set {} on {}", settings_text(spec.config), subject), spec.broker > 0 ? subject : "brokers");
   // A broker's own settings are sent to that broker.
   while (spec.broker > 0) {

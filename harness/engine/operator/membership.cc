@@ -160,9 +160,9 @@ StepResult stop_and_unregister(RunningStep& step, ServerNode& server, std::int64
 
 StepResult run_add_broker(RunningStep& step) {
   Cluster& cluster = step.cluster;
-  const std::span<const FaultSpec> earlier{std::as_const(cluster.plan.faults).data(), &step.spec};
-  const auto index = static_cast<std::size_t>(cluster.plan.broker_count() +
-                                              std::ranges::count(earlier, FaultKind::add_broker, &FaultSpec::kind));
+  const std::vector<FaultSpec>& faults = cluster.plan.faults;
+  const std::span earlier{faults.begin(), std::ranges::find(faults, step.spec.name, &FaultSpec::name)};
+  const auto index = static_cast<std::size_t>(cluster.plan.broker_count() + count_own_faults(earlier, FaultKind::add_broker));
   const ServerPlan& broker = cluster.plan.servers[index];
   step.begin("add " + broker.name + (broker.rack > 0 ? " in " + rack_name(broker.rack) : ""), broker.name);
   start_server(cluster, cluster.servers[index]);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "harness/engine/engine_checks.h"
+#include "harness/engine/engine_waivers.h"
 #include "harness/engine/operator/procedures.h"
 #include "harness/verdict/check.h"
 
@@ -62,7 +63,11 @@ bool OperatorSteps::only_moves_data() const {
 std::vector<std::string> OperatorSteps::suspend() {
   state_->suspended = true;
   std::vector<std::string> names;
-  for (const auto& [id, step] : state_->running) names.push_back(step.name);
+  for (const auto& [id, step] : state_->running) {
+    names.push_back(step.name);
+    checks_.waivers().open(step_awaits_rebuild_rule, {.item = step.name},
+                           {cluster_.now(), "the step was suspended behind a rebuild"});
+  }
   return names;
 }
 
@@ -72,7 +77,6 @@ Duration OperatorSteps::time_limit() const { return std::max<Duration>(cluster_.
 
 std::vector<std::string> OperatorSteps::conclude() {
   for (const auto& [id, step] : state_->running) {
-    if (state_->suspended) break;
     Check{checks_, steps_finish_check}.fail(
         "unfinished", {.item = step.name},
         fmt::format("step \"{}\" is still waiting for {}, {} after the heal; if it needs longer, raise run.heal", step.name,

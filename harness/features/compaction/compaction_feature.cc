@@ -131,7 +131,9 @@ CompactionFeature::CompactionFeature(ClusterRun& run, ImpactMeter& impact, Histo
   run.hooks.add_workload(is_table,
                          [this](ClientNode& client, runtime::World& world) { run_table_client(clients_, client, world); });
   run.hooks.on(RunStage::start, [this, &run] { start(run); });
-  run.hooks.on(RunStage::settle, [this] { finish(); });
+  run.hooks.on(RunStage::settle, [this] {
+    if (!cluster_.is_standby) finish();
+  });
   impact.on_finish([this](Impact& total) { add_impact(total); });
 }
 

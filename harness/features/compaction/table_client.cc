@@ -71,6 +71,7 @@ class TableClient final : public client::DeliveryListener {
     last_acknowledged_[static_cast<std::size_t>(delivery.partition.value())] = {write.sent, write.offset};
     ++run_.model.tally.records_acked;
     run_.records.availability().acknowledged(plan_.index, run_.cluster.now());
+    node_.served(run_.cluster.now());
     if (run_.cluster.healed) node_.goes_on = true;
     // The fault atlas guarantees only offsets that the history knows. The final read does not look for these.
     PartitionHistory& history = run_.model.history.partition(write.partition);
@@ -115,7 +116,7 @@ class TableClient final : public client::DeliveryListener {
   // Returns the write, and whether the producer accepted it.
   template <class Producer>
   std::pair<WriteId, bool> send(Producer& producer, std::optional<Instant> transaction_since = {}) {
-    const std::string key = fmt::format("key-{}", plan_.keys.draw(random_));
+    const std::string key = fmt::format("{}key-{}", run_.cluster.plan.cluster_name, plan_.keys.draw(random_));
     const PartitionIndex index = client::partition_for_key(as_bytes(key), partitions_.size());
     const PartitionId partition = partitions_[static_cast<std::size_t>(index.value())];
     const bool is_delete = chance(table_.deletes);

@@ -136,6 +136,10 @@ bool TableRestorer::read_partition(PartitionId id, OperationTimer* timer, Instan
     for (const client::ConsumedRecord& record : *polled) {
       if (record.record.offset.value() == restore.preloaded_end && is_intact_preloaded_record(history.preload(), record.record))
         ++restore.preloaded_end;
+      // The link's checks compare the keys of another cluster.
+      if (record.record.offset.value() < history.inherited_end() &&
+          !as_text(record.record.key.value_or(ByteView{})).starts_with(run_.cluster.plan.cluster_name))
+        continue;
       if (auto restored = restored_record_of(record.record)) restore.records.push_back(std::move(*restored));
     }
     // Preloaded data may take any time to read, so only a stall counts.

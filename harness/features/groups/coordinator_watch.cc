@@ -208,7 +208,7 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
 
   // The response was decided, but offsets.commit.timeout.ms ended before its records were committed.
   void check_commit_timeout() {
-    const Duration timeout = cluster_.servers[process_.node].config->milliseconds("offsets.commit.timeout.ms");
+    const Duration timeout = cluster_.server_at(process_.node)->config->milliseconds("offsets.commit.timeout.ms");
     const Duration needed = 2 * model_.quiet.allowances().replication;
     expect(checks_.answered, timeout < needed || !model_.quiet.covers(cluster_.now() - timeout - needed), "commit_timeout",
            "a request ends by offsets.commit.timeout.ms although no fault is active");
@@ -219,13 +219,13 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
   [[nodiscard]] Subject subject(std::string_view group) const override {
     return {.topic = offsets_topic,
             .partition = partition_.name().partition.value(),
-            .server = cluster_.servers[process_.node].plan->id,
+            .server = cluster_.server_at(process_.node)->plan->id,
             .group = group};
   }
 
   void fail(const Check& check, std::string_view code, std::string_view group, const std::string& what) override {
     check.fail(code, subject(group),
-               fmt::format("{} (on {}, {}/{})", what, cluster_.servers[process_.node].name, offsets_topic,
+               fmt::format("{} (on {}, {}/{})", what, cluster_.server_at(process_.node)->name, offsets_topic,
                            partition_.name().partition.value()));
   }
 
@@ -306,9 +306,9 @@ void CoordinatorWatch::Process::leaderships_applied(const broker::PartitionTable
     if (partition == nullptr || !partition->online() || !partition->leads()) continue;
     const bool is_served = std::ranges::any_of(shards, [&](const Shard* shard) { return shard->serves(*partition); });
     shared.checks.answered.expect(is_served, "no_coordinator",
-                                  {.server = shared.cluster.servers[node].plan->id, .group = workload.group->name},
+                                  {.server = shared.cluster.server_at(node)->plan->id, .group = workload.group->name},
                                   "group \"{}\" has no coordinator on {}, which leads {}/{}", workload.group->name,
-                                  shared.cluster.servers[node].name, offsets_topic, index);
+                                  shared.cluster.server_at(node)->name, offsets_topic, index);
   }
 }
 

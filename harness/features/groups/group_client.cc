@@ -108,6 +108,7 @@ class GroupClient final : public client::RebalanceListener {
     checks_.released.given(model_.history, group_.name, name_, generation, owned, cluster_.now(), joined_);
   }
   void on_assigned(std::int32_t generation, std::span<const client::TopicPartition> partitions) override {
+    node_.served(cluster_.now());
     emit_assigned(world_, group_.name, generation, partitions);
     for (const client::TopicPartition& one : partitions) reader_->watch(one, id(one));
     if (consumer_->assignment().empty() || !stopped_since_) return;

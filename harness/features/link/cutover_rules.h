@@ -25,14 +25,14 @@ struct MirroredRecords {
   return replica.end <= cutover || (!replica.is_current_leader && replica.high_watermark <= cutover);
 }
 
-// The source's offset wins during a drain. So a commit from `before` it is lowered or dropped only as far as the source has
-// lost it, which `after` shows.
-[[nodiscard]] inline OffsetsByGroup surviving_offsets(const OffsetsByGroup& before, const OffsetsByGroup& after) {
-  OffsetsByGroup kept;
-  for (const auto& [key, offset] : before) {
-    if (const auto later = after.find(key); later != after.end()) kept.emplace(key, std::min(offset, later->second));
-  }
-  return kept;
+[[nodiscard]] inline Offset offset_in(const OffsetsByGroup& offsets, const OffsetsByGroup::key_type& key) {
+  const auto found = offsets.find(key);
+  return found == offsets.end() ? no_offset : found->second;
+}
+
+// The source's offset wins during a drain. It can still change then, for example by a commit whose request was delayed.
+[[nodiscard]] inline bool is_drained_offset(Offset mirrored, Offset source_before, Offset source_after) {
+  return mirrored >= std::min(source_before, source_after) && mirrored <= std::max(source_before, source_after);
 }
 
 }  // namespace squall::scenarios

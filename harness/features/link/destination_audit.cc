@@ -9,8 +9,10 @@
 #include "client/admin.h"
 #include "client/consumer.h"
 #include "client/group_channel.h"
+#include "client/producer.h"
+#include "harness/engine/credentials.h"
 #include "harness/features/groups/history/group_checks.h"
-#include "harness/features/link/moved_clients.h"
+#include "harness/scenario/plan/security.h"
 #include "protocol/mirror_notes.h"
 #include "raft/metadata/links.h"
 #include "raft/metadata/mirror_end.h"
@@ -35,7 +37,7 @@ std::vector<client::TopicPartition> destination_partitions(const LinkRunState& l
 struct DestinationRead {
   Offset start{0};
   Offset end{0};
-  std::map<Offset, std::optional<RecordTag>> records{};
+  std::set<Offset> records{};
 };
 
 std::optional<DestinationRead> read_committed_range(client::Consumer& consumer, runtime::World& world,
@@ -51,7 +53,7 @@ std::optional<DestinationRead> read_committed_range(client::Consumer& consumer, 
     const auto polled = consumer.poll(world.now() + audit_pause);
     if (!polled) world.sleep_until(world.now() + audit_pause);
     for (const client::ConsumedRecord& one : polled.value_or(std::span<const client::ConsumedRecord>{})) {
-      read.records[one.record.offset] = one.record.value ? read_payload(*one.record.value) : std::nullopt;
+      read.records.insert(one.record.offset);
     }
     // The check mirror_is_prefix has compared the files with the preloaded batches.
     if (!read.records.empty() && consumer.position(name) < preloaded) (void)consumer.seek(name, preloaded);
@@ -62,7 +64,7 @@ std::optional<DestinationRead> read_committed_range(client::Consumer& consumer, 
 }
 
 void judge_mirrored_records(LinkRunState& link, const MirroredPartition& partition, const DestinationRead& read) {
-  const Check& check = link.checks.transactions;
+  const Check check = link.mirrors.since_cutover(link.checks.transactions);
   const std::string name = partition.name.to_string();
   const bool keeps_all = !link.mirrors.may_be_compacted(partition.name.topic);
   for (const CommittedLog::Step& step : partition.source.path_to(partition.mirrored)) {
@@ -98,10 +100,10 @@ void judge_deleted_keys(LinkRunState& link, const MirroredPartition& partition, 
       const LoggedRecord*& seen = newest_read[*record.key];
       if (read.records.contains(record.offset)) seen = &record;
       if (!record.is_tombstone || newest[*record.key] != &record) continue;
-      link.checks.prefix.expect(seen == nullptr || seen->is_tombstone || seen->offset < read.start, "deleted_key",
-                                partition.subject(),
-                                "the destination still has a value of the key that the source deleted at offset {} of {}",
-                                record.offset, partition.name.to_string());
+      link.mirrors.since_cutover(link.checks.prefix)
+          .expect(seen == nullptr || seen->is_tombstone || seen->offset < read.start, "deleted_key", partition.subject(),
+                  "the destination still has a value of the key that the source deleted at offset {} of {}", record.offset,
+                  partition.name.to_string());
     }
   }
 }
@@ -111,13 +113,13 @@ void judge_notes(LinkRunState& link, const MirroredPartition& partition, const r
   const LinkChecks& checks = link.checks;
   const std::int32_t index = partition.name.partition.value();
   const protocol::MirrorNotes notes = protocol::mirror_notes_of(settings, index);
-  if (link.mirrors.may_be_compacted(partition.name.topic) || partition.source_lost_records) return;
+  if (link.mirrors.may_be_compacted(partition.name.topic)) return;
   if (partition.skipped > 0 && settings.contains(protocol::mirror_starts_known_key)) {
-    checks.prefix.expect(notes.gap_to >= partition.skipped_end && notes.gap_offsets >= partition.skipped_later, "gap_not_named",
-                         partition.subject(),
-                         "the mirror skipped at least {} records of {} up to offset {}, but the link names {} offsets up to {}",
-                         partition.skipped_later, partition.name.to_string(), partition.skipped_end, notes.gap_offsets,
-                         notes.gap_to);
+    link.mirrors.since_cutover(checks.prefix)
+        .expect(notes.gap_to >= partition.skipped_end && notes.gap_offsets >= partition.skipped_later, "gap_not_named",
+                partition.subject(),
+                "the mirror skipped at least {} records of {} up to offset {}, but the link names {} offsets up to {}",
+                partition.skipped_later, partition.name.to_string(), partition.skipped_end, notes.gap_offsets, notes.gap_to);
   }
   // A later leader with another log end has other open transactions, which only its events name.
   if (partition.own_from != raft::mirror_ends(settings)[index].offset ||
@@ -129,35 +131,10 @@ void judge_notes(LinkRunState& link, const MirroredPartition& partition, const r
     const bool is_named = std::ranges::any_of(notes.transactions, [&](const protocol::NotedTransaction& one) {
       return one.producer == batch.producer && one.first_offset != no_offset;
     });
-    checks.transactions.expect(is_named, "abort_not_named", partition.subject(),
-                               "the transaction at offset {} of {} was aborted, but the link does not name it", batch.base,
-                               partition.name.to_string());
-  }
-}
-
-void judge_own_records(LinkRunState& link, const MirroredPartition& partition, const DestinationRead& read) {
-  const Check& check = link.checks.writes;
-  const std::string name = partition.name.to_string();
-  std::map<std::uint64_t, Offset> found;
-  for (auto at = read.records.lower_bound(*partition.own_from); at != read.records.end(); ++at) {
-    const auto& [offset, tag] = *at;
-    const bool was_sent = tag && tag->workload == link_workload && tag->sequence < link.writes.size();
-    if (!check.expect(was_sent, "invented", partition.subject(),
-                      "offset {} of {} holds a record that no client sent to the destination", offset, name))
-      return;
-    check.expect(found.emplace(tag->sequence, offset).second, "duplicate", partition.subject(),
-                 "offset {} of {} holds a duplicate", offset, name);
-  }
-  for (std::size_t sequence = 0; sequence < link.writes.size(); ++sequence) {
-    const DestinationWrite& write = link.writes[sequence];
-    if (!write.acknowledged || write.partition != partition.name) continue;
-    const auto copy = found.find(sequence);
-    // A transactional record has no known offset.
-    const bool may_be_deleted = std::max(write.offset, *partition.own_from) < read.start;
-    if (copy == found.end() && may_be_deleted && link.run.plan.has_retention(partition.name.topic)) continue;
-    check.expect(copy != found.end() && (write.offset == no_offset || write.offset == copy->second), "lost",
-                 partition.subject(), "the destination acknowledged a record of {} at offset {}, but does not have it there",
-                 name, write.offset);
+    link.mirrors.since_cutover(checks.transactions)
+        .expect(is_named, "abort_not_named", partition.subject(),
+                "the transaction at offset {} of {} was aborted, but the link does not name it", batch.base,
+                partition.name.to_string());
   }
 }
 
@@ -165,7 +142,7 @@ void judge_own_records(LinkRunState& link, const MirroredPartition& partition, c
 
 std::optional<OffsetsByGroup> fetch_group_offsets(const LinkRunState& link, client::Cluster& cluster, bool require_stable) {
   std::map<std::string, std::set<client::TopicPartition>> groups;
-  for (const WorkloadPlan& workload : link.run.plan.workloads) {
+  for (const WorkloadPlan& workload : link.source.plan.workloads) {
     if (!workload.group && !workload.transactions.is_pipeline()) continue;
     for (const auto& [directory, partition] : link.mirrors.partitions()) {
       if (workload.group ? workload.uses(partition.name.topic) : partition.name.topic == workload.transactions.input)
@@ -192,47 +169,50 @@ std::optional<OffsetsByGroup> fetch_group_offsets(const LinkRunState& link, clie
 }
 
 void judge_mirrored_offsets(LinkRunState& link, const OffsetsByGroup& mirrored) {
-  Cluster& run = link.run;
+  Cluster& run = link.source;
   const Check& check = link.checks.offsets;
   for (const auto& [key, offset] : mirrored) {
     const auto& [group, name] = key;
     const MirroredPartition& partition = *link.mirrors.find(name);
     // A mirror that skips deleted records moves its high watermark without an event.
     const Offset end = partition.own_from.value_or(std::max(partition.mirror_end, partition.source_start));
-    check.expect(offset <= end, "beyond_mirror", partition.subject(group),
-                 "the destination has offset {} of {} for group \"{}\", but the mirror ends at {}", offset, name.to_string(),
-                 group, end);
+    // The offset may be older than a loss at the destination.
+    check.during(Instant{}).expect(offset <= end, "beyond_mirror", partition.subject(),
+                                   "the destination has offset {} of {} for group \"{}\", but the mirror ends at {}", offset,
+                                   name.to_string(), group, end);
     const auto is_its_pipeline = [&key = key](const WorkloadPlan& one) {
       return one.transactions.is_pipeline() && one.transactions.group.name == key.first;
     };
     if (std::ranges::any_of(run.plan.workloads, is_its_pipeline)) continue;
-    const PartitionId id = link.model.history.partition_id(name.topic, name.partition.value());
-    const std::int64_t highest = link.groups.commits.highest_sent(group, id);
+    const PartitionId id = link.from.run.model.history.partition_id(name.topic, name.partition.value());
+    const std::int64_t highest = link.from.groups.commits.highest_sent(group, id);
     check.expect(offset.value() <= highest, "never_committed", partition.subject(group),
                  "the destination has offset {} of {} for group \"{}\", but its highest commit at the source is {}", offset,
                  name.to_string(), group, highest);
   }
 }
 
-std::optional<std::string> find_unmirrored_offset(const LinkRunState& link, const OffsetsByGroup& source,
-                                                  const OffsetsByGroup& mirrored) {
-  const auto image = link.destination.image();
-  for (const auto& [key, offset] : source) {
-    const auto mirror = image == nullptr ? std::nullopt : raft::find_mirror(*image, key.second.topic);
-    const bool is_complete =
-        mirror && (mirror->state == raft::MirrorState::active || mirror->state == raft::MirrorState::promoted);
-    if (!is_complete || link.mirrors.find(key.second)->source_lost_records) continue;
-    const auto copy = mirrored.find(key);
-    const Offset found = copy == mirrored.end() ? no_offset : copy->second;
-    // A pipeline whose output is not mirrored goes on at the source.
-    const auto stays = [&, &key = key](const WorkloadPlan& one) {
-      return one.transactions.is_pipeline() && one.transactions.group.name == key.first && !moves_to_destination(link, one);
-    };
-    if (found == offset || (link.is_writable && std::ranges::any_of(link.run.plan.workloads, stays))) continue;
-    return fmt::format("group \"{}\" has committed offset {} of {} at the source, but {} at the destination", key.first, offset,
-                       key.second.to_string(), found == no_offset ? "none" : fmt::to_string(found.value()));
-  }
-  return std::nullopt;
+bool is_complete_mirror(const LinkRunState& link, const std::string& topic) {
+  const auto image = link.mirrors.image();
+  const auto mirror = image == nullptr ? std::nullopt : raft::find_mirror(*image, topic);
+  return mirror && (mirror->state == raft::MirrorState::active || mirror->state == raft::MirrorState::promoted);
+}
+
+std::string unmirrored_offset_text(const OffsetsByGroup::key_type& key, Offset committed, Offset mirrored) {
+  return fmt::format("group \"{}\" has committed offset {} of {} at the source, but {} at the destination", key.first,
+                     committed, key.second.to_string(), mirrored == no_offset ? "none" : fmt::to_string(mirrored.value()));
+}
+
+client::Result<Offset> write_probe_record(client::Producer& producer, const client::TopicPartition& partition,
+                                          const RecordTag& tag) {
+  std::array<std::uint8_t, payload_bytes_min> payload{};
+  write_payload(payload, tag);
+  return producer.send_and_wait({.topic = partition.topic,
+                                 .partition = partition.partition,
+                                 .timestamp_ms = tag.timestamp_ms,
+                                 .key = ByteView{payload},
+                                 .value = ByteView{payload},
+                                 .headers = {}});
 }
 
 void probe_mirrors(LinkRunState& link, runtime::World& world) {
@@ -240,17 +220,25 @@ void probe_mirrors(LinkRunState& link, runtime::World& world) {
   options.idempotence = false;
   options.linger = Duration{};
   options.request_timeout = options.delivery_timeout = options.block_max = audit_timeout;
-  client::Producer producer{world, link.destination.client_options("probe"), std::move(options)};
-  client::Cluster cluster{world, link.destination.client_options("probe")};
-  for (std::size_t turn = 0; !link.is_writable && link.run.sending; ++turn) {
+  client::ClusterOptions servers = link.destination.cluster_options("probe", link_request_timeout);
+  if (const auto& security = link.destination.plan.security)
+    servers.connection.security = client_security(world, *security, super_user, first_password_of(super_user));
+  client::Producer producer{world, servers, std::move(options)};
+  client::Cluster cluster{world, servers};
+  History& history = link.to.run.model.history;
+  const ClientId client = link.from.run.model.next_client++;
+  for (std::size_t turn = 0; !link.mirrors.is_writable() && link.source.sending; ++turn) {
     if (const auto partitions = destination_partitions(link); !partitions.empty()) {
       const client::TopicPartition& name = partitions[turn % partitions.size()];
-      const DestinationRecord record{link, name};
-      const auto offset = producer.send_and_wait(record.record());
-      link.checks.read_only.expect(!offset || link.is_writable, "write_accepted", link.mirrors.find(name)->subject(),
+      // A write that races with the cutover may succeed, so the destination's history must know it.
+      const PartitionId id = history.partition_id(name.topic, name.partition.value());
+      const std::int64_t now_ms = to_ms(world.wall_now());
+      const auto offset = write_probe_record(
+          producer, name, {probe_workload, client, id, history.partition(id).next_sequence(client, now_ms), now_ms});
+      link.checks.read_only.expect(!offset || link.mirrors.is_writable(), "write_accepted", link.mirrors.find(name)->subject(),
                                    "the mirror {} accepted a write at offset {}", name.to_string(), offset.value_or(no_offset));
       const auto mirrored = fetch_group_offsets(link, cluster);
-      if (mirrored && !link.has_moved) judge_mirrored_offsets(link, *mirrored);
+      if (mirrored && !link.has_moved()) judge_mirrored_offsets(link, *mirrored);
     }
     world.sleep_until(world.now() + audit_pause);
   }
@@ -258,45 +246,40 @@ void probe_mirrors(LinkRunState& link, runtime::World& world) {
   producer.close(world.now());
 }
 
-void read_destination(LinkRunState& link, runtime::World& world, Instant deadline) {
+void read_destination(LinkRunState& link, runtime::World& world, Duration limit) {
   const LinkChecks& checks = link.checks;
   client::ConsumerOptions options;
   options.reset = client::OffsetReset::earliest;
   options.isolation = client::IsolationLevel::read_committed;
   options.fetch_wait_max = std::chrono::milliseconds{10};
   options.request_timeout = audit_timeout;
-  client::Consumer consumer{world, link.destination.client_options("sweep"), std::move(options)};
-  client::Admin admin{world, link.destination.client_options("sweep")};
+  client::Consumer consumer{world, link.destination.cluster_options("sweep", link_request_timeout), std::move(options)};
+  client::Admin admin{world, link.destination.cluster_options("sweep", link_request_timeout)};
   for (const client::TopicPartition& name : destination_partitions(link)) {
     const MirroredPartition& partition = *link.mirrors.find(name);
-    const auto end_for = [&](client::IsolationLevel isolation) {
-      return admin.list_offset(name, client::OffsetSpec::latest(), world.now() + audit_timeout, isolation)
-          .value_or(client::FoundOffset{})
-          .offset;
+    const Instant deadline = world.now() + limit;
+    const auto stable_end = [&] {
+      const auto found = admin.list_offset(name, client::OffsetSpec::latest(), world.now() + audit_timeout,
+                                           client::IsolationLevel::read_committed);
+      return found ? found->offset : no_offset;
     };
-    // A transaction of a moved client may have yet to time out. A mirror that has stopped keeps its open transactions.
-    Offset stable = no_offset;
-    Offset end = no_offset;
-    while (world.now() < deadline) {
-      stable = end_for(client::IsolationLevel::read_committed);
-      end = partition.own_from ? end_for(client::IsolationLevel::read_uncommitted) : stable;
-      if (stable == end && end != no_offset) break;
+    // A mirror keeps its open transactions until the cutover. The destination's own checks cover the later ones.
+    Offset stable = stable_end();
+    for (; stable < partition.inherited_end && world.now() < deadline; stable = stable_end()) {
       world.sleep_until(world.now() + audit_pause);
     }
-    if (!checks.transactions.expect(stable == end, "stays_open", partition.subject(),
-                                    "a transaction stays open at offset {} of {} at the destination", stable,
-                                    name.to_string())) {
-      break;
-    }
-    const auto read = read_committed_range(consumer, world, partition, end, deadline);
-    if (!checks.catches_up.expect(read.has_value(), "unreadable", partition.subject(),
-                                  "a consumer cannot read {} at the destination", name.to_string()))
-      break;
+    link.mirrors.since_cutover(checks.transactions)
+        .expect(stable >= partition.inherited_end, "stays_open", partition.subject(),
+                "a transaction stays open at offset {} of {} at the destination", stable, name.to_string());
+    const Offset end = std::min(stable, partition.own_from.value_or(stable));
+    const auto read = read_committed_range(consumer, world, partition, end, world.now() + limit);
+    checks.catches_up.expect(read.has_value(), "unreadable", partition.subject(),
+                             "a consumer cannot read {} at the destination", name.to_string());
+    if (!read) continue;
     judge_mirrored_records(link, partition, *read);
     if (link.mirrors.may_be_compacted(name.topic)) judge_deleted_keys(link, partition, *read);
-    if (const auto image = link.destination.image())
+    if (const auto image = link.mirrors.image())
       judge_notes(link, partition, image->config_of(raft::ConfigResource::topic, name.topic));
-    if (partition.own_from) judge_own_records(link, partition, *read);
   }
   admin.close();
   consumer.close();

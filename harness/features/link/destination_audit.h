@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "client/producer.h"
 #include "harness/features/link/cutover_rules.h"
 #include "harness/features/link/link_state.h"
 
@@ -16,13 +17,16 @@ namespace squall::scenarios {
                                                                 bool require_stable = false);
 // Judges the destination's offsets, before any client commits there.
 void judge_mirrored_offsets(LinkRunState& link, const OffsetsByGroup& mirrored);
-// Describes an offset of `source` that the destination lacks. Only mirrors that have all their source's records count.
-[[nodiscard]] std::optional<std::string> find_unmirrored_offset(const LinkRunState& link, const OffsetsByGroup& source,
-                                                                const OffsetsByGroup& mirrored);
+// Whether the mirror is active or promoted. Only then must it have all records and group offsets of its source.
+[[nodiscard]] bool is_complete_mirror(const LinkRunState& link, const std::string& topic);
+[[nodiscard]] std::string unmirrored_offset_text(const OffsetsByGroup::key_type& key, Offset committed, Offset mirrored);
 
+// Its key is unique, so that compaction keeps it.
+[[nodiscard]] client::Result<Offset> write_probe_record(client::Producer& producer, const client::TopicPartition& partition,
+                                                        const RecordTag& tag);
 // Until the cutover or the end of the workloads: tries to write to the mirrors, and reads their group offsets.
 void probe_mirrors(LinkRunState& link, runtime::World& world);
-// Reads every mirrored partition with read_committed, when no client writes any more.
-void read_destination(LinkRunState& link, runtime::World& world, Instant deadline);
+// Reads every mirrored partition with read_committed, when no client writes any more. `limit` is for each partition.
+void read_destination(LinkRunState& link, runtime::World& world, Duration limit);
 
 }  // namespace squall::scenarios

@@ -26,9 +26,8 @@ inline const CheckInfo failover_ends_transactions_check{
     "A failover aborts every open transaction, and read_committed consumers of the "
     "destination get exactly the committed records."};
 inline const CheckInfo destination_writes_survive_check{
-    "destination_writes_survive", CheckKind::safety, Listed::if_used,
-    "Clients that move to the destination work again, and it keeps each record that it "
-    "acknowledged, once."};
+    "destination_writes_survive", CheckKind::liveness, Listed::if_used,
+    "Clients that move to the destination work again. The destination's own record checks cover their writes."};
 
 struct LinkChecks {
   CheckList& list;

@@ -9,6 +9,7 @@
 #include "log/topic_partition.h"
 #include "raft/metadata/links.h"
 #include "raft/metadata/metadata_image.h"
+#include "raft/metadata/mirror_end.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
@@ -29,14 +30,33 @@ bool shows_finished_cutover(const raft::MetadataImage& image) {
 
 }  // namespace
 
-bool MirrorWatch::is_mirrored(std::string_view topic) const { return std::ranges::count(run_.plan.link->topics, topic) > 0; }
+bool MirrorWatch::is_mirrored(std::string_view topic) const { return std::ranges::count(source_.plan.link->topics, topic) > 0; }
 
-bool MirrorWatch::may_be_compacted(std::string_view topic) const {
-  const auto changes_policy = [](const FaultSpec& fault) {
-    return std::ranges::any_of(fault.step.config, [](const auto& one) { return one.first.ends_with("cleanup.policy"); });
-  };
-  return run_.plan.topic_value(topic, "cleanup.policy", "log.cleanup.policy").value_or("").contains("compact") ||
-         std::ranges::any_of(run_.plan.faults, changes_policy);
+std::shared_ptr<const raft::MetadataImage> MirrorWatch::image() const {
+  if (destination_.inspector == nullptr) return nullptr;
+  return destination_.newest_image([this](const ServerNode& server) { return destination_.target.has_process(server.node); });
+}
+
+std::vector<MirrorReplica> MirrorWatch::replicas() const {
+  std::vector<MirrorReplica> list;
+  for (const ServerNode& server : destination_.servers) {
+    const ServerInspector* const process = destination_.inspect(server);
+    if (process == nullptr || !server.serving || !destination_.target.has_process(server.node)) continue;
+    for (ReplicaStatus& status : process->replicas()) list.push_back({&server, std::move(status)});
+  }
+  return list;
+}
+
+void MirrorWatch::note_source_loss(MirroredPartition& partition, Offset from) {
+  partition.lost_from = std::min(partition.lost_from.value_or(from), from);
+  waivers_.source_lost_records(partition.subject());
+}
+
+// A mirror deletes what its source has deleted. The destination's invariants compare any other deletion with its retention.
+void MirrorWatch::note_source_start(MirroredPartition& partition, Offset start) {
+  partition.source_start = std::max(partition.source_start, start);
+  const PartitionId id = model_.track(partition.name.topic, partition.name.partition.value());
+  if (!partition.own_from) model_.history.partition(id).allow_deletion_below(start.value());
 }
 
 MirroredPartition* MirrorWatch::partition_named(std::string_view directory) {
@@ -57,11 +77,11 @@ const MirroredPartition* MirrorWatch::find(const client::TopicPartition& name) c
 
 void MirrorWatch::start() {
   is_started_ = true;
-  for (const TopicPlan& topic : run_.plan.topics) {
+  for (const TopicPlan& topic : source_.plan.topics) {
     if (!is_mirrored(topic.name)) continue;
     for (std::int32_t index = 0; index < topic.partitions; ++index) {
       CommittedLog& source = partition_named(fmt::format("{}-{}", topic.name, index))->source;
-      if (topic.is_preloaded()) source.set_preload(run_.target.disk_loader()->records_of(topic.name));
+      if (topic.is_preloaded()) source.set_preload(source_.target.disk_loader()->records_of(topic.name));
     }
   }
   read_source();
@@ -72,10 +92,10 @@ void MirrorWatch::event(const runtime::ProductEvent& event) {
   const bool concerns_log = event.name == high_watermark_moved || event.name == leader_elected ||
                             event.name == log_start_moved || event.name == log_truncated || event.name == log_recovered ||
                             event.name == log_removed || event.name == log_moved ||
-                            (event.name == records_appended && run_.server_at(event.node) == nullptr);
+                            (event.name == records_appended && source_.server_at(event.node) == nullptr);
   MirroredPartition* const partition = concerns_log ? partition_named(event.text("partition").value_or("")) : nullptr;
   if (partition == nullptr || !is_started_) return;
-  if (run_.server_at(event.node) != nullptr) return source_event(event, *partition);
+  if (source_.server_at(event.node) != nullptr) return source_event(event, *partition);
   if (event.name == records_appended) {
     const Offset gap_end = std::min(Offset{event.number("first").value_or(0)}, partition->source_start);
     if (const CommittedLog& source = partition->source; gap_end > partition->appended_end && !partition->own_from) {
@@ -87,6 +107,8 @@ void MirrorWatch::event(const runtime::ProductEvent& event) {
     }
     partition->appended_end = std::max(partition->appended_end, Offset{event.number("last").value_or(-1) + 1});
   }
+  if (event.name == leader_elected && !partition->own_from)
+    partition->mirrored = partition->source.cut(partition->mirrored, Offset{event.number("log_end").value_or(0)});
   if (event.name != high_watermark_moved) return;
   partition->mirror_end = std::max(partition->mirror_end, Offset{event.number("offset").value_or(0)});
 }
@@ -97,10 +119,10 @@ void MirrorWatch::source_event(const runtime::ProductEvent& event, MirroredParti
   if (event.name == high_watermark_moved) {
     read_source_replica(partition, event.node, offset);
   } else if (event.name == log_start_moved) {
-    partition.source_start = std::max(partition.source_start, offset);
+    note_source_start(partition, offset);
   } else if (event.name == leader_elected) {
     const Offset log_end{event.number("log_end").value_or(0)};
-    if (log_end < partition.source.end_of(partition.source.head())) partition.source_lost_records = true;
+    if (log_end < partition.source.end_of(partition.source.head())) note_source_loss(partition, log_end);
   } else {
     partition.source_replicas.erase(event.node);
   }
@@ -108,7 +130,7 @@ void MirrorWatch::source_event(const runtime::ProductEvent& event, MirroredParti
 
 // A batch is read when it is committed, because a cleaner or a fault may change it at any later time.
 void MirrorWatch::read_source_replica(MirroredPartition& partition, NodeIndex node, Offset until) {
-  const ServerInspector* const process = run_.inspect(run_.servers[node]);
+  const ServerInspector* const process = source_.inspect(source_.servers[node]);
   if (process == nullptr) return;
   MirroredPartition::SourceReplica& replica = partition.source_replicas[node];
   if (replica.path.empty()) {
@@ -120,44 +142,49 @@ void MirrorWatch::read_source_replica(MirroredPartition& partition, NodeIndex no
   if (replica.path.empty() || until <= replica.cursor.next) return;
   const PreloadedRecords& preload = partition.source.preload();
   if (replica.cursor.next.value() < preload.end() && !CommittedLog::has_entry(replica.last)) {
-    const auto intact = run_.target.disk_loader()->intact_ranges(preload.topic, node, replica.path, replica.cursor.next);
+    const auto intact = source_.target.disk_loader()->intact_ranges(preload.topic, node, replica.path, replica.cursor.next);
     if (!intact.empty()) {
       replica.last = partition.source.preloaded_until(std::min(until, Offset{intact.back().end}));
       replica.cursor = {.next = partition.source.end_of(replica.last)};
       if (until.value() <= intact.back().end) return;
     }
   }
-  const ByteBuffer batches = run_.inspector->read_log(node, replica.path, replica.cursor, until);
+  const ByteBuffer batches = source_.inspector->read_log(node, replica.path, replica.cursor, until);
   const CommittedLog::Index head = partition.source.head();
-  replica.last = partition.source.add(batches, replica.last, run_.now());
+  replica.last = partition.source.add(batches, replica.last, source_.now());
   // An unclean leader may have as many records as were committed, but others.
-  if (!partition.source.contains(partition.source.head(), head)) partition.source_lost_records = true;
+  CommittedLog::Index kept = head;
+  while (!partition.source.contains(partition.source.head(), kept))
+    kept = CommittedLog::has_entry(kept) ? partition.source[kept].parent : CommittedLog::none;
+  if (kept != head) note_source_loss(partition, partition.source.end_of(kept));
 }
 
 // A replica's first high watermark has no event.
 void MirrorWatch::read_source() {
-  for (const ServerNode& server : run_.servers) {
-    const ServerInspector* const process = run_.inspect(server);
-    if (process == nullptr || !server.serving || !run_.target.has_process(server.node)) continue;
+  for (const auto& [directory, partition] : partitions_) waivers_.follow_damage(directory);
+  for (const ServerNode& server : source_.servers) {
+    const ServerInspector* const process = source_.inspect(server);
+    if (process == nullptr || !server.serving || !source_.target.has_process(server.node)) continue;
     for (const ReplicaStatus& status : process->replicas()) {
       MirroredPartition* const partition = partition_of(status);
       if (partition == nullptr) continue;
-      partition->source_start = std::max(partition->source_start, status.log_start);
+      note_source_start(*partition, status.log_start);
       read_source_replica(*partition, server.node, status.high_watermark);
     }
   }
 }
 
-CommittedLog::Comparison MirrorWatch::compare_files(const CommittedLog& source, const DestinationCluster::Replica& replica) {
-  const ReplicaStatus& status = replica.status;
+CommittedLog::Comparison MirrorWatch::compare_files(const CommittedLog& source, const MirrorReplica& replica) {
+  ReplicaStatus status = replica.status;
+  status.log_start = std::max(status.log_start, status.local_start);  // the tier checks compare the uploaded segments
   const NodeIndex node = replica.server->node;
   const auto read = [&](Offset from, Offset until) {
     LogCursor cursor{.next = from};
-    return from < until ? run_.inspector->read_log(node, status.path, cursor, until) : ByteBuffer{};
+    return from < until ? source_.inspector->read_log(node, status.path, cursor, until) : ByteBuffer{};
   };
   std::vector<PreloadedRange> intact;
   if (source.preload().batches > 0 && status.log_start < status.log_end) {
-    intact = run_.target.disk_loader()->intact_ranges(source.preload().topic, node, status.path, status.log_start);
+    intact = source_.target.disk_loader()->intact_ranges(source.preload().topic, node, status.path, status.log_start);
     std::erase_if(intact, [&](const PreloadedRange& one) { return one.from >= status.log_end.value(); });
   }
   PreloadedRange held = intact.empty() ? PreloadedRange{} : intact.front();
@@ -171,17 +198,19 @@ CommittedLog::Comparison MirrorWatch::compare_files(const CommittedLog& source, 
   return source.compare(batches, status.log_start, may_be_compacted(status.topic), held);
 }
 
-CommittedLog::Comparison MirrorWatch::compare_replica(MirroredPartition& partition,
-                                                      const DestinationCluster::Replica& replica) {
+CommittedLog::Comparison MirrorWatch::compare_replica(MirroredPartition& partition, const MirrorReplica& replica) {
   const ReplicaStatus& status = replica.status;
   const std::string name = fmt::format("{}'s replica of {}", replica.server->name, partition.name.to_string());
   CommittedLog::Comparison found = compare_files(partition.source, replica);
   const Subject subject{.topic = status.topic, .partition = status.partition, .server = replica.server->plan->id};
   const Check& check = checks_.prefix;
   check.expect(!found.problem, "differs", subject, "{} {}", name, found.problem.value_or(""));
-  check.expect(!found.first_local || (allows_local_batches_ && found.first_local >= partition.own_from), "foreign_batch",
-               subject, "{} has a batch at offset {} that the source never committed", name,
-               found.first_local.value_or(no_offset));
+  check.expect(!found.first_local || is_writable(), "foreign_batch", subject,
+               "{} has a batch at offset {} that the source never committed", name, found.first_local.value_or(no_offset));
+  if (found.first_local && partition.own_from) {
+    since_cutover(check).expect(found.first_local >= partition.own_from, "before_cutover", subject,
+                                "{} has a batch at offset {} that the source never committed", name, *found.first_local);
+  }
   const auto view = destination_.view().partition(status.topic, status.partition);
   const MirroredRecords records{.end = partition.source.end_of(found.last),
                                 .high_watermark = status.high_watermark,
@@ -189,7 +218,7 @@ CommittedLog::Comparison MirrorWatch::compare_replica(MirroredPartition& partiti
   check.expect(!partition.own_from || ends_by_cutover(records, *partition.own_from), "beyond_cutover", subject,
                "{} has the source's records up to offset {}, but the mirror stopped at {}", name,
                partition.source.end_of(found.last), partition.own_from.value_or(no_offset));
-  check.expect(status.log_start <= partition.source_start || run_.plan.has_retention(status.topic), "log_start", subject,
+  check.expect(status.log_start <= partition.source_start || source_.plan.has_retention(status.topic), "log_start", subject,
                "{} starts at offset {}, but the source has deleted only the records below {}", name, status.log_start,
                partition.source_start);
   // A leader that skips to the source's log start raises its high watermark without its followers, and commits nothing.
@@ -202,7 +231,7 @@ CommittedLog::Comparison MirrorWatch::compare_replica(MirroredPartition& partiti
 
 void MirrorWatch::compare(bool all) {
   read_source();
-  for (const DestinationCluster::Replica& replica : destination_.replicas()) {
+  for (const MirrorReplica& replica : replicas()) {
     MirroredPartition* const partition = partition_of(replica.status);
     if (partition == nullptr) continue;
     const std::pair range{replica.status.log_start, replica.status.log_end};
@@ -212,10 +241,10 @@ void MirrorWatch::compare(bool all) {
 }
 
 bool MirrorWatch::find_cutover_offsets() {
-  const auto image = destination_.image();
+  const auto image = this->image();
   if (image == nullptr || !shows_finished_cutover(*image)) return false;
   read_source();
-  for (const DestinationCluster::Replica& replica : destination_.replicas()) {
+  for (const MirrorReplica& replica : replicas()) {
     const ReplicaStatus& status = replica.status;
     MirroredPartition* const partition = partition_of(status);
     if (partition == nullptr || partition->own_from || !status.leads) continue;
@@ -225,7 +254,14 @@ bool MirrorWatch::find_cutover_offsets() {
     }
     const CommittedLog::Comparison found = compare_replica(*partition, replica);
     const CommittedLog& source = partition->source;
-    partition->own_from = found.first_local.value_or(status.log_end);
+    // The files show the end of the mirror unless they are corrupt there, or have been moved to the object store.
+    const bool is_hidden =
+        model_.atlas.is_unrepaired(replica.server->plan->id, fmt::format("{}-{}", status.topic, status.partition)) ||
+        status.local_start > std::max(status.log_start, source.end_of(found.last));
+    const Offset noted =
+        raft::mirror_ends(image->config_of(raft::ConfigResource::topic, status.topic))[status.partition].offset;
+    partition->own_from = is_hidden && noted != no_offset ? noted : found.first_local.value_or(status.log_end);
+    partition->inherited_end = status.log_end;
     // Retention or compaction may have removed the last mirrored batches.
     const CommittedLog::Index of_head = source.cut(source.head(), *partition->own_from);
     partition->mirrored = source.contains(of_head, found.last) ? of_head : found.last;

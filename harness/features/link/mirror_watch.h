@@ -9,12 +9,19 @@
 #include <utility>
 
 #include "client/topic_partition.h"
+#include "harness/engine/cluster.h"
 #include "harness/features/link/committed_log.h"
-#include "harness/features/link/destination_cluster.h"
 #include "harness/features/link/link_checks.h"
+#include "harness/features/link/link_waivers.h"
+#include "harness/targets/node_inspector.h"
 #include "harness/verdict/impact/impact.h"
 
 namespace squall::scenarios {
+
+struct MirrorReplica {
+  const ServerNode* server = nullptr;
+  ReplicaStatus status;
+};
 
 struct MirroredPartition {
   struct SourceReplica {
@@ -26,15 +33,16 @@ struct MirroredPartition {
   client::TopicPartition name;
   CommittedLog source{};
   std::map<NodeIndex, SourceReplica> source_replicas{};
-  Offset source_start{0};                                     // the highest of any replica
-  bool source_lost_records = false;                           // a leader was elected without all committed records
-  Offset mirror_end{0};                                       // the highest high watermark at the destination
-  Offset appended_end{0};                                     // the highest log end at the destination
-  std::int64_t skipped = 0;                                   // records that the source deleted before they were copied
-  std::int64_t skipped_later = 0;                             // those of them that follow a copied record
-  Offset skipped_end{0};                                      // of the last gap that had records
-  CommittedLog::Index mirrored = CommittedLog::none;          // the furthest batch that a replica was seen to hold
-  std::optional<Offset> own_from{};                           // after the cutover: the first offset that is not the source's
+  Offset source_start{0};                             // the highest of any replica
+  std::optional<Offset> lost_from{};                  // the lowest committed offset that a leader of the source has lacked
+  Offset mirror_end{0};                               // the highest high watermark at the destination
+  Offset appended_end{0};                             // the highest log end at the destination
+  std::int64_t skipped = 0;                           // records that the source deleted before they were copied
+  std::int64_t skipped_later = 0;                     // those of them that follow a copied record
+  Offset skipped_end{0};                              // of the last gap that had records
+  CommittedLog::Index mirrored = CommittedLog::none;  // the furthest batch that a replica was seen to hold
+  std::optional<Offset> own_from{};                   // after the cutover: the first offset that is not the source's
+  Offset inherited_end{0};                            // the log end at the cutover, after its markers
   std::map<NodeIndex, std::pair<Offset, Offset>> compared{};  // by replica: its log start and end at the last comparison
 
   [[nodiscard]] Subject subject(std::string_view group = {}) const {
@@ -46,8 +54,9 @@ class MirrorWatch {
  public:
   using Partitions = std::map<std::string, MirroredPartition, std::less<>>;  // by directory name
 
-  MirrorWatch(Cluster& run, ClusterModel& model, const LinkChecks& checks, const DestinationCluster& destination)
-      : run_{run}, model_{model}, checks_{checks}, destination_{destination} {}
+  // `model` is the destination's.
+  MirrorWatch(Cluster& source, Cluster& destination, ClusterModel& model, const LinkChecks& checks, LinkWaivers& waivers)
+      : source_{source}, destination_{destination}, model_{model}, checks_{checks}, waivers_{waivers} {}
 
   // Call when the source has its preloaded data and no other records. Earlier events are ignored.
   void start();
@@ -55,7 +64,10 @@ class MirrorWatch {
   // Compares the replicas that have changed since the last call, or all of them.
   void compare(bool all = false);
   // From now on the destination may append batches of its own.
-  void allow_local_batches() { allows_local_batches_ = true; }
+  void make_writable() { writable_since_ = writable_since_.value_or(source_.now()); }
+  [[nodiscard]] bool is_writable() const { return writable_since_.has_value(); }
+  // The check for data that the link cannot copy again, so that any loss since the start of the cutover counts.
+  [[nodiscard]] Check since_cutover(const Check& check) const { return check.during(writable_since_.value_or(source_.now())); }
   // Notes where each partition's own batches start. False, to be repeated, while no running server knows that the cutover
   // has finished, or a partition has no running leader.
   [[nodiscard]] bool find_cutover_offsets();
@@ -63,7 +75,9 @@ class MirrorWatch {
   [[nodiscard]] const Partitions& partitions() const { return partitions_; }
   [[nodiscard]] const MirroredPartition* find(const client::TopicPartition& name) const;
   [[nodiscard]] bool is_mirrored(std::string_view topic) const;
-  [[nodiscard]] bool may_be_compacted(std::string_view topic) const;
+  [[nodiscard]] bool may_be_compacted(std::string_view topic) const { return source_.plan.may_be_compacted(topic); }
+  // The newest metadata of the destination's servers that have a process. Null if none has any.
+  [[nodiscard]] std::shared_ptr<const raft::MetadataImage> image() const;
 
   // ---- mirror_progress.cc ----
   // The committed records that the mirrors lack. Their age counts from `since` at the earliest.
@@ -76,33 +90,37 @@ class MirrorWatch {
   [[nodiscard]] bool source_has_open_transaction();
   // Why the destination is not yet in its final state; nothing if it is. Call only while both clusters get no writes.
   [[nodiscard]] std::optional<std::string> unfinished();
-  // Reports each mirror that has stopped although its source lost nothing, and replicas that differ from each other.
+  // Reports each mirror that has stopped although its source lost nothing.
   void judge_end();
 
  private:
   // Null if the link does not mirror it.
   [[nodiscard]] MirroredPartition* partition_named(std::string_view directory);
   [[nodiscard]] MirroredPartition* partition_of(const ReplicaStatus& replica);
+  // The online replicas of the destination. Costs O(replicas).
+  [[nodiscard]] std::vector<MirrorReplica> replicas() const;
+  void note_source_loss(MirroredPartition& partition, Offset from);
+  void note_source_start(MirroredPartition& partition, Offset start);
   void source_event(const runtime::ProductEvent& event, MirroredPartition& partition);
   void read_source_replica(MirroredPartition& partition, NodeIndex node, Offset until);
   void read_source();
-  [[nodiscard]] CommittedLog::Comparison compare_files(const CommittedLog& source, const DestinationCluster::Replica& replica);
-  [[nodiscard]] CommittedLog::Comparison compare_replica(MirroredPartition& partition,
-                                                         const DestinationCluster::Replica& replica);
+  [[nodiscard]] CommittedLog::Comparison compare_files(const CommittedLog& source, const MirrorReplica& replica);
+  [[nodiscard]] CommittedLog::Comparison compare_replica(MirroredPartition& partition, const MirrorReplica& replica);
 
   // mirror_progress.cc
   [[nodiscard]] std::optional<std::string> unfinished_topic(const std::string& topic, const raft::MetadataImage& source,
                                                             const raft::MetadataImage& destination) const;
-  [[nodiscard]] std::optional<std::string> unfinished_replica(const DestinationCluster::Replica& replica,
+  [[nodiscard]] std::optional<std::string> unfinished_replica(const MirrorReplica& replica,
                                                               const raft::MetadataImage& destination);
 
-  Cluster& run_;
+  Cluster& source_;
+  Cluster& destination_;
   ClusterModel& model_;
   const LinkChecks& checks_;
-  const DestinationCluster& destination_;
+  LinkWaivers& waivers_;
   Partitions partitions_;
   bool is_started_ = false;
-  bool allows_local_batches_ = false;
+  std::optional<Instant> writable_since_;
 };
 
 }  // namespace squall::scenarios

@@ -227,6 +227,7 @@ void verify_preloaded_files(const Cluster& cluster, History& history) {
 }
 
 Offset existing_data_end(const Cluster& cluster, const PartitionHistory& history) {
+  if (history.inherited_end() > 0) return Offset{history.inherited_preload_end()};
   const PreloadedRecords& preload = history.preload();
   const Offset guaranteed{std::clamp<std::int64_t>(history.excused_from(), 0, preload.end())};
   if (guaranteed.value() == preload.end()) return guaranteed;

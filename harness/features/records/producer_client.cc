@@ -133,6 +133,7 @@ class ProducerClient final : public client::DeliveryListener {
     if (cluster_.healed) node_.goes_on = true;
     last_acknowledged_[static_cast<std::size_t>(delivery.partition.value())] = {record.sent, delivery.offset.value()};
     const Instant now = cluster_.now();
+    node_.served(now);
     const std::int64_t offset = delivery.offset.value();
     impact_.acknowledged(record.stream, record.sequence, record.bytes,
                          {now, delivery.broker, offset, delivery.retried && !effectively_idempotent()});
@@ -190,8 +191,8 @@ class ProducerClient final : public client::DeliveryListener {
       return other.index != plan_.index && other.kind != WorkloadKind::consume && other.uses(plan_.topic);
     };
     const auto is_preloaded = [this](const TopicPlan& topic) { return topic.name == plan_.topic && topic.is_preloaded(); };
-    return cluster_.inspector != nullptr && !cluster_.plan.outside_clients && plan_.clients == 1 && node_.incarnations == 1 &&
-           std::ranges::none_of(cluster_.plan.workloads, also_writes) &&
+    return cluster_.inspector != nullptr && !cluster_.plan.outside_clients && cluster_.plan.is_first_cluster() &&
+           plan_.clients == 1 && node_.incarnations == 1 && std::ranges::none_of(cluster_.plan.workloads, also_writes) &&
            std::ranges::none_of(cluster_.plan.topics, is_preloaded);
   }
 

@@ -63,7 +63,8 @@ void Reader::thrown_out(const client::TopicPartition& partition) {
 Offset Reader::first_offset(const client::TopicPartition& partition) const {
   const WorkloadPlan& workload = cluster_.plan.workloads[node_->workload];
   if (!workload.from_earliest || workload.reads_preload) return Offset{0};
-  return Offset{model_.history.partition(watched_.at(partition).id).preload().end()};
+  const PartitionHistory& history = model_.history.partition(watched_.at(partition).id);
+  return Offset{std::max(history.preload().end(), history.inherited_preload_end())};
 }
 
 std::uint64_t Reader::seen(const client::TopicPartition& partition) const { return watched_.at(partition).seen; }

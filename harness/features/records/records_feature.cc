@@ -75,7 +75,7 @@ RecordsFeature::RecordsFeature(ClusterRun& run, ImpactMeter& impact, MetadataDur
       [this](ClientNode& client, runtime::World& world) { run_consumer(cluster_, model_, checks_, impact_, client, world); });
   hooks.on_event([this](const runtime::ProductEvent& one) { event(one); });
   hooks.on_set_up([this](runtime::World& world, Instant deadline, std::string& why) {
-    return create_declared_topics(cluster_, metadata_, world, deadline, why);
+    return cluster_.is_standby || create_declared_topics(cluster_, metadata_, world, deadline, why);
   });
   hooks.on(RunStage::preload, [this] {
     if (const auto loaded = preload_topics(run_, impact_); !loaded) run_.hooks.reject(loaded.error());

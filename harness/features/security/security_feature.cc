@@ -101,14 +101,14 @@ StepResult run_expire_certificate(const Check& granted, RunningStep& step, std::
                                   Duration expired_for) {
   Cluster& cluster = step.cluster;
   std::vector<std::string> names;
-  for (const NodeIndex node : targets) names.push_back(cluster.servers.at(node).name);
+  for (const NodeIndex node : targets) names.push_back(cluster.server_at(node)->name);
   if (names.empty()) return std::unexpected("`node` selects no server");
   step.begin(fmt::format("let the certificate of {} expire", fmt::join(names, ", ")), names.front());
 
   // A server does not load a certificate that has already expired.
   const Instant expiry = cluster.now() + certificate_warning_time;
   for (const NodeIndex node : targets) {
-    ServerNode& server = cluster.servers[node];
+    ServerNode& server = *cluster.server_at(node);
     ++server.certificate_steps;
     if (!server.certificate_expires) server.certificate_expires = expiry;
   }
@@ -116,7 +116,7 @@ StepResult run_expire_certificate(const Check& granted, RunningStep& step, std::
   step.note("the certificate has expired");
   const Instant renewal = expiry + expired_for;
   for (const NodeIndex node : targets) {
-    const ServerNode& server = cluster.servers[node];
+    const ServerNode& server = *cluster.server_at(node);
     if (!server.is_current_broker()) continue;
     const bool accepted = accepts_connection(step, server);
     if (std::string delay = expiry_delay(step); !delay.empty())
@@ -132,11 +132,11 @@ StepResult run_expire_certificate(const Check& granted, RunningStep& step, std::
 
   step.note("renewing the certificate");
   for (const NodeIndex node : targets) {
-    if (--cluster.servers[node].certificate_steps == 0) cluster.servers[node].certificate_expires.reset();
+    if (--cluster.server_at(node)->certificate_steps == 0) cluster.server_at(node)->certificate_expires.reset();
   }
   step.sleep(2 * key_store_check_interval);
   for (const NodeIndex node : targets) {
-    const ServerNode& server = cluster.servers[node];
+    const ServerNode& server = *cluster.server_at(node);
     while (server.is_current_broker() && server.serving && server.certificate_steps == 0 && !accepts_connection(step, server)) {
       step.wait(server.name + " to use its new certificate");
     }

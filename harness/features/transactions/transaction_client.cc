@@ -70,6 +70,7 @@ class TransactionClient final : public client::RebalanceListener {
   void on_given(std::int32_t generation, std::span<const client::TopicPartition> /*partitions*/) override {
     generation_ = generation;
     given_at_ = run_->cluster.now();
+    node_->served(given_at_);
   }
   void on_committed_found(const client::GroupOffset& found, Instant /*asked*/) override {
     run_->checks.offset_found(
@@ -301,6 +302,7 @@ class TransactionClient final : public client::RebalanceListener {
     const bool after_heal = run_->cluster.healed;
     const Instant began = world_->now();
     const StepResult result = write_and_measure(*content);
+    if (result == StepResult::done) node_->served(run_->cluster.now());
     if (result == StepResult::done && after_heal) node_->goes_on = true;
     if (result == StepResult::must_restart) return false;
     if (result == StepResult::must_abort) {

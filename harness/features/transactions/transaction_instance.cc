@@ -130,6 +130,7 @@ bool TransactionInstance::send_one(const client::TopicPartition& partition, cons
   // Each key is unique, so compaction may remove only aborted records and markers.
   std::array<std::uint8_t, sizeof(std::uint32_t)> key{};
   store_be(key.data(), sent_.back().number);
+  if (!run_->cluster.plan.is_first_cluster()) key[0] |= 0x80U;  // unlike any mirrored key
   const client::ProducerRecord record{.topic = partition.topic,
                                       .partition = partition.partition,
                                       .timestamp_ms = now_ms,

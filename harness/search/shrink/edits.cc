@@ -84,7 +84,7 @@ void fit(Scenario& scenario) {
   const bool has_groups = std::ranges::any_of(scenario.workloads, [](const WorkloadSpec& one) { return !one.group.empty(); });
   if (!has_groups) scenario.expect.groups_settle_after_heal.reset();
   ClusterSpec grown = cluster;
-  grown.brokers += std::ranges::count(scenario.faults, FaultKind::add_broker, &FaultSpec::kind);
+  grown.brokers += count_own_faults(scenario.faults, FaultKind::add_broker);
   for (WorkloadSpec& workload : scenario.workloads) {
     workload.rack = std::min(workload.rack, cluster.racks);
     std::erase_if(workload.rate_changes, [&](const RateChange& change) { return change.at >= scenario.run.duration; });

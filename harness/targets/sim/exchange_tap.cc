@@ -37,8 +37,8 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
   void gone(std::size_t side) override {
     next_->gone(side);
     const bool first = !std::exchange(closed_[side], true) && !closed_[1 - side];
-    if (side == 0 && first && !pending_.empty() && tap_.listener_ != nullptr) {
-      tap_.listener_->abandoned(exchange_of(pending_.front()));
+    if (side == 0 && first && !pending_.empty() && listener_ != nullptr) {
+      listener_->abandoned(exchange_of(pending_.front()));
     }
   }
 
@@ -137,8 +137,8 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
   }
 
   [[nodiscard]] bool captures(std::size_t whole) const {
-    if (tap_.listener_ == nullptr || pending_.empty() || whole > large_response_bytes) return false;
-    return whole <= small_response_bytes || tap_.listener_->wants_large_response(exchange_of(pending_.front()));
+    if (listener_ == nullptr || pending_.empty() || whole > large_response_bytes) return false;
+    return whole <= small_response_bytes || listener_->wants_large_response(exchange_of(pending_.front()));
   }
 
   void finish_response(ByteView frame, Instant at) {
@@ -149,7 +149,7 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
     exchange.response = frame.subspan(response_head_bytes);
     exchange.injected = tap_.faults_ != nullptr && tap_.faults_->take_replaced(client_, server_, pending_.front().key(),
                                                                                static_cast<std::int32_t>(correlation));
-    if (tap_.listener_ != nullptr) tap_.listener_->answered(exchange);
+    if (listener_ != nullptr) listener_->answered(exchange);
     pending_.pop_front();
     last_response_ = at;
   }
@@ -159,6 +159,7 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
   std::unique_ptr<sim::ConnectionObserver> next_;
   NodeIndex client_;
   NodeIndex server_;
+  ExchangeListener* const& listener_ = std::prev(tap_.listeners_.upper_bound(server_))->second;
   std::list<const Tapped*>::iterator entry_;
   Fifo<Request> pending_;
   Request request_;  // the one that is being written

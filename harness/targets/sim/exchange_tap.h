@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <list>
+#include <map>
 #include <memory>
 
 #include "harness/targets/exchange.h"
@@ -17,8 +18,8 @@ class ExchangeTap final : public sim::TrafficObserver {
   // Passes all traffic on to `next`, and ignores the connections that `next` ignores.
   explicit ExchangeTap(sim::TrafficObserver& next, RequestFaults* faults = nullptr) : next_{next}, faults_{faults} {}
 
-  // Null: nothing is reported.
-  void set_listener(ExchangeListener* listener) { listener_ = listener; }
+  // The listener gets the requests to the nodes from `first_server` up to that of the next listener. Null: none is reported.
+  void set_listener(ExchangeListener* listener, NodeIndex first_server = 0) { listeners_[first_server] = listener; }
   std::unique_ptr<sim::ConnectionObserver> connected(std::uint32_t from, std::uint32_t to) override;
 
   // Whether a request that was sent before `time` may still take effect on `server`, even if its sender has closed the
@@ -30,7 +31,7 @@ class ExchangeTap final : public sim::TrafficObserver {
 
   sim::TrafficObserver& next_;
   RequestFaults* faults_;
-  ExchangeListener* listener_ = nullptr;
+  std::map<NodeIndex, ExchangeListener*> listeners_{{0, nullptr}};
   std::list<const Tapped*> connections_;
 };
 

@@ -21,8 +21,6 @@ std::uint64_t reserved_space(sim::Disk& disk) {
   return 0;
 }
 
-constexpr std::size_t messages_kept = 1'000;
-
 sim::NodeOptions machine_options(const TargetSetup& setup, const NodeSpec& spec) {
   const Plan& plan = setup.plan;
   sim::NodeOptions options{.name = spec.name, .host = {}};
@@ -41,12 +39,9 @@ sim::NodeOptions machine_options(const TargetSetup& setup, const NodeSpec& spec)
 
 }  // namespace
 
-SimulatedNodes::SimulatedNodes() : messages_{messages_kept} {}
-
 NodeIndex SimulatedNodes::add(sim::Simulation& simulation, const TargetSetup& setup, const NodeSpec& spec) {
   sim::NodeOptions options = machine_options(setup, spec);
-  if (const std::int64_t cores = setup.scenario.cluster.shared_cores;
-      cores > 0 && spec.role != NodeRole::client && spec.destination == nullptr) {
+  if (const std::int64_t cores = setup.scenario.cluster.shared_cores; cores > 0 && spec.role != NodeRole::client) {
     if (!shared_cores_) shared_cores_ = std::make_shared<sim::SharedCores>(static_cast<std::uint32_t>(cores));
     options.shared_cores = shared_cores_;
   }
@@ -55,10 +50,15 @@ NodeIndex SimulatedNodes::add(sim::Simulation& simulation, const TargetSetup& se
                     .role = spec.role,
                     .server = {.plan = spec.server, .request_faults = &request_faults_},
                     .zookeeper = {.id = spec.zookeeper_id},
-                    .setup = &setup});
-  if (invariants_ && added.index() == 0)
-    simulation.on_entry_change(std::bind_front(&ClusterInvariants::changing_entry, invariants_.get()));
-  if (invariants_ && spec.role == NodeRole::server && spec.destination == nullptr)
+                    .setup = &setup,
+                    .invariants = invariants_.get()});
+  if (!first_) tap_.set_listener(nullptr, first_.emplace(added.index()));
+  if (invariants_ && added.index() == 0) {
+    simulation.on_entry_change([this](sim::Node& node, const std::string& from, const std::string& to) {
+      if (node.index() < nodes_.size()) nodes_[node.index()].invariants->changing_entry(node, from, to);
+    });
+  }
+  if (invariants_ && spec.role == NodeRole::server)
     nodes_.back().server.observer = &invariants_->add_server(added, spec.server->id);
   if (invariants_ && spec.role == NodeRole::zookeeper) nodes_.back().zookeeper.observer = &invariants_->add_zookeeper(added);
   if (spec.zookeeper_id == 1) messages_.leave_out_from(added.index());
@@ -97,14 +97,15 @@ const ClockHistory& SimulatedNodes::clocks() {
 std::unique_ptr<ClusterView> SimulatedNodes::make_view(const TargetSetup& setup) const {
   const Plan& plan = setup.plan;
   const auto has_process = [this](NodeIndex node) { return machine(node).state() == sim::NodeState::running; };
-  if (plan.has_brokers() && !plan.is_cluster()) {
+  // That view has every topic, but another cluster gets its topics during the run.
+  if (plan.has_brokers() && !plan.is_cluster() && plan.is_first_cluster()) {
     return std::make_unique<SoleNodeView>(plan.servers.front().id,
                                           [&setup, has_process] { return setup.processes.is_serving(0) && has_process(0); });
   }
   return std::make_unique<NewestView>(
       [this, &plan, has_process] {
         std::vector<const NodeInsight*> live;
-        for (NodeIndex node = 0; node < plan.servers.size(); ++node) {
+        for (NodeIndex node = first_.value_or(0); first_ && node < *first_ + plan.servers.size(); ++node) {
           if (server(node) != nullptr && has_process(node)) live.push_back(server(node));
         }
         return live;

@@ -20,13 +20,26 @@ struct SimulatedNode {
   SimulatedServer server{};
   SimulatedZooKeeper zookeeper{};
   WallTime highest_wall{};
-  const TargetSetup* setup = nullptr;  // of its cluster
+  const TargetSetup* setup = nullptr;  // of its cluster, like the next
+  ClusterInvariants* invariants = nullptr;
 };
 
-// Must outlive the simulation: processes and connections use it while they are destroyed.
+// The nodes of all clusters. Must outlive the simulation: processes and connections use it while they are destroyed.
+struct SimulatedNetwork {
+  static constexpr std::size_t messages_kept = 1'000;
+
+  std::deque<SimulatedNode> nodes;  // running processes refer to the elements
+  MessageLog messages{messages_kept};
+  ClockHistory clocks;
+  RequestFaults request_faults;
+  ExchangeTap tap{messages, &request_faults};
+};
+
+// Has the invariants of one cluster, and can inspect the nodes of all. Must outlive the simulation too.
 class SimulatedNodes final : public NodeInspector {
  public:
-  SimulatedNodes();
+  explicit SimulatedNodes(SimulatedNetwork& all)
+      : nodes_{all.nodes}, messages_{all.messages}, request_faults_{all.request_faults}, tap_{all.tap}, clocks_{all.clocks} {}
 
   NodeIndex add(sim::Simulation& simulation, const TargetSetup& setup, const NodeSpec& spec);
   [[nodiscard]] SimulatedNode& operator[](NodeIndex node) { return nodes_[node]; }
@@ -36,9 +49,8 @@ class SimulatedNodes final : public NodeInspector {
   [[nodiscard]] RequestFaults& request_faults() { return request_faults_; }
   [[nodiscard]] std::unique_ptr<ClusterView> make_view(const TargetSetup& setup) const;
 
-  // Passes a server's event to the invariant checks.
-  void event(const runtime::ProductEvent& event) {
-    if (invariants_) invariants_->event(event);
+  void observe_exchanges(ExchangeListener* listener) {
+    if (first_) tap_.set_listener(listener, *first_);
   }
 
   // Call after `check_invariants`.
@@ -68,12 +80,13 @@ class SimulatedNodes final : public NodeInspector {
 
  private:
   std::unique_ptr<ClusterInvariants> invariants_;  // null if they are not checked
-  std::deque<SimulatedNode> nodes_;                // running processes refer to the elements
+  std::deque<SimulatedNode>& nodes_;
+  MessageLog& messages_;
+  RequestFaults& request_faults_;
+  ExchangeTap& tap_;
+  std::optional<NodeIndex> first_;
   TierInspector* tiers_ = nullptr;
-  ClockHistory clocks_;
-  MessageLog messages_;
-  RequestFaults request_faults_;
-  ExchangeTap tap_{messages_, &request_faults_};
+  ClockHistory& clocks_;
   std::shared_ptr<sim::SharedCores> shared_cores_;  // null if each server has its own machine
 };
 

@@ -12,51 +12,60 @@
 namespace squall::scenarios {
 
 SimulatorTarget::SimulatorTarget(const RunOptions& options)
-    : options_{options},
-      simulation_{sim::SimulationOptions{.seed = options.seed,
-                                         .wall_start = options.wall_start.value_or(sim::SimulationOptions{}.wall_start)}} {}
+    : owned_{std::make_unique<Shared>(options)}, all_{*owned_}, nodes_{all_.clusters.front()} {}
+
+Target* SimulatorTarget::add_cluster() {
+  return others_.emplace_back(std::unique_ptr<SimulatorTarget>{new SimulatorTarget{all_}}).get();
+}
 
 void SimulatorTarget::attach(TargetSetup setup) {
-  setup_.emplace(std::move(setup));
+  setup_ = &all_.setups.emplace_back(std::move(setup));
   view_ = nodes_.make_view(*setup_);
-  simulation_.generate_content(catalog_, options_.held_bytes);
-  disk_loader_.emplace(simulation_, setup_->plan, catalog_);
-  branching_.emplace(
-      simulation_, options_, [this] { setup_->on_branch(simulation_.steps()); },
-      [this](const ReachedPoint& probe) { faults_.probe_hit(probe.name()); });
+  if (owned_) set_up_simulation();
+  if (sim::ObjectStore* store = simulation_.object_store()) nodes_.watch_store(*store);
+}
+
+void SimulatorTarget::set_up_simulation() {
+  simulation_.generate_content(all_.catalog, all_.options.held_bytes);
+  all_.disk_loader.emplace(simulation_, setup_->plan, all_.catalog);
+  all_.branching.emplace(
+      simulation_, all_.options, [this] { setup_->on_branch(simulation_.steps()); },
+      [this](const ReachedPoint& probe) { all_.faults.probe_hit(probe.name()); });
   simulation_.network().observe_traffic(&nodes_.tap());
   // Preloaded data would age while it is uploaded.
   const bool uploads_preload = setup_->plan.store && std::ranges::any_of(setup_->plan.topics, &TopicPlan::is_preloaded);
-  if (setup_->plan.scale > 1 || uploads_preload) data_ = std::make_unique<DataMeter>(setup_->plan, nodes_.tap());
+  if (setup_->plan.scale > 1 || uploads_preload) all_.data = std::make_unique<DataMeter>(setup_->plan, nodes_.tap());
   if (setup_->plan.scale > 1) {
-    simulation_.network().observe_traffic(data_.get());
-    simulation_.network().scale_data(data_->scale());
+    simulation_.network().observe_traffic(all_.data.get());
+    simulation_.network().scale_data(all_.data->scale());
   }
-  if (setup_->on_disk_filled) simulation_.on_disk_filled([this](sim::Node& node) { setup_->on_disk_filled(node.index()); });
+  if (setup_->on_disk_filled)
+    simulation_.on_disk_filled([this](sim::Node& node) { nodes_[node.index()].setup->on_disk_filled(node.index()); });
   simulation_.ledger().tell_files_apart(kind_of_file);
   simulation_.on_event([this](const runtime::ProductEvent& event) {
-    if (data_) data_->event(event);
-    nodes_.event(event);
-    setup_->on_event(event);
+    if (all_.data) all_.data->event(event);
+    const SimulatedNode& node = nodes_[event.node];
+    if (node.invariants != nullptr) node.invariants->event(event);
+    node.setup->on_event(event);
   });
   if (const std::optional<StoreSpec>& store = setup_->plan.store) {
-    nodes_.watch_store(simulation_.add_object_store(
+    simulation_.add_object_store(
         {.latency = [latency = store->latency](Random& random) { return latency.draw_duration(random); },
          .bytes_per_second = static_cast<std::uint64_t>(std::max<std::int64_t>(1, store->bandwidth.least())),
          .page_size = static_cast<std::size_t>(std::max<std::int64_t>(1, store->page_size.least())),
-         .scale = data_ ? &data_->scale() : nullptr}));
+         .scale = all_.data ? &all_.data->scale() : nullptr});
   }
-  if (options_.ready) options_.ready(simulation_);
+  if (all_.options.ready) all_.options.ready(simulation_);
 }
 
 NodeIndex SimulatorTarget::add_node(const NodeSpec& spec) {
-  const NodeIndex node = nodes_.add(simulation_, spec.destination != nullptr ? *spec.destination : *setup_, spec);
-  if (setup_->plan.scale > 1) nodes_.machine(node).page_cache().scale_data(data_->scale());
+  const NodeIndex node = nodes_.add(simulation_, *setup_, spec);
+  if (setup_->plan.scale > 1) nodes_.machine(node).page_cache().scale_data(all_.data->scale());
   return node;
 }
 
 void SimulatorTarget::shut_down() {
-  branching_.reset();
+  all_.branching.reset();
   for (NodeIndex node = 0; node < simulation_.node_count(); ++node) nodes_.machine(node).crash();
 }
 
@@ -66,7 +75,7 @@ void SimulatorTarget::after(Duration delay, std::move_only_function<void()> call
 
 sim::RunEnd SimulatorTarget::run_across_branches(const std::function<sim::RunEnd()>& run) {
   sim::RunEnd end = run();
-  while (!stopped_ && branching_->was_held_up()) end = run();
+  while (!all_.stopped && all_.branching->was_held_up()) end = run();
   return end;
 }
 
@@ -74,20 +83,20 @@ sim::RunEnd SimulatorTarget::run_across_branches(const std::function<sim::RunEnd
 sim::RunEnd SimulatorTarget::run_simulation(Instant limit, const std::function<bool()>& done) {
   const auto to_limit = [&] { return simulation_.run_until(limit); };
   if (!done) return run_across_branches(to_limit);
-  const std::function<bool()> continues = [&] { return !stopped_ && !done(); };
+  const std::function<bool()> continues = [&] { return !all_.stopped && !done(); };
   const sim::RunEnd end = run_across_branches([&] { return simulation_.run_while(continues, limit); });
-  const bool idle = !stopped_ && now() < limit && !done() && end != sim::RunEnd::livelock;
+  const bool idle = !all_.stopped && now() < limit && !done() && end != sim::RunEnd::livelock;
   return idle ? run_across_branches(to_limit) : end;
 }
 
 RunOutcome SimulatorTarget::run_until(Instant limit, const std::function<bool()>& done) {
   if (run_simulation(limit, done) != sim::RunEnd::livelock) return RunOutcome::returned;
-  livelock_ = true;
+  all_.livelock = true;
   return RunOutcome::livelock;
 }
 
 void SimulatorTarget::stop() {
-  stopped_ = true;
+  all_.stopped = true;
   simulation_.stop();
 }
 
@@ -151,9 +160,9 @@ ExecutionRecord SimulatorTarget::execution_record() {
   return {.trace_hash = sim::to_string(simulation_.trace_hash()),
           .steps = simulation_.steps(),
           .trace_records = simulation_.trace().count(),
-          .branches = branching_->taken(),
+          .branches = all_.branching->taken(),
           // A livelock shows in the calls to `World`, not in events.
-          .last_events = livelock_ ? simulation_.recent(24) : simulation_.recent_events(12)};
+          .last_events = all_.livelock ? simulation_.recent(24) : simulation_.recent_events(12)};
 }
 
 }  // namespace squall::scenarios

@@ -17,6 +17,8 @@ class SimulatorTarget : public Target {
  public:
   // `options` must outlive the target.
   explicit SimulatorTarget(const RunOptions& options);
+  SimulatorTarget(const SimulatorTarget&) = delete;
+  SimulatorTarget& operator=(const SimulatorTarget&) = delete;
 
   void attach(TargetSetup setup) override;
   void shut_down() override;
@@ -43,40 +45,57 @@ class SimulatorTarget : public Target {
   [[nodiscard]] FaultStatistics& fault_statistics() override { return simulation_.ledger(); }
   [[nodiscard]] ExecutionRecord execution_record() override;
 
-  [[nodiscard]] FaultInjector* fault_injector() override { return &faults_; }
+  [[nodiscard]] FaultInjector* fault_injector() override { return &all_.faults; }
   [[nodiscard]] NodeInspector* inspector() override { return &nodes_; }
-  [[nodiscard]] DiskLoader* disk_loader() override { return &*disk_loader_; }
+  [[nodiscard]] DiskLoader* disk_loader() override { return &*all_.disk_loader; }
   [[nodiscard]] std::optional<HardwareCosts> hardware_costs() const override;
-  void observe_exchanges(ExchangeListener* listener) override { nodes_.tap().set_listener(listener); }
+  void observe_exchanges(ExchangeListener* listener) override { nodes_.observe_exchanges(listener); }
+  [[nodiscard]] Target* add_cluster() override;
   void add_wan(const std::vector<NodeIndex>& near, const std::vector<NodeIndex>& far, Duration latency,
                std::uint64_t bytes_per_second) override;
 
   // See sim::DataScale::is_timed.
   void set_data_timed(bool is_timed) {
-    if (data_) data_->scale().is_timed = is_timed;
+    if (all_.data) all_.data->scale().is_timed = is_timed;
   }
 
  protected:
   [[nodiscard]] sim::Simulation& simulation() { return simulation_; }
-  [[nodiscard]] SimulatedFaults& simulated_faults() { return faults_; }
+  [[nodiscard]] SimulatedFaults& simulated_faults() { return all_.faults; }
 
  private:
+  // The parts that all clusters share.
+  struct Shared {
+    const RunOptions& options;
+    std::deque<TargetSetup> setups{};
+    SimulatedNetwork network{};
+    std::deque<SimulatedNodes> clusters{};
+    std::unique_ptr<DataMeter> data{};  // only with a scale, or a tiered preload
+    BatchCatalog catalog{};
+    sim::Simulation simulation{sim::SimulationOptions{
+        .seed = options.seed, .wall_start = options.wall_start.value_or(sim::SimulationOptions{}.wall_start)}};
+    std::optional<SimulatedDiskLoader> disk_loader{};
+    SimulatedFaults faults{simulation, clusters.emplace_back(network)};
+    std::optional<Branching> branching{};
+    bool stopped = false;
+    bool livelock = false;
+
+    explicit Shared(const RunOptions& its_options) : options{its_options} {}
+  };
+
+  explicit SimulatorTarget(Shared& all) : all_{all}, nodes_{all.clusters.emplace_back(all.network)} {}
+  void set_up_simulation();
   // Repeats `run` for as long as it returns only because the run branches, or might have.
   sim::RunEnd run_across_branches(const std::function<sim::RunEnd()>& run);
   sim::RunEnd run_simulation(Instant limit, const std::function<bool()>& done);
 
-  const RunOptions& options_;
-  std::optional<TargetSetup> setup_;
-  SimulatedNodes nodes_;
-  std::unique_ptr<DataMeter> data_;  // only with a scale, or a tiered preload
+  std::unique_ptr<Shared> owned_;  // only of the first cluster
+  Shared& all_;
+  sim::Simulation& simulation_ = all_.simulation;
+  SimulatedNodes& nodes_;
+  const TargetSetup* setup_ = nullptr;
   std::unique_ptr<ClusterView> view_;
-  BatchCatalog catalog_;
-  sim::Simulation simulation_;
-  std::optional<SimulatedDiskLoader> disk_loader_;
-  SimulatedFaults faults_{simulation_, nodes_};
-  std::optional<Branching> branching_;
-  bool stopped_ = false;
-  bool livelock_ = false;
+  std::vector<std::unique_ptr<SimulatorTarget>> others_;
 };
 
 }  // namespace squall::scenarios

@@ -135,13 +135,13 @@ void ImpactMeter::event(const runtime::ProductEvent& event) {
 
 void ImpactMeter::replica_event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
-  // Servers are the first nodes. These events begin with the partition and, if they have one, the offset.
-  if (event.node >= cluster_.servers.size()) return;
+  // These events begin with the partition and, if they have one, the offset.
+  if (cluster_.server_at(event.node) == nullptr) return;
   MeteredPartition* const* const found = by_event_name_.find(std::get<std::string_view>(event.fields[0].value));
   if (found == nullptr) return;
   MeteredPartition& partition = **found;
   RecordLedger& ledger = partition.ledger;
-  const NodeId broker = cluster_.servers[event.node].plan->id;
+  const NodeId broker = cluster_.server_at(event.node)->plan->id;
   const auto offset = [&] { return std::get<std::int64_t>(event.fields[1].value); };
   const std::int64_t lost_before = ledger.lost();
   switch (event.name) {

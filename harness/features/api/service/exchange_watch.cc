@@ -33,10 +33,8 @@ bool settings_mention(const Plan& plan, std::string_view word) {
          std::ranges::any_of(plan.topics, [&](const TopicPlan& topic) { return in(topic.config); });
 }
 
-// The quiet periods and allowances are those of the source cluster, without a WAN.
-bool involves_destination(const Cluster& cluster, const Exchange& exchange) {
-  return cluster.destination.has_node(exchange.client) || cluster.destination.has_node(exchange.server);
-}
+// The quiet periods and allowances are those of one cluster, without a WAN.
+bool is_from_other_cluster(const Cluster& cluster, const Exchange& exchange) { return !cluster.has_node(exchange.client); }
 
 bool is_group_api(ApiKey api) {
   return (api >= ApiKey::offset_commit && api <= ApiKey::list_groups) || api == ApiKey::consumer_group_heartbeat;
@@ -116,16 +114,16 @@ ExchangeWatch::ExchangeWatch(Cluster& cluster, ClusterModel& model, CheckList& c
       responses_{checks, responses_valid_check},
       timely_{checks, timely_when_quiet_check},
       bounded_{checks, work_bounded_check},
-      committed_(cluster.servers.size()),
-      appended_(cluster.servers.size()),
-      remote_read_at_(cluster.servers.size()),
-      cache_waits_(cluster.servers.size()),
+      committed_(cluster.first_node + cluster.servers.size()),
+      appended_(cluster.first_node + cluster.servers.size()),
+      remote_read_at_(cluster.first_node + cluster.servers.size()),
+      cache_waits_(cluster.first_node + cluster.servers.size()),
       damage_{damage},
       may_compact_{settings_mention(cluster.plan, "compact")},
       may_throttle_{settings_mention(cluster.plan, "throttled")} {}
 
 SenderKind ExchangeWatch::sender_of(const Exchange& exchange) const {
-  if (exchange.client < cluster_.servers.size()) return SenderKind::server;
+  if (cluster_.server_at(exchange.client) != nullptr) return SenderKind::server;
   return exchange.client == cluster_.control ? SenderKind::harness : SenderKind::workload;
 }
 
@@ -149,7 +147,7 @@ Subject ExchangeWatch::subject_of(const Exchange& exchange, const ResponsePart& 
 
 void ExchangeWatch::event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
-  if (event.node >= cluster_.servers.size()) return;
+  if (cluster_.server_at(event.node) == nullptr) return;
   switch (event.name) {
     case high_watermark_moved: return note_progress(committed_, event, 0);
     case records_appended: return note_progress(appended_, event, 1);
@@ -209,7 +207,7 @@ bool ExchangeWatch::may_have_queued_for_cache(const Exchange& exchange, const st
 
 void ExchangeWatch::answered(const Exchange& exchange) {
   note_cache_waits();
-  if (involves_destination(cluster_, exchange)) return;
+  if (is_from_other_cluster(cluster_, exchange)) return;
   if (is_group_api(exchange.api) || !exchange.awaited || exchange.injected) return;
   const auto api = static_cast<std::uint16_t>(exchange.api);
   Route& route = routes_[std::uint64_t{exchange.client} << 40U | std::uint64_t{exchange.server} << 16U | api];
@@ -236,7 +234,7 @@ bool ExchangeWatch::may_be_invalid(const Exchange& exchange) const {
 }
 
 void ExchangeWatch::abandoned(const Exchange& exchange) {
-  if (!is_group_api(exchange.api) && !involves_destination(cluster_, exchange)) judge_duration(exchange, nullptr);
+  if (!is_group_api(exchange.api) && !is_from_other_cluster(cluster_, exchange)) judge_duration(exchange, nullptr);
 }
 
 bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {

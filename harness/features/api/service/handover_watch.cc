@@ -16,8 +16,8 @@ namespace squall::scenarios {
 void HandoverWatch::event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
   if (event.name == controller_elected || event.name == zab_role_changed) control_changed_ = event.at;
-  if (event.name == quorum_role_changed && event.node < cluster_.servers.size() &&
-      cluster_.servers[event.node].plan->is_controller) {
+  const ServerNode* const server = cluster_.server_at(event.node);
+  if (event.name == quorum_role_changed && server != nullptr && server->plan->is_controller) {
     control_changed_ = event.at;
   }
   if (event.node < alive_at_.size()) alive_at_[event.node] = event.at;

@@ -18,8 +18,8 @@ class HandoverWatch {
       : cluster_{cluster},
         quiet_{quiet},
         check_{checks, leaders_handed_over_check},
-        alive_at_(cluster.servers.size(), cluster.now()),
-        incarnations_(cluster.servers.size()) {}
+        alive_at_(cluster.first_node + cluster.servers.size(), cluster.now()),
+        incarnations_(cluster.first_node + cluster.servers.size()) {}
 
   void event(const runtime::ProductEvent& event);
   // About every 100 ms.

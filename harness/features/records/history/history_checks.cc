@@ -53,7 +53,9 @@ void HistoryChecks::identify(PartitionId partition, ByteView value, ObservedReco
     record.foreign = tag->partition != partition || tag->sequence >= history_.partition(partition).sent(tag->client);
   }
   // An application may also copy a workload's records to another topic.
-  if (history_.has_outside_records() && (!tag || record.foreign)) record.state = TagState::outside;
+  if ((!tag || record.foreign) &&
+      (history_.has_outside_records() || record.offset < history_.partition(partition).inherited_end()))
+    record.state = TagState::outside;
 }
 
 void HistoryChecks::divide(const ReadBatch& batch) {

@@ -41,7 +41,10 @@ TierMonitor::TierMonitor(CheckList& checks, TieredCluster cluster, sim::ObjectSt
       cluster_{std::move(cluster)},
       store_{store},
       for_each_leader_{std::move(for_each_leader)} {
-  store_.bucket().on_remove = [this](const std::string& key) { removing_object(key); };
+  store_.bucket().on_remove = [this, others = std::move(store_.bucket().on_remove)](const std::string& key) {
+    if (others) others(key);
+    if (is_own(key)) removing_object(key);
+  };
 }
 
 bool TierMonitor::is_checked() const { return !has_lost_metadata_ && cluster_.is_checked(); }
@@ -60,7 +63,15 @@ const RemoteCopies& TierMonitor::copies_of(raft::PartitionKey key) const {
   return found == partitions_.end() ? no_copies_ : found->second.copies;
 }
 
+// The clusters of a run share the bucket, and each key has its cluster's id.
+bool TierMonitor::is_own(std::string_view key) const {
+  return cluster_ids_.empty() || std::ranges::any_of(cluster_ids_, [key](const std::string& id) { return key.contains(id); });
+}
+
 void TierMonitor::event(const runtime::ProductEvent& event) {
+  if (event.name == runtime::EventName::node_started) {
+    if (const auto id = event.text("cluster")) cluster_ids_.emplace(*id);
+  }
   if (event.name == runtime::EventName::remote_read) ++measures_.remote_reads;
   if (event.name == runtime::EventName::replica_restored) ++measures_.replicas_restored;
   if (event.name != runtime::EventName::remote_read_failed || !cluster_.is_checked() || event.text("reason") != "not_found")
@@ -430,11 +441,11 @@ std::optional<std::string> TierMonitor::garbage() {
   if (store_.pending_writes() > 0) return "brokers keep writing to the store";
   const sim::S3Bucket& bucket = store_.bucket();
   for (const auto& [upload, parts] : bucket.uploads()) {
-    if (!leaks_.skips("", object_subject(upload.first)))
+    if (is_own(upload.first) && !leaks_.skips("", object_subject(upload.first)))
       return fmt::format("a multipart upload of {} is unfinished", upload.first);
   }
   for (const auto& [key, object] : bucket.objects()) {
-    if (owner_of(key) == nullptr && !leaks_.skips("", object_subject(key)))
+    if (is_own(key) && owner_of(key) == nullptr && !leaks_.skips("", object_subject(key)))
       return fmt::format("the object {} belongs to no recorded copy of an existing topic", key);
   }
   std::map<raft::PartitionKey, Offset> log_starts;

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -126,6 +127,7 @@ class TierMonitor final : public TierInspector {
   void deletion_started(raft::PartitionKey key, const broker::RemoteSegment& segment, Partition& partition);
   void start_recorded(const broker::RemoteMetadataRecord& record, const broker::RemoteLogStart& start, Partition& partition);
   void check_cause(const broker::RemotePartitionId& id, Offset end, Partition& partition);
+  [[nodiscard]] bool is_own(std::string_view key) const;
   void removing_object(const std::string& key) const;
   // The object's bytes; null if it does not exist.
   [[nodiscard]] const sim::Extents* find_object(const std::string& key_without_cluster);
@@ -140,6 +142,7 @@ class TierMonitor final : public TierInspector {
   Check leaks_{copies_.list(), tiered_no_leaks_check};
   TieredCluster cluster_;
   sim::ObjectStore& store_;
+  std::set<std::string> cluster_ids_;  // a cluster whose metadata is destroyed may get a new one
   LeaderVisitor for_each_leader_;
   std::map<std::int32_t, CommittedRecords> metadata_logs_;
   std::map<raft::PartitionKey, Partition> partitions_;

@@ -106,7 +106,8 @@ void TransactionChecks::offset_found(const PipelineOffset& found, std::int32_t g
   const auto rank = [&](const OffsetCommit& commit) {
     return std::tuple{commit.offset > found.offset, !has_waiver(commit), commit.offset};
   };
-  bool is_committed = found.offset < 0;
+  const auto inherited = inherited_offsets_.find({found.group, found.partition});
+  bool is_committed = found.offset < 0 || (inherited != inherited_offsets_.end() && inherited->second == found.offset);
   std::optional<TransactionId> waived_sender;
   const OffsetCommit* required = nullptr;
   for (const OffsetCommit& commit : commits_[{found.group, found.partition}]) {

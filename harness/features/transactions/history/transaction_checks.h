@@ -146,6 +146,8 @@ class TransactionChecks {
   Instant read(const CommittedRead& read);
   // The result of a RequireStable OffsetFetch by a member of `generation`.
   void offset_found(const PipelineOffset& found, std::int32_t generation, Instant asked, Instant at);
+  // The group has this offset from another cluster.
+  void offset_inherited(const PipelineOffset& one) { inherited_offsets_[{one.group, one.partition}] = one.offset; }
   // The final read has covered the partition from `log_start` to its end.
   void fully_read(PartitionId partition, std::int64_t log_start);
   // Call after the final read.
@@ -267,6 +269,7 @@ class TransactionChecks {
   std::map<PartitionId, Partition> partitions_;
   std::map<PipelineOffset, Input> inputs_;
   std::map<std::pair<std::string, PartitionId>, std::vector<OffsetCommit>> commits_;
+  std::map<std::pair<std::string, PartitionId>, std::int64_t> inherited_offsets_;
   std::map<std::pair<std::int64_t, std::int32_t>, InstanceId> epoch_owners_;
   std::map<std::int64_t, std::string> producer_ids_;
   std::set<std::string> late_inits_;  // transactional ids whose InitProducerId may still arrive

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "harness/engine/engine_checks.h"
-#include "harness/engine/engine_waivers.h"
 #include "harness/engine/operator/procedures.h"
 #include "harness/verdict/check.h"
 
@@ -63,11 +62,7 @@ bool OperatorSteps::only_moves_data() const {
 std::vector<std::string> OperatorSteps::suspend() {
   state_->suspended = true;
   std::vector<std::string> names;
-  for (const auto& [id, step] : state_->running) {
-    names.push_back(step.name);
-    checks_.waivers().open(step_awaits_rebuild_rule, {.item = step.name},
-                           {cluster_.now(), "the step was suspended behind a rebuild"});
-  }
+  for (const auto& [id, step] : state_->running) names.push_back(step.name);
   return names;
 }
 

@@ -69,7 +69,8 @@ void LinkFeature::connect() {
   for (const WorkloadPlan& workload : source_.plan.workloads) {
     if (!workload.group && !workload.transactions.is_pipeline()) continue;
     const std::string group = workload.group.value_or(workload.transactions.group).name;
-    for (const auto& [run, rule] : {std::pair{&state_.from.run, &link_source_loss_rule}, {&state_.to.run, &mirror_loss_rule}}) {
+    for (const auto& [run, rule] :
+         {std::pair{&state_.from.run, &link_source_loss_waiver}, {&state_.to.run, &mirror_loss_waiver}}) {
       state_.waivers.follow_group(run->model.history,
                                   run->model.track(offsets_topic, run->cluster.plan.offsets_partition_of(group)), *rule, group);
     }

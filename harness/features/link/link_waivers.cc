@@ -9,12 +9,14 @@ LinkWaivers::LinkWaivers(const Plan& plan, ClusterModel& source, ClusterModel& d
   destination.history.on_loss([this](PartitionId, const WaiverRecord& loss) {
     const StoredSubject& lost = loss.scope;
     if (std::ranges::count(plan_.topics, lost.topic, &TopicPlan::name) > 0)
-      follow_loss(mirror_loss_rule, {.topic = lost.topic, .partition = lost.partition}, loss);
+      follow_loss(mirror_loss_waiver, {.topic = lost.topic, .partition = lost.partition}, loss);
   });
-  source.atlas.on_metadata_destroyed(
-      [this] { checks_.waivers().open(link_source_damage_rule, {}, {checks_.now(), "the source's metadata was destroyed"}); });
-  destination.atlas.on_metadata_destroyed(
-      [this] { checks_.waivers().open(mirror_damage_rule, {}, {checks_.now(), "the destination's metadata was destroyed"}); });
+  source.atlas.on_metadata_destroyed([this] {
+    checks_.waivers().open(link_source_damage_waiver, {}, {checks_.now(), "the source's metadata was destroyed"});
+  });
+  destination.atlas.on_metadata_destroyed([this] {
+    checks_.waivers().open(mirror_damage_waiver, {}, {checks_.now(), "the destination's metadata was destroyed"});
+  });
 }
 
 void LinkWaivers::follow_group(History& history, PartitionId stored_in, const WaiverRule& rule, const std::string& group) {
@@ -32,7 +34,7 @@ void LinkWaivers::follow_loss(const WaiverRule& rule, const Subject& scope, cons
 
 void LinkWaivers::source_lost_records(const Subject& partition) {
   for (const Subject& scope : {partition, state_of(partition.topic)}) {
-    checks_.waivers().open(link_source_loss_rule, scope,
+    checks_.waivers().open(link_source_loss_waiver, scope,
                            {checks_.now(), "the source elected a leader that lacks committed records"});
   }
 }
@@ -45,12 +47,12 @@ void LinkWaivers::follow_damage(std::string_view log) {
   };
   const Subject partition = log_subject(log);
   // A mirror that has failed stays so after the repair.
-  if (source_.was_damaged_anywhere(log)) waive_while(true, link_source_damage_rule, state_of(partition.topic));
-  waive_while(source_.beyond_repair().contains(log), link_source_damage_rule, partition);
-  waive_while(destination_.beyond_repair().contains(log), mirror_damage_rule, partition);
+  if (source_.was_damaged_anywhere(log)) waive_while(true, link_source_damage_waiver, state_of(partition.topic));
+  waive_while(source_.beyond_repair().contains(log), link_source_damage_waiver, partition);
+  waive_while(destination_.beyond_repair().contains(log), mirror_damage_waiver, partition);
   for (const ServerPlan& server : plan_.servers) {
     if (server.is_broker)
-      waive_while(destination_.is_unrepaired(server.id, log), mirror_damage_rule, log_subject(log, server.id));
+      waive_while(destination_.is_unrepaired(server.id, log), mirror_damage_waiver, log_subject(log, server.id));
   }
 }
 

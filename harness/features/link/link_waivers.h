@@ -10,19 +10,19 @@
 
 namespace squall::scenarios {
 
-inline const WaiverRule link_source_loss_rule{
+inline const WaiverRule link_source_loss_waiver{
     "link_source_loss", WaiverBasis::fault,
     "promotion_loses_nothing/records promotion_loses_nothing/group_offset mirror_catches_up/group_offset "
     "mirror_catches_up/failed mirror_is_prefix/gap_not_named failover_ends_transactions/abort_not_named",
     "the source lost committed records or group offsets, which its mirror may or may not have"};
-inline const WaiverRule link_source_damage_rule{"link_source_damage", WaiverBasis::fault, "mirror_catches_up",
-                                                "a fault corrupted the source, so the link may be unable to read it"};
-inline const WaiverRule mirror_loss_rule{
+inline const WaiverRule link_source_damage_waiver{"link_source_damage", WaiverBasis::fault, "mirror_catches_up",
+                                                  "a fault corrupted the source, so the link may be unable to read it"};
+inline const WaiverRule mirror_loss_waiver{
     "mirror_loss", WaiverBasis::fault,
     "promotion_loses_nothing mirrored_offsets_valid/beyond_mirror failover_ends_transactions mirror_is_prefix/before_cutover "
     "mirror_is_prefix/deleted_key mirror_is_prefix/gap_not_named",
     "the destination may have lost mirrored records or group offsets, and cannot copy them again after a cutover"};
-inline const WaiverRule mirror_damage_rule{
+inline const WaiverRule mirror_damage_waiver{
     "mirror_damage", WaiverBasis::fault,
     "mirror_is_prefix mirror_read_only mirror_catches_up promotion_loses_nothing failover_ends_transactions "
     "destination_writes_survive",

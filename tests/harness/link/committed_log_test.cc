@@ -121,13 +121,14 @@ TEST(CutoverRules, OnlyAnUncommittedTailOfANonLeaderMayPassTheCutover) {
   EXPECT_FALSE(ends_by_cutover({.end = Offset{18}, .high_watermark = Offset{15}, .is_current_leader = false}, cutover));
 }
 
-TEST(CutoverRules, ALossAtTheSourceWaivesOnlyTheLostCommits) {
-  const auto at = [](int partition, int offset) {
-    return OffsetsByGroup::value_type{{"billing", {.topic = "orders", .partition = PartitionIndex{partition}}}, Offset{offset}};
-  };
-  const OffsetsByGroup before{at(0, 26), at(1, 26), at(2, 26), at(3, 26)};
-  const OffsetsByGroup after{at(0, 26), at(1, 12), at(3, 30), at(4, 1)};
-  EXPECT_TRUE(surviving_offsets(before, after) == (OffsetsByGroup{at(0, 26), at(1, 12), at(3, 26)}));
+TEST(CutoverRules, APromotedOffsetDiffersOnlyAsFarAsTheSourcesHasChanged) {
+  EXPECT_TRUE(is_drained_offset(Offset{26}, Offset{26}, Offset{26}));
+  EXPECT_FALSE(is_drained_offset(Offset{27}, Offset{26}, Offset{26}));
+  EXPECT_FALSE(is_drained_offset(no_offset, Offset{26}, Offset{26}));
+  EXPECT_TRUE(is_drained_offset(Offset{30}, Offset{26}, Offset{30}));
+  EXPECT_FALSE(is_drained_offset(Offset{31}, Offset{26}, Offset{30}));
+  EXPECT_TRUE(is_drained_offset(Offset{12}, Offset{26}, Offset{12}));
+  EXPECT_FALSE(is_drained_offset(Offset{11}, Offset{26}, Offset{12}));
 }
 
 }  // namespace

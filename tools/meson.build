@@ -45,7 +45,6 @@ command_sources += files(
   'squall/fuzz/fuzz.cc',
   'squall/fuzz/generated_runs.cc',
   'squall/host/assert_report.cc',
-  'squall/host/base64.cc',
   'squall/host/bundle.cc',
   'squall/host/child_runs.cc',
   'squall/host/exit_codes.cc',

@@ -13,10 +13,10 @@
 #include "base/uuid.h"
 #include "client/cluster.h"
 #include "harness/engine/start_holds.h"
+#include "harness/model/cluster_view.h"
 #include "harness/scenario/language/scenario.h"
 #include "harness/scenario/plan/plan.h"
 #include "harness/scenario/plan/zookeeper_mode.h"
-#include "harness/targets/cluster_view.h"
 #include "harness/targets/target.h"
 #include "harness/verdict/timeline.h"
 

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "harness/targets/fault_statistics.h"
 #include "harness/targets/target.h"
+#include "harness/verdict/fault_statistics.h"
 
 namespace squall::scenarios {
 

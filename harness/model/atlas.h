@@ -19,10 +19,10 @@
 #include <utility>
 #include <vector>
 
+#include "harness/model/cluster_view.h"
 #include "harness/model/damage_atlas.h"
 #include "harness/model/metadata_atlas.h"
 #include "harness/scenario/plan/plan.h"
-#include "harness/targets/cluster_view.h"
 #include "harness/verdict/check_list.h"
 
 namespace squall::scenarios {

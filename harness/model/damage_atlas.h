@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "harness/model/history.h"
-#include "harness/targets/stored_damage.h"
+#include "harness/model/stored_damage.h"
 
 namespace squall::scenarios {
 

@@ -1,10 +1,8 @@
+subdir('generator')
 subdir('scale')
 harness_sources += files(
   'abstract_state.cc',
-  'active_run.cc',
-  'check_set.cc',
+  'check_results.cc',
   'gates.cc',
-  'run_result.cc',
-  'run_scenario.cc',
   'runner.cc',
 )

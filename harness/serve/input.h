@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/time.h"
-#include "harness/targets/node_index.h"
+#include "harness/model/node_index.h"
 #include "protocol/compression.h"
 
 namespace squall::scenarios {

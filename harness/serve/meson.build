@@ -1,7 +1,6 @@
 subdir('application')
 command_sources += files(
   'addresses.cc',
-  'child_command.cc',
   'control_queue.cc',
   'gateway.cc',
   'input.cc',

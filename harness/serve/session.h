@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/runner/run_scenario.h"
 #include "harness/serve/gateway.h"
+#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 

@@ -7,8 +7,8 @@
 
 #include "base/types.h"
 #include "base/uuid.h"
+#include "harness/model/node_index.h"
 #include "harness/model/preloaded_records.h"
-#include "harness/targets/node_index.h"
 #include "log/log_config.h"
 
 namespace squall::scenarios {

@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/time.h"
-#include "harness/targets/node_index.h"
+#include "harness/model/node_index.h"
 #include "protocol/messages/api_key.h"
 
 namespace squall::scenarios {

@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "base/random.h"
+#include "harness/model/node_index.h"
+#include "harness/model/stored_damage.h"
 #include "harness/scenario/language/scenario.h"
-#include "harness/targets/fault_statistics.h"
-#include "harness/targets/node_index.h"
-#include "harness/targets/stored_damage.h"
+#include "harness/verdict/fault_statistics.h"
 #include "protocol/error_code.h"
 
 namespace squall::scenarios {

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "harness/targets/node_index.h"
+#include "harness/model/node_index.h"
 
 namespace squall::scenarios {
 

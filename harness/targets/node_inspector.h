@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
+#include "harness/model/cluster_view.h"
+#include "harness/model/node_index.h"
 #include "harness/targets/clock_history.h"
-#include "harness/targets/cluster_view.h"
 #include "harness/targets/logged_batch.h"
 #include "harness/targets/messages.h"
-#include "harness/targets/node_index.h"
 #include "harness/targets/replica_content.h"
 #include "protocol/api.h"
 #include "zookeeper/wire/types.h"

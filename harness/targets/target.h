@@ -18,10 +18,10 @@
 
 #include "base/random.h"
 #include "base/time.h"
+#include "harness/model/node_index.h"
 #include "harness/scenario/plan/run_id.h"
-#include "harness/targets/fault_statistics.h"
 #include "harness/targets/hardware_costs.h"
-#include "harness/targets/node_index.h"
+#include "harness/verdict/fault_statistics.h"
 #include "runtime/product_event.h"
 #include "runtime/world.h"
 

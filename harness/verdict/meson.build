@@ -1,5 +1,9 @@
 subdir('impact')
 harness_sources += files(
+  'catalogue.cc',
+  'check.cc',
   'series.cc',
+  'subject.cc',
   'timeline.cc',
+  'waiver_ledger.cc',
 )

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "harness/targets/fault_statistics.h"
+#include "harness/verdict/fault_statistics.h"
 #include "runtime/product_event.h"
 
 namespace squall::scenarios {

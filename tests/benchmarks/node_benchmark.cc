@@ -9,7 +9,7 @@
 #include <sstream>
 #include <string>
 
-#include "harness/runner/run_scenario.h"
+#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

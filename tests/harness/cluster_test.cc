@@ -5,9 +5,9 @@
 #include <set>
 
 #include "harness/features/records/history/history_checks.h"
+#include "harness/model/cluster_view.h"
 #include "harness/scenario/plan/node_config.h"
 #include "harness/scenario/plan/plan.h"
-#include "harness/targets/cluster_view.h"
 
 namespace squall::scenarios {
 namespace {

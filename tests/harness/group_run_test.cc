@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "harness/runner/run_scenario.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "reports/run/report.h"
 
 namespace squall::scenarios {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "harness/features/replication/partition_health.h"
-#include "harness/runner/run_scenario.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "harness/verdict/histogram.h"
 #include "harness/verdict/series.h"
 

@@ -11,8 +11,8 @@
 #include <set>
 #include <sstream>
 
-#include "harness/runner/run_scenario.h"
 #include "harness/scenario/plan/freeze.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "tests/harness/scenario_file.h"
 #include "tests/support/sampling.h"
 

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "harness/runner/run_scenario.h"
 #include "harness/scenario/language/parse.h"
+#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

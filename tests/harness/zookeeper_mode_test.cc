@@ -4,8 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/runner/run_scenario.h"
 #include "harness/scenario/plan/node_config.h"
+#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

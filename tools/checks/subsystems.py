@@ -1,5 +1,6 @@
 """The part of the layer check that enforces layers.toml: dependencies between the subfolders of a library."""
 
+import fnmatch
 import re
 import tomllib
 from collections.abc import Iterator
@@ -15,6 +16,14 @@ Rules = dict[str, list[str]]
 def subsystem_of(path: str, rules: Rules) -> str | None:
     """The innermost listed folder that contains a file."""
     return next((str(folder) for folder in PurePosixPath(path).parents if str(folder) in rules), None)
+
+
+def expand_patterns(rules: Rules) -> Rules:
+    """A name with `*` stands for the matching folders above its line."""
+    expanded: Rules = {}
+    for folder, allowed in rules.items():
+        expanded[folder] = [other for name in allowed for other in (fnmatch.filter(expanded, name) if "*" in name else [name])]
+    return expanded
 
 
 def check_order(root: Path, rules: Rules) -> Iterator[str]:
@@ -41,11 +50,13 @@ def check_subsystems(root: Path) -> Iterator[str]:
     if not (root / TABLE).exists():
         return
     table = tomllib.loads((root / TABLE).read_text())
-    rules: Rules = table["may_include"]
+    rules = expand_patterns(table["may_include"])
     yield from check_order(root, rules)
     divided = {folder.split("/")[0] for folder in rules if "/" in folder}
     for path in files(root, CODE, sorted({folder.split("/")[0] for folder in rules})):
         own = subsystem_of(path.as_posix(), rules)
+        if own is None and path.parts[0] == "tools":
+            continue
         if own is None or (own in divided and path.parent != Path(own)):
             yield f"{path}: its folder is not listed in {TABLE}"
         else:

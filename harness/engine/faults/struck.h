@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "harness/scenario/plan/plan.h"
-#include "harness/targets/fault_statistics.h"
+#include "harness/verdict/fault_statistics.h"
 
 namespace squall::scenarios {
 

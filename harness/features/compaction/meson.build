@@ -1,7 +1,8 @@
+subdir('generator')
 subdir('history')
 subdir('nodes')
+harness_cold_sources += files('compaction_feature.cc')
 harness_sources += files(
   'table_client.cc',
   'table_restorer.cc',
-  'table_watch.cc',
 )

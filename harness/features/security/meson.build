@@ -1,5 +1,5 @@
+subdir('generator')
 harness_cold_sources += files(
   'access_client.cc',
-  'create_users.cc',
-  'expire_certificate.cc',
+  'security_feature.cc',
 )

@@ -1,1 +1,3 @@
+subdir('generator')
 subdir('nodes')
+harness_cold_sources += files('storage_feature.cc')

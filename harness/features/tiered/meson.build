@@ -1,2 +1,3 @@
+subdir('generator')
 subdir('nodes')
-harness_sources += files('phases_tiered.cc')
+harness_cold_sources += files('tiered_feature.cc')

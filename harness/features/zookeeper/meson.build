@@ -1,3 +1,4 @@
+subdir('generator')
 subdir('history')
 subdir('nodes')
 harness_sources += files(
@@ -10,4 +11,5 @@ harness_cold_sources += files(
   'migration_operator.cc',
   'znode_model.cc',
   'znode_round.cc',
+  'zookeeper_feature.cc',
 )

@@ -1,1 +1,4 @@
-harness_sources += files('stored_log.cc')
+harness_sources += files(
+  'committed_records.cc',
+  'stored_log.cc',
+)

@@ -7,7 +7,6 @@ harness_cold_sources += files(
   'edits_of_cluster.cc',
   'edits_of_faults.cc',
   'edits_of_settings.cc',
-  'failure.cc',
   'necessity.cc',
   'renumber.cc',
   'retry.cc',

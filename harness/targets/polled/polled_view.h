@@ -11,7 +11,7 @@
 #include <optional>
 #include <vector>
 
-#include "harness/targets/cluster_view.h"
+#include "harness/model/cluster_view.h"
 #include "runtime/task.h"
 #include "runtime/world.h"
 

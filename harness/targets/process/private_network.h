@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/targets/fault_statistics.h"
-#include "harness/targets/node_index.h"
+#include "harness/model/node_index.h"
+#include "harness/verdict/fault_statistics.h"
 #include "runtime/linux/unique_fd.h"
 #include "runtime/world.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "harness/runner/run_scenario.h"
+#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 

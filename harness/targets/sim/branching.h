@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/reached.h"
-#include "harness/runner/run_scenario.h"
 #include "harness/scenario/plan/run_id.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "sim/simulation.h"
 
 namespace squall::scenarios {

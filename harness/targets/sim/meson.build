@@ -13,6 +13,7 @@ harness_sources += files(
   'message_log.cc',
   'replica_files.cc',
   'request_faults.cc',
+  'run_scenario.cc',
   'server_process.cc',
   'simulated_disk_loader.cc',
   'simulated_faults.cc',

@@ -3,7 +3,7 @@
 
 #include <span>
 
-#include "harness/targets/fault_statistics.h"
+#include "harness/verdict/fault_statistics.h"
 #include "harness/verdict/impact/record_ledger.h"
 
 namespace squall::scenarios {

@@ -16,4 +16,3 @@ harness_sources += files(
   'totals.cc',
   'write_outages.cc',
 )
-harness_cold_sources += files('waivers.cc')

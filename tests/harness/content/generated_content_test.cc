@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "harness/model/content/batch_catalog.h"
-#include "harness/runner/run_scenario.h"
 #include "harness/scenario/plan/node_config.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "protocol/record_batch_builder.h"
 #include "sim/object_store.h"
 #include "sim/simulation.h"

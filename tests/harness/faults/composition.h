@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "harness/engine/cluster_run.h"
-#include "harness/runner/run_scenario.h"
+#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 

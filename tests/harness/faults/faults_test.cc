@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "harness/engine/faults/struck.h"
-#include "harness/runner/run_scenario.h"
 #include "harness/scenario/language/print.h"
 #include "harness/scenario/language/trigger_words.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "runtime/events.h"
 #include "sim/network.h"
 #include "sim/simulation.h"

@@ -6,8 +6,8 @@
 #include <set>
 
 #include "harness/model/payload.h"
-#include "harness/runner/run_scenario.h"
 #include "harness/scenario/plan/node_config.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "protocol/record_batch.h"
 #include "sim/simulation.h"
 

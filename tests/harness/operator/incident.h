@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/runner/run_scenario.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {

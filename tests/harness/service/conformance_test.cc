@@ -7,7 +7,7 @@
 
 #include "harness/engine/client_versions.h"
 #include "harness/features/api/conformance/api_client.h"
-#include "harness/runner/run_scenario.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "protocol/messages/metadata.h"
 #include "tests/harness/service/loaded_run.h"
 

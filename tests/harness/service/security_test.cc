@@ -6,9 +6,9 @@
 #include <string>
 
 #include "harness/features/security/access_model.h"
-#include "harness/runner/run_scenario.h"
 #include "harness/scenario/language/print.h"
 #include "harness/targets/sim/handshake_filter.h"
+#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace security_test {

@@ -6,8 +6,8 @@
 
 #include <algorithm>
 
-#include "harness/runner/run_scenario.h"
 #include "harness/scenario/language/print.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {

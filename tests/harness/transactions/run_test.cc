@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <string>
 
-#include "harness/runner/run_scenario.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "reports/run/impact_report.h"
 
 namespace squall::scenarios {

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include "base/json.h"
-#include "harness/runner/run_scenario.h"
 #include "harness/scenario/plan/plan.h"
 #include "harness/search/shrink/chain_events.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "tools/squall/host/assert_report.h"
 #include "tools/squall/host/child_runs.h"
 #include "tools/squall/host/exit_codes.h"

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "harness/runner/run_scenario.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "runtime/events.h"
 #include "tools/squall/commands/trials.h"
 

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "harness/runner/run_scenario.h"
+#include "harness/targets/sim/run_scenario.h"
 
 namespace squall::tools {
 

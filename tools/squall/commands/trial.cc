@@ -10,8 +10,8 @@
 
 #include "base/assert.h"
 #include "base/text.h"
-#include "harness/runner/run_scenario.h"
 #include "harness/search/shrink/chain_subject.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "harness/verdict/phase_names.h"
 #include "tools/squall/host/exit_codes.h"
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <sstream>
 
-#include "harness/runner/run_scenario.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "tools/squall/host/assert_report.h"
 #include "tools/squall/host/exit_codes.h"
 

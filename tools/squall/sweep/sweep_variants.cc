@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "harness/runner/run_scenario.h"
 #include "harness/scenario/overrides/override.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "reports/database/reader.h"
 
 namespace squall::tools {

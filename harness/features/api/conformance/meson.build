@@ -1,7 +1,6 @@
 harness_cold_sources += files(
   'api_client.cc',
   'config_requests.cc',
-  'conformance.cc',
   'describe_requests.cc',
   'fetch_requests.cc',
   'group_members.cc',

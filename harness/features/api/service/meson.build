@@ -1,3 +1,4 @@
+harness_cold_sources += files('damage_waivers.cc')
 harness_sources += files(
   'error_rules.cc',
   'exchange_watch.cc',

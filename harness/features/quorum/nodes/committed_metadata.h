@@ -10,9 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "harness/features/quorum/nodes/partition_change_rules.h"
 #include "harness/features/quorum/nodes/quorum_invariants.h"
-#include "harness/features/replication/nodes/partition_change_rules.h"
-#include "harness/features/replication/nodes/replication_invariants.h"
 #include "harness/model/logs/log_shape.h"
 #include "raft/quorum/voter_set.h"
 

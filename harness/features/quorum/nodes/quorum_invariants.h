@@ -5,6 +5,9 @@
 
 namespace squall::scenarios {
 
+inline const CheckInfo partition_changes_valid_check{
+    "partition_changes_valid", CheckKind::safety, Listed::with_inspector,
+    "Every committed change of a leader, ISR or ELR follows the election rules."};
 inline const CheckInfo quorum_commit_durable_check{"quorum_commit_durable", CheckKind::safety, Listed::with_inspector,
                                                    "Committed metadata is durable on a majority of the current voters."};
 inline const CheckInfo votes_valid_check{

@@ -1,15 +1,6 @@
 harness_sources += files(
-  'acknowledged_survive.cc',
-  'bytes_intact.cc',
   'history_checks.cc',
-  'no_duplicates.cc',
-  'nothing_invented.cc',
-  'offsets_dense.cc',
   'offsets_for_times.cc',
-  'order_kept.cc',
-  'positions_kept.cc',
-  'reads_stable.cc',
+  'record_checks.cc',
   'stays_available.cc',
-  'timestamps_kept.cc',
-  'watermarks_monotonic.cc',
 )

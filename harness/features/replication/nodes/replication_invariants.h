@@ -5,9 +5,6 @@
 
 namespace squall::scenarios {
 
-inline const CheckInfo partition_changes_valid_check{
-    "partition_changes_valid", CheckKind::safety, Listed::with_inspector,
-    "Every committed change of a leader, ISR or ELR follows the election rules."};
 inline const CheckInfo isr_has_committed_check{"isr_has_committed", CheckKind::safety, Listed::with_inspector,
                                                "The leader and every ISR and ELR member have all committed records."};
 inline const CheckInfo logs_never_diverge_check{

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "harness/features/replication/nodes/replication_invariants.h"
+#include "harness/features/quorum/nodes/quorum_invariants.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::scenarios {

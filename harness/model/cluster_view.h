@@ -11,7 +11,7 @@
 
 #include "base/types.h"
 #include "base/uuid.h"
-#include "harness/targets/node_index.h"
+#include "harness/model/node_index.h"
 
 namespace squall::raft {
 struct MetadataImage;

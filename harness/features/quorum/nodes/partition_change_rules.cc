@@ -1,4 +1,4 @@
-#include "harness/features/replication/nodes/partition_change_rules.h"
+#include "harness/features/quorum/nodes/partition_change_rules.h"
 
 #include <algorithm>
 

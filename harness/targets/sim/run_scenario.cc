@@ -1,4 +1,4 @@
-#include "harness/runner/run_scenario.h"
+#include "harness/targets/sim/run_scenario.h"
 
 #include <memory>
 

@@ -1,4 +1,4 @@
-#include "harness/targets/cluster_view.h"
+#include "harness/model/cluster_view.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,0 +1,1 @@
+harness_cold_sources += files('compaction_generator.cc')

@@ -1,0 +1,1 @@
+harness_cold_sources += files('security_generator.cc')

@@ -1,0 +1,1 @@
+harness_cold_sources += files('storage_generator.cc')

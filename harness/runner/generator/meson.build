@@ -1,0 +1,8 @@
+harness_cold_sources += files(
+  'brokers.cc',
+  'fault_patterns.cc',
+  'generator.cc',
+  'operator_steps.cc',
+  'stale_epoch_patterns.cc',
+  'topology.cc',
+)

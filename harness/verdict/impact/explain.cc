@@ -96,7 +96,7 @@ class ChainBuilder {
   [[nodiscard]] std::vector<ExplanationStep> events_of(const ChainQuery& query, Instant from) const {
     if (from == query.until) from = {};
     std::vector<const ExplanationStep*> found;
-    for (const auto& [subject, step] : journal_.entries()) {
+    for (const auto& [subject, step, is_unclean] : journal_.entries()) {
       if (step.at < from || step.at > query.until || !query.subjects.contains(subject)) continue;
       if (step.kind == "retention" && !query.retention) continue;
       if (step.kind == "retention" && !found.empty() && found.back()->kind == "retention") found.pop_back();

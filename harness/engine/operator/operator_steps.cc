@@ -73,7 +73,7 @@ Duration OperatorSteps::time_limit() const { return std::max<Duration>(cluster_.
 std::vector<std::string> OperatorSteps::conclude() {
   for (const auto& [id, step] : state_->running) {
     Check{checks_, steps_finish_check}.fail(
-        "unfinished", {.item = step.name},
+        "unfinished", {.item = fmt::format("step \"{}\"", step.name)},
         fmt::format("step \"{}\" is still waiting for {}, {} after the heal; if it needs longer, raise run.heal", step.name,
                     step.awaited, show(time_limit())));
   }

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "harness/engine/cluster_run.h"
-#include "harness/engine/engine_checks.h"
 #include "harness/features/groups/group_watch.h"
 #include "harness/features/replication/cluster_watch.h"
 #include "harness/features/replication/gauges.h"
@@ -62,7 +61,6 @@ void ReplicationFeature::suspend_steps_behind_rebuilds() {
     const std::string step = fmt::format("step \"{}\"", name);
     run_.checks.waivers().open(step_behind_rebuild_waiver, {.item = step},
                                {cluster_.now(), "the time for steps ended" + unfinished_rebuild_text(*meter)});
-    (void)Check{run_.checks, steps_finish_check}.skips("", {.item = step});
   }
 }
 

@@ -19,7 +19,6 @@ class ConsumerClient {
                  runtime::World& world)
       : cluster_{cluster},
         model_{model},
-        checks_{checks},
         impact_{impact},
         node_{node},
         world_{world},
@@ -131,7 +130,6 @@ class ConsumerClient {
 
   Cluster& cluster_;
   ClusterModel& model_;
-  HistoryChecks& checks_;
   ImpactMeter& impact_;
   ClientNode& node_;
   runtime::World& world_;

@@ -133,7 +133,7 @@ class Incidents(unittest.TestCase):
         self.assertEqual([step["text"].split("#")[0] for step in steps if step["kind"] == "fault"], ["alter_config", "rolling_restart"])
         brief = self.text(ACKS1, "--brief")
         self.assertRegex(brief, r"broker-\d and \[broker-\d, broker-\d, controller-1, .*\] partitioned")
-        self.assertRegex(brief, r"\n  acknowledged_survive and 1 more check, for workload ")
+        self.assertRegex(brief, r"\n  acknowledged_survive, for client 1 of orders: ")
 
     def test_leader_crash_is_a_read_outage_of_its_partitions_only(self):
         impact = self.result(scenario(("2s", 'crash = { node = "leader(orders/0)", for = "15s" }'), topic=SIX))["impact"]
@@ -223,6 +223,11 @@ class Incidents(unittest.TestCase):
                                   preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_AS, (1 << 29, 1 << 29)))
             self.assertEqual(done.returncode, 3)
             self.assertIn("out of memory", done.stderr)
+
+    def test_checks_count_each_permitted_loss_as_an_anomaly(self):
+        result = self.result(ACKS1)
+        [check] = [one for one in result["checks"] if one["name"] == "acknowledged_survive"]
+        self.assertEqual(check["anomalies"], result["impact"]["records_lost"])
 
     def test_final_read_goes_around_a_corrupt_batch(self):
         rot = ("1s", 'bit_rot = { file = "segment", field = "records" }')

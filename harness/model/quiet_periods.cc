@@ -9,37 +9,6 @@ namespace {
 constexpr Duration first_connect_retry = std::chrono::seconds{1};
 constexpr Duration connect_timeout_max = std::chrono::seconds{10};
 
-bool only_stops_a_process(FaultKind kind) {
-  using enum FaultKind;
-  return kind == crash || kind == restart || kind == kill_client || kind == power_cut || kind == wipe;
-}
-
-// A smaller page cache is permanent, but `Allowances` accounts for it.
-bool is_instantaneous(FaultKind kind) {
-  using enum FaultKind;
-  return only_stops_a_process(kind) || is_voter_change(kind) || kind == reset || kind == reconnect_storm ||
-         kind == drop_cache || kind == page_cache;
-}
-
-bool never_drops_packets(FaultKind kind) {
-  using enum FaultKind;
-  return kind == crash || kind == restart || kind == kill_client || kind == reset || kind == reconnect_storm ||
-         kind == slow_cpu || kind == disk_stall || kind == disk_slow || kind == disk_limit || kind == drop_cache ||
-         kind == page_cache || kind == clock_drift || kind == clock_jump || kind == latency || is_store_fault(kind);
-}
-
-bool limits_speed(FaultKind kind) {
-  using enum FaultKind;
-  return kind == disk_limit || kind == disk_slow || kind == disk_delay || kind == bandwidth || kind == latency ||
-         kind == loss || kind == slow_cpu;
-}
-
-bool fails_disk_requests(FaultKind kind) {
-  using enum FaultKind;
-  return kind == disk_full || kind == disk_capacity || kind == fd_limit ||
-         (fault_info(kind).harm != Harm::none && !only_stops_a_process(kind));
-}
-
 }  // namespace
 
 std::optional<Instant> QuietPeriods::since() const { return since_ && !(probe_ && probe_()) ? since_ : std::nullopt; }
@@ -57,17 +26,18 @@ void QuietPeriods::extend(Instant now, Instant until, bool delays) {
 
 void QuietPeriods::fault(FaultKind kind, Instant now, Duration lasts) {
   injected_kinds_.insert(kind);
-  const bool until_heal = lasts == Duration{} && !is_instantaneous(kind);
-  extend(now, until_heal ? end_of_time : now + lasts, !only_stops_a_process(kind));
-  if (limits_speed(kind)) limited_until_ = std::max(limited_until_, until_heal ? end_of_time : now + lasts);
-  if (!silent_from_ && !never_drops_packets(kind)) silent_from_ = now;
-  disk_errors_ = disk_errors_ || fails_disk_requests(kind);
+  const bool until_heal = lasts == Duration{} && !has_trait(kind, FaultTrait::instantaneous);
+  extend(now, until_heal ? end_of_time : now + lasts, !has_trait(kind, FaultTrait::stops_process));
+  if (has_trait(kind, FaultTrait::limits_speed))
+    limited_until_ = std::max(limited_until_, until_heal ? end_of_time : now + lasts);
+  if (!silent_from_ && !has_trait(kind, FaultTrait::keeps_packets)) silent_from_ = now;
+  disk_errors_ = disk_errors_ || has_trait(kind, FaultTrait::fails_disk);
   data_destroyed_ = data_destroyed_ || (fault_info(kind).harm == Harm::stored && kind != FaultKind::wipe);
 }
 
 void QuietPeriods::fault_target(FaultKind kind, std::uint32_t node) {
   targets_.emplace(kind, node);
-  if (!fails_disk_requests(kind)) return;
+  if (!has_trait(kind, FaultTrait::fails_disk)) return;
   disk_errors_ = true;
   disk_error_nodes_.insert(node);
   if (fault_info(kind).harm != Harm::stored) io_error_nodes_.insert(node);

@@ -34,13 +34,6 @@ std::vector<std::pair<NodeIndex, NodeIndex>> links_between(const std::vector<Nod
   return links;
 }
 
-bool is_disk_fault(FaultKind kind) {
-  using enum FaultKind;
-  return kind == disk_stall || kind == disk_slow || kind == disk_limit || kind == disk_eio || kind == disk_full ||
-         kind == disk_fail_sync || kind == disk_capacity || kind == bit_rot || kind == misdirected_write ||
-         kind == phantom_write || kind == disk_hang || kind == lose_file;
-}
-
 // The highest high watermark of the log on any running server.
 Offset committed_end(Cluster& cluster, std::string_view log) {
   Offset end{0};
@@ -69,9 +62,7 @@ void note_stored_damage(Cluster& cluster, ClusterModel& model, const ServerNode*
 
 // Whether the fault may make a flush later than a flush policy by time promises.
 bool delays_flushes(FaultKind kind, bool on_kafka_server) {
-  using enum FaultKind;
-  if (kind == slow_cpu || kind == fiber_delay) return on_kafka_server;
-  return kind == disk_stall || kind == disk_slow || kind == disk_limit || kind == disk_hang || kind == disk_delay;
+  return has_trait(kind, FaultTrait::slows_disk) || (on_kafka_server && has_trait(kind, FaultTrait::slows_process));
 }
 
 // A placeholder stands for outside clients that have yet to connect. Only faults on links and requests apply to it.
@@ -235,7 +226,7 @@ void FaultScheduler::inject_on_node(const FaultSpec& spec, NodeIndex node, Rando
 // Process, clock and disk faults. The atlas learns which guarantees they waive.
 void FaultScheduler::degrade_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
   ServerNode* server = cluster_.server_at(node);
-  if (is_disk_fault(spec.kind)) {
+  if (has_trait(spec.kind, FaultTrait::on_disk)) {
     if (cluster_.client_at(node) != nullptr) return;
     cluster_.settle_clients();
   }
@@ -246,8 +237,7 @@ void FaultScheduler::degrade_node(const FaultSpec& spec, NodeIndex node, Random&
     cluster_.on_ensemble_damage(node, /*is_corrupt=*/true);
   model_.quiet.fault_target(spec.kind, node);
   if (delays_flushes(spec.kind, server != nullptr)) model_.atlas.slowed(cluster_.now(), cluster_.now() + fault->lasts);
-  const bool fails_syncs =
-      spec.kind == FaultKind::disk_eio || spec.kind == FaultKind::disk_fail_sync || spec.kind == FaultKind::fd_limit;
+  const bool fails_syncs = has_trait(spec.kind, FaultTrait::fails_syncs);
   if (fails_syncs && server != nullptr) model_.atlas.sync_failed(server->plan->id);
   if (fault->fails_syncs && server != nullptr) server->sync_faults.push_back(fault->id);
   add_injected(std::move(*fault), into);

@@ -161,11 +161,24 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
       {"minimum activity.waivers", {"", "['some_rule']"}},
   };
   // No valid scenario lacks these, or they are not kept by design. Other tests print them.
-  const std::set<std::string_view> elsewhere{
-      "cluster.properties", "topic.name",    "workload.produce",        "workload.consume", "workload.admin",
-      "workload.znodes",    "consumer.mode", "admin client.operations", "fault.at",         "fault.on",
-      "fault.after",        "swarm.faults",  "workload.transactions",   "pipeline.input",   "swarm.count",
-      "swarm.between",      "workload.table"};
+  const std::set<std::string_view> elsewhere{"cluster.properties",
+                                             "topic.name",
+                                             "workload.produce",
+                                             "workload.consume",
+                                             "workload.admin",
+                                             "workload.znodes",
+                                             "consumer.mode",
+                                             "admin client.operations",
+                                             "fault.at",
+                                             "fault.on",
+                                             "fault.after",
+                                             "swarm.faults",
+                                             "workload.transactions",
+                                             "pipeline.input",
+                                             "swarm.count",
+                                             "swarm.between",
+                                             "workload.table",
+                                             "fault.cluster"};
   // For the keys that need more servers or clients than their table's example has.
   const std::string cluster = "[cluster]\nensemble = 3\nbrokers = 3\ncontrollers = 3\nracks = 2\n[migration]\n";
   const std::string secured = "[cluster]\nbrokers = 3\ncontrollers = 3\n[security]\n";
@@ -189,6 +202,13 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
           << name << ": give its row a writer, or give this test a valid sample for it";
     }
   }
+}
+
+TEST(KeyReference, ThePrinterKeepsTheClusterOfAStep) {
+  const std::string printed = canonical_text(
+      "title = 't'\n[[topic]]\nname = 't'\n[link]\n[[fault]]\nat = '1s'\ncluster = 'destination'\nreassign = { partition = "
+      "'t', to = [1] }\n");
+  EXPECT_TRUE(printed.contains("\ncluster = \"destination\"\n")) << printed;
 }
 
 TEST(KeyReference, RowsThatShareAMemberHaveTheSameDefault) {

@@ -127,7 +127,7 @@ Relevance relevance_to_subject(const ChainEvent& event, const ChainSubject& subj
 }  // namespace
 
 std::string partition_name_of(const StoredSubject& subject) {
-  return subject.partition < 0 ? "" : fmt::format("{}/{}", subject.topic, subject.partition);
+  return subject.topic.empty() || subject.partition < 0 ? "" : fmt::format("{}/{}", subject.topic, subject.partition);
 }
 
 ChainSubject find_subject(const Finding& violation, std::string_view file, const ChainEvents& events, const Plan& plan) {
@@ -140,7 +140,7 @@ ChainSubject find_subject(const Finding& violation, std::string_view file, const
                              violation.check == "voters_agree";
   subject.kind = !about.group.empty()                                       ? SubjectKind::group
                  : of_controller || subject.partition == metadata_partition ? SubjectKind::quorum
-                 : about.partition >= 0                                     ? SubjectKind::partition
+                 : !subject.partition.empty()                               ? SubjectKind::partition
                  : !about.topic.empty()                                     ? SubjectKind::topic
                                                                             : kind_of_source(file);
   if (!about.node.empty()) subject.named_nodes.insert(about.node);

@@ -124,11 +124,13 @@ void add_check_results(const CheckList& checks, bool has_inspector, std::string_
     const auto same = std::ranges::find(by_rule, record.rule, [](const auto& records) { return records.front()->rule; });
     (same == by_rule.end() ? by_rule.emplace_back() : *same).push_back(&record);
   }
-  std::ranges::stable_sort(by_rule, {}, [](const auto& records) {
-    const auto is_safety = [](const WaiverRule::Target& one) { return one.check->kind == CheckKind::safety; };
-    return std::ranges::none_of(records.front()->rule->targets(), is_safety);
-  });
-  for (const auto& records : by_rule) result.impact.waived.push_back(summary_of_rule(records, cluster));
+  const auto is_safety = [](const WaiverRule::Target& one) { return one.check->kind == CheckKind::safety; };
+  for (const bool safety : {true, false}) {
+    for (const auto& records : by_rule) {
+      if (std::ranges::any_of(records.front()->rule->targets(), is_safety) == safety)
+        result.impact.waived.push_back(summary_of_rule(records, cluster));
+    }
+  }
 }
 
 std::optional<LanguageError> find_unknown_expected_name(const Scenario& scenario) {

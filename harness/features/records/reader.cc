@@ -73,8 +73,12 @@ void Reader::met_corruption(const client::TopicPartition& partition) {
   const Watched& watched = watched_.at(partition);
   const PartitionHistory& history = model_.history.partition(watched.id);
   std::string_view fault;
-  if (model_.quiet.had_disk_errors()) fault = "a disk returned errors";
-  if (model_.atlas.controller_wiped()) fault = "a controller was wiped";
+  const auto state = cluster_.view().partition(history.topic(), history.partition());
+  for (const ServerNode& server : cluster_.servers) {
+    const bool is_replica = !state || std::ranges::count(state->replicas, server.plan->id) > 0;
+    if (is_replica && model_.quiet.had_disk_errors(server.node)) fault = "the disk of a replica returned errors";
+  }
+  if (model_.atlas.metadata_destroyed()) fault = "the metadata was destroyed";
   if (model_.atlas.was_damaged_anywhere(fmt::format("{}-{}", history.topic(), history.partition())))
     fault = "a fault damaged a replica";
   checks_.met_corruption(watched.id, sweep_ ? cluster_.now() : watched.session.begun, fault);

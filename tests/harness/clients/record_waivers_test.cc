@@ -99,6 +99,16 @@ TEST_F(RecordsOutsideWaiver, acks_1) {
   EXPECT_THAT(broken(), ElementsAre("acknowledged_survive", "reads_stable"));
 }
 
+TEST_F(RecordsOutsideWaiver, TheOffsetOfAReadAcks1RecordIsNotUsedAgain) {
+  checks.first_sent(partition, {.acks = "1"});
+  send(1);
+  ack(0, 1, -1);
+  read({record(0, 0)}, reader);
+  send(1, 1);
+  ack(0, 1, 0, 1, 1);
+  EXPECT_THAT(broken(), ElementsAre("acknowledged_survive"));
+}
+
 TEST_F(RecordsInsideWaiver, not_idempotent) {
   checks.first_sent(partition, {.client = 1, .is_idempotent = false});
   send(2, 1);

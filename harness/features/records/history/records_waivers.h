@@ -5,9 +5,9 @@
 
 namespace squall::scenarios {
 
-inline const WaiverRule acks_0_waiver{"acks_0", WaiverBasis::workload, "acknowledged_survive",
+inline const WaiverRule acks_0_waiver{"acks_0", WaiverBasis::workload, "acknowledged_survive/missing",
                                       "Kafka does not guarantee that acks=0 records survive"};
-inline const WaiverRule acks_1_waiver{"acks_1", WaiverBasis::workload, "acknowledged_survive",
+inline const WaiverRule acks_1_waiver{"acks_1", WaiverBasis::workload, "acknowledged_survive/missing",
                                       "Kafka does not guarantee that acks=1 records survive"};
 inline const WaiverRule not_idempotent_waiver{"not_idempotent", WaiverBasis::workload, "no_duplicates order_kept",
                                               "the producer is not idempotent"};

@@ -8,7 +8,7 @@ namespace squall::scenarios {
 inline const WaiverRule metadata_destroyed_waiver{
     "metadata_destroyed", WaiverBasis::fault,
     "metadata_durable metadata_linearizable identity_kept one_leader_an_epoch log_matching committed_never_truncated "
-    "leader_completeness replayed_equally recovers",
+    "leader_completeness replayed_equally recovers stays_available/no_recovery",
     "at least half of the controllers were wiped or corrupted"};
 
 inline const WaiverRule metadata_unknown_waiver{

@@ -27,11 +27,12 @@ class MetadataTracker {
   MetadataTracker(const MetadataTracker&) = delete;
   MetadataTracker& operator=(const MetadataTracker&) = delete;
 
-  // No invariant can be evaluated once the committed metadata is unknown. Each call then counts one `skipped` comparison.
+  // No invariant can be evaluated once the committed metadata is unknown.
+  [[nodiscard]] bool is_checked() const { return !has_failed && !state_.is_waived("", {}); }
+  // The same, but counts one `skipped` comparison as waived.
   [[nodiscard]] bool can_check(const CheckInfo& skipped) const {
-    return !has_failed && !(state_.is_waived("", {}) && Check{checks, skipped}.skips("", {}));
+    return is_checked() || (!has_failed && !Check{checks, skipped}.skips("", {}));
   }
-  [[nodiscard]] bool is_checked() const { return can_check(metadata_state_committed_check); }
   // `fault` says what has made the committed metadata unknown.
   void lose_track(std::string fault) { checks.waivers().open(metadata_unknown_waiver, {}, {checks.now(), std::move(fault)}); }
 

@@ -287,7 +287,7 @@ run = { duration = "6s" }
   const auto scenario = parse_scenario(text, "x.toml", "x");
   ASSERT_TRUE(scenario.has_value()) << scenario.error().to_string();
   const RunResult result = run_scenario(*scenario, {}).value_or(RunResult{});
-  const auto waiver = std::ranges::find(result.impact.waived, "group_input_offline", &Waiver::rule);
+  const auto waiver = std::ranges::find(result.impact.waived, "group_coordinator_offline", &Waiver::rule);
   ASSERT_NE(waiver, result.impact.waived.end());
   EXPECT_THAT(waiver->checks, testing::Contains("delivered_at_least_once"));
 }

@@ -92,7 +92,7 @@ struct ServiceTest : testing::Test, CalmRun {
   void fail_produce(protocol::ErrorCode code, Duration waited = {}) {
     protocol::ProduceResponse response;
     response.responses.emplace_back().partition_responses.emplace_back().error_code = static_cast<std::int16_t>(code);
-    response.responses.back().name = "orders";
+    response.responses.back().topic_id = cluster.newest_image()->find("orders")->id;
     respond(response, waited);
   }
 

@@ -3,7 +3,6 @@
 #include <array>
 
 #include "client/offsets.h"
-#include "harness/features/api/history/service_checks.h"
 #include "harness/features/compaction/table_clients.h"
 #include "harness/features/records/existing_data.h"
 #include "harness/model/payload.h"
@@ -86,12 +85,10 @@ std::optional<Offset> TableRestorer::find_end(const client::TopicPartition& part
 void TableRestorer::check_corruption(const TableRestore& restore) {
   const PartitionHistory& history = run_.model.history.partition(restore.partition);
   ++run_.model.tally.corruption_detected;
-  const bool is_explained = run_.model.atlas.was_damaged_anywhere(fmt::format("{}-{}", history.topic(), history.partition())) ||
-                            run_.model.atlas.controller_wiped() || run_.model.quiet.had_disk_errors() ||
-                            history.excused(restore.begun, INT64_MAX - 1);
-  Check{run_.records.list(), responses_valid_check}.expect(is_explained, "corrupt_batch", history.subject(), [&] {
-    return fmt::format("a restore received a corrupt batch of {}, but no fault has corrupted a disk", history.name());
-  });
+  const bool has_cause = run_.model.atlas.was_damaged_anywhere(fmt::format("{}-{}", history.topic(), history.partition())) ||
+                         run_.model.atlas.controller_wiped() || run_.model.quiet.had_disk_errors();
+  run_.records.met_corruption(restore.partition, restore.begun,
+                              has_cause ? "a disk was damaged, wiped or returned errors" : "");
 }
 
 bool TableRestorer::restore(PartitionId id, bool is_final, Instant deadline) {

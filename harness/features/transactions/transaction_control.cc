@@ -30,7 +30,7 @@ class TransactionAudit {
     const Duration limit = deadline_ - world_->now();
     client::CoordinatorLink coordinator{consumer_.cluster(), client::CoordinatorType::group, pipeline.group.name};
     for (const client::TopicPartition& partition : partitions_of_topic(run_->cluster.plan, pipeline.input)) {
-      const Subject subject{.topic = partition.topic, .partition = partition.partition.value(), .group = pipeline.group.name};
+      Subject subject{.topic = partition.topic, .partition = partition.partition.value(), .group = pipeline.group.name};
       const std::optional<std::int64_t> end = read_all(partition, false);
       if (!end) return (void)checks_->progress().skips("pipeline_stalls", subject);
       std::optional<std::int64_t> committed = stable_offset(coordinator, partition);
@@ -40,6 +40,7 @@ class TransactionAudit {
         if (committed > before) deadline_ = world_->now() + limit;  // a backlog may take longer
       }
       if (!committed) return (void)checks_->progress().skips("pipeline_stalls", subject);
+      subject.offsets = {*committed, *committed + 1};
       checks_->progress().expect(*committed >= *end, "pipeline_stalls", subject, [&] {
         return fmt::format("pipeline \"{}\" stays at offset {} of {}/{} after the heal, but its input ends at {}",
                            pipeline.group.name, *committed, partition.topic, partition.partition.value(), *end);

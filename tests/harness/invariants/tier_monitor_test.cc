@@ -194,10 +194,27 @@ TEST_F(TierInvariants, RemoteRetentionKeepsWhatItsLimitsKeep) {
   expect_violation("tiered_deletes_safe", "deletes offset 1 of /orders-0");
 }
 
+TEST_F(TierInvariants, LocalRetentionGoesByTheLastWriteIfATimestampIsInTheFuture) {
+  const sim::InodeRef file = machine.disk().names().find("/orders-0/00000000000000000000.log");
+  file->image.write(as_bytes(batches(0, 2, 0, 5000)), 0, Instant{});
+  file->modified_at = wall_time_ms(100);
+  files.load(Offset{0}, Offset{2});
+  config.remote_storage = true;
+  config.retention_ms = 10;
+  const Check check{checks, tiered_deletes_safe_check};
+  check_expiry(check, files, config, {"broker-1", Offset{0}, Offset{2}, Offset{4}, 111});
+  expect_none();
+  check_expiry(check, files, config, {"broker-1", Offset{0}, Offset{2}, Offset{4}, 110});
+  expect_violation("tiered_deletes_safe", "retention.ms=10");
+}
+
 TEST_F(TierInvariants, ClosedSegmentLagsUntilItsCopyIsFinished) {
   tiers.sample(at_ms(100));
   start_copy(0, 2, batches(0, 2));
-  tiers.sample(at_ms(400));
+  tiers.sample(check_time = at_ms(400));
+  config.remote_copy_lag_ms = 301;
+  EXPECT_EQ(tiers.pending_upload(), std::nullopt);
+  config.remote_copy_lag_ms = 300;
   EXPECT_EQ(tiers.pending_upload(), "broker-1 has not uploaded the offsets 0 to 1 of /orders-0");
   record(State::copy_finished);
   tiers.sample(at_ms(900));

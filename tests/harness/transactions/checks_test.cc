@@ -398,11 +398,11 @@ class TransactionWaivers : public TransactionHistory {
     if (was_processed_before) checks.offsets_expired("g");
     read(left, {first, commit_one(producer, left, 2, 5)});
   }
-  void repeat_input_after_loss_in(std::int32_t index) {
+  void repeat_input_after_loss(std::int64_t input) {
     checks.add_workload({.output = "out", .input = "in", .group = "g"});
-    const Written first = commit_one(producer, left, 0, 5);
-    lose(history.partition_id("in", index), 0);
-    read(left, {first, commit_one(producer, left, 2, 5)});
+    read(source, {plain(4)});
+    lose(source, 0);
+    read(left, {commit_one(producer, left, 0, input), commit_one(producer, left, 2, input)});
   }
   void miss_compacted_record(bool commits) {
     is_compacted = true;
@@ -499,12 +499,12 @@ TEST_F(TransactionOutsideWaiver, pipeline_offsets_lost) {
 }
 
 TEST_F(TransactionInsideWaiver, pipeline_input_lost) {
-  repeat_input_after_loss_in(0);
+  repeat_input_after_loss(5);
   EXPECT_THAT(violated(), IsEmpty());
 }
 
 TEST_F(TransactionOutsideWaiver, pipeline_input_lost) {
-  repeat_input_after_loss_in(1);
+  repeat_input_after_loss(6);
   EXPECT_THAT(violated(), ElementsAre("exactly_once"));
 }
 

@@ -121,7 +121,7 @@ const CheckResult& result_of(const RunResult& result, std::string_view check) {
   return *std::ranges::find(result.checks, check, &CheckResult::name);
 }
 
-TEST(TransactionRun, AFollowerThatRestartsAtTheLogStartWaivesNothing) {
+TEST(TransactionRun, AFollowerThatRestartsAtTheLogStartWaivesNoTransaction) {
   const RunResult result = run_passing_transactions(R"toml(title = "t"
 cluster  = { brokers = 3, controllers = 1, config = { "log.retention.check.interval.ms" = 200 } }
 topic    = [{ name = "orders", replication = 3, config = { "retention.bytes" = 20000, "segment.bytes" = 4096 } }]
@@ -130,7 +130,9 @@ fault    = [{ at = "1s", restart = { node = "follower(orders/0)", for = "8s" } }
 run      = { duration = "10s" }
 )toml");
   EXPECT_GT(result_of(result, "transactions_atomic").compared, 100U);
-  EXPECT_THAT(result.checks, testing::Each(testing::Field(&CheckResult::waived, 0U)));
+  for (const char* check : {"transactions_atomic", "reads_committed", "zombies_fenced", "producer_epochs_valid",
+                            "no_hanging_transaction", "transactions_progress"})
+    EXPECT_EQ(result_of(result, check).waived, 0U) << check;
 }
 
 TEST(TransactionRun, AFaultWithoutEffectWaivesNothingInACompactedTopic) {

@@ -27,7 +27,8 @@ WriteId TableChecks::add(TableWrite write) {
 
 void TableChecks::lost(PartitionId id, const WaiverRecord& loss) {
   for (const auto& [table, partition] : partitions_) {
-    if (table == id || partition.rules.state_partitions.contains(id)) waive_markers(table, loss.cause);
+    if (loss.scope.offsets.to == INT64_MAX && (table == id || partition.rules.state_partitions.contains(id)))
+      waive_markers(table, loss.cause);
   }
   if (!has_partition(id)) return;
   WaiverRecord& waiver = list_.waivers().open(table_write_lost_waiver, loss.scope.as<std::string_view>(), loss.cause);
@@ -47,8 +48,9 @@ void TableChecks::waive_markers(PartitionId id, const WaiverCause& cause) {
   if (waiver == nullptr) waiver = &list_.waivers().open(table_marker_lost_waiver, history_.partition(id).subject(), cause);
   waiver->until = partition.lagged_until;
   for (const PartitionId log : logs) {
-    for (const WaiverRecord* const loss : history_.partition(log).losses())
-      waiver->until = std::max(waiver->until, loss->until);
+    for (const WaiverRecord* const loss : history_.partition(log).losses()) {
+      if (loss->scope.offsets.to == INT64_MAX) waiver->until = std::max(waiver->until, loss->until);
+    }
   }
   waiver->from = std::min(waiver->from, waiver->until);
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <utility>
 
 #include "harness/features/storage/nodes/storage_waivers.h"
@@ -21,17 +22,32 @@ std::int64_t segment_bytes_from(const StoredLog& files, Offset start) {
   return static_cast<std::int64_t>(bytes);
 }
 
-bool are_batches_expired(const StoredLog& files, const LogStartMove& expiry, std::int64_t retention_ms) {
+// Local retention goes by the time of the last write while a segment has a timestamp in the future.
+bool are_segments_expired(const StoredLog& files, const LogStartMove& expiry, const log::LogConfig& config) {
+  std::map<Offset, std::int64_t> newest_ms{{expiry.from, -1}};  // by segment
+  std::map<Offset, std::int64_t> written_ms;
+  for (const std::string& entry : entries_of(files.disk(), files.path())) {
+    const auto name = log::parse_segment_file_name(entry);
+    if (!config.remote_storage || !name || name->suffix != ".log") continue;
+    const Offset base = std::max(name->base, expiry.from);
+    newest_ms[base] = -1;
+    written_ms[base] = to_ms(files.disk().names().find(fmt::format("{}/{}", files.path(), entry))->modified_at);
+  }
   for (Offset offset = expiry.from; offset < expiry.to;) {
     const sim::Extents stored = files.extents_at(offset);
     if (stored.empty()) break;
     const ByteBuffer bytes = stored.copy(0, protocol::batch_header_bytes);
     const protocol::RecordBatchView batch{bytes};
     if (batch.base_offset() >= expiry.to) break;
-    if (batch.max_timestamp_ms() >= 0 && expiry.now_ms - batch.max_timestamp_ms() <= retention_ms) return false;
+    std::int64_t& newest = std::prev(newest_ms.upper_bound(offset))->second;
+    newest = std::max(newest, batch.max_timestamp_ms());
     offset = batch.next_offset();
   }
-  return true;
+  return std::ranges::all_of(newest_ms, [&](const auto& segment) {
+    const auto [base, newest] = segment;
+    return newest < 0 || expiry.now_ms - newest > config.retention_ms ||
+           (written_ms.contains(base) && std::min(newest, expiry.now_ms) - written_ms[base] > config.retention_ms);
+  });
 }
 
 // Local retention, like Kafka, deletes by size and then by age in one pass. Timestamps need not rise with the offsets, so the
@@ -66,7 +82,7 @@ void check_expiry(const Check& check, const StoredLog& files, const log::LogConf
                expiry.high_watermark);
   const bool is_large = config.retention_bytes >= 0 && segment_bytes_from(files, expiry.to) >= config.retention_bytes;
   const bool is_old = !is_large && config.retention_ms >= 0 &&
-                      are_batches_expired(files, without_excess_segments(files, config, expiry), config.retention_ms);
+                      are_segments_expired(files, without_excess_segments(files, config, expiry), config);
   check.expect(config.cleanup_delete && (is_large || is_old), "retained_deleted", replica,
                "{} deletes the records of {} from {} to {}, which retention.ms={} and retention.bytes={} keep", expiry.node,
                files.path(), expiry.from, expiry.to - 1, config.retention_ms, config.retention_bytes);

@@ -10,6 +10,21 @@
 
 namespace squall::scenarios {
 
+namespace {
+
+// The waiver for the input offsets up to the highest position that a pipeline can have from before a loss, or null.
+WaiverRecord* lost_input_waiver(const CheckList& list, const PartitionHistory& input) {
+  WaiverRecord* widest = nullptr;
+  for (std::int64_t end = 0;; end = widest->scope.offsets.to) {
+    WaiverRecord* const found =
+        list.waivers().covering(exactly_once_check, "", input.subject({end, end + 1}), list.now(), list.now());
+    if (found == nullptr || found->rule != &pipeline_input_lost_waiver) return widest;
+    widest = found;
+  }
+}
+
+}  // namespace
+
 // ---- names ----
 
 std::string TransactionChecks::name_of(TransactionId transaction) const {
@@ -54,6 +69,7 @@ Instant TransactionChecks::read(const CommittedRead& read) {
   Partition& partition = partitions_[read.partition];
   const PartitionHistory& history = history_->partition(read.partition);
   std::int64_t next = read.from;
+  WaiverRecord* const lost_input = lost_input_waiver(list_, history);
   Instant since = read.from_since;
   for (const ObservedRecord& observed : read.records) {
     const bool is_of_workload = observed.state == TagState::intact && !observed.foreign &&
@@ -64,6 +80,9 @@ Instant TransactionChecks::read(const CommittedRead& read) {
     next = observed.offset + 1;
     if (record != nullptr) since = std::max(since, transactions_[record->transaction].began);
     if (!history.excused(since, observed.offset)) partition.read_end = std::max(partition.read_end, next);
+    if (lost_input != nullptr && is_of_workload &&
+        history.excused(record == nullptr ? since : transactions_[record->transaction].began, observed.offset))
+      lost_input->scope.offsets.to = std::max(lost_input->scope.offsets.to, next + 1);
     if (is_of_workload && read.is_final) partition.final_offsets.push_back(observed.offset);
     if (record == nullptr) continue;
     if (record->offset < 0) record->offset = observed.offset;
@@ -75,7 +94,8 @@ Instant TransactionChecks::read(const CommittedRead& read) {
 }
 
 void TransactionChecks::became_visible(Record& record, Instant at) {
-  waive_if_unverified(record.transaction);
+  // Its producer may have died with a write in flight.
+  if (instances_[transactions_[record.transaction].instance].may_be_fenced) waive_if_unverified(record.transaction);
   record.visible = true;
   const Transaction& transaction = transactions_[record.transaction];
   reads_.at(at).expect(transaction.may_be_committed(), "uncommitted_read", subject_of(record.transaction), [&] {
@@ -172,7 +192,7 @@ void TransactionChecks::check_atomicity(TransactionId id, bool is_final) {
     atomic_.pass("torn", subject_of(id));
   }
   // A consumer may have read it between a failed commit and the abort.
-  if (!is_final || transaction.outcome != Outcome::aborted) return;
+  if (!is_final || transaction.outcome != Outcome::aborted || (visible == nullptr && missing == nullptr)) return;
   reads_.expect(visible == nullptr, "aborted_read", subject_of(id),
                 [&] { return fmt::format("a read_committed consumer got {}, which was aborted", name_of(*visible)); });
 }
@@ -201,6 +221,14 @@ void TransactionChecks::judge_transactions() {
 
 void TransactionChecks::judge_pipeline(const PipelineOffset& committed, Instant at) {
   offset_found(committed, INT32_MAX, at, at);
+  // The position of a consumer may have been past markers and aborted records that are lost. It resumed at its next input.
+  if (WaiverRecord* const lost_input = lost_input_waiver(list_, history_->partition(committed.partition))) {
+    std::int64_t& end = lost_input->scope.offsets.to;
+    const auto next = inputs_.lower_bound({committed.group, committed.partition, end});
+    const bool has_resumed =
+        next != inputs_.end() && next->first.group == committed.group && next->first.partition == committed.partition;
+    end = std::max(end, has_resumed ? next->first.offset : committed.offset);
+  }
   PipelineOffset source = committed;
   for (const std::int64_t offset : partitions_[committed.partition].final_offsets) {
     source.offset = offset;

@@ -51,6 +51,12 @@ void TransactionChecks::granted(InstanceId instance, const EpochGrant& grant, In
   const auto later = epoch_owners_.lower_bound({grant.producer_id, grant.epoch});
   owner.has_unique_epoch = later == epoch_owners_.end() || later->first.first != grant.producer_id;
   if (owner.transaction) owner.confirmed_at = transactions_[*owner.transaction].began;
+  // The producers that have this epoch or a later one are not fenced.
+  for (auto other = later; other != epoch_owners_.end() && other->first.first == grant.producer_id; ++other) {
+    const WaiverRecord* const loss = state_loss(owner);
+    const std::optional<TransactionId> open = instances_[other->second].transaction;
+    if (loss != nullptr && open) waive_hanging(*open, waive(transaction_state_lost_waiver, *open, loss->cause));
+  }
   owner.late_end = false;
   late_offsets_.erase(instance);
   const std::string& name = owner.start.transactional_id;
@@ -120,8 +126,8 @@ TransactionId TransactionChecks::begin(InstanceId instance, bool version_2, Inst
   Instance& owner = instances_[instance];
   const auto id = static_cast<TransactionId>(transactions_.size());
   transactions_.push_back({.instance = instance, .began = at, .version_2 = version_2});
-  owner.transaction = id;
   waive_new_transaction(id);
+  owner.transaction = id;
   return id;
 }
 
@@ -151,9 +157,10 @@ bool TransactionChecks::acknowledged(std::uint32_t record, std::int64_t offset, 
     return fmt::format("{} was acknowledged, although it was sent after a successor had fenced its producer", name_of(acked));
   });
   // A coordinator that lost its state gives out an epoch again, and a leader then takes a new batch for a duplicate.
-  const Instance& sender = instances_[transactions_[acked.transaction].instance];
+  const Transaction& transaction = transactions_[acked.transaction];
   acked.is_acknowledged = true;
-  acked.depends_on_outcome = is_compacted || state_loss(sender) != nullptr;
+  acked.depends_on_outcome =
+      is_compacted || (transaction.may_hang != nullptr && state_loss(instances_[transaction.instance]) != nullptr);
   return !acked.depends_on_outcome;
 }
 
@@ -181,12 +188,10 @@ void TransactionChecks::committed(TransactionId transaction, Instant at) {
   ended.committed_at = at;
   Instance& owner = instances_[ended.instance];
   note_duration(owner, at);
-  if (state_loss(owner) != nullptr) {
-    owner.fenced = false;
-  } else {
-    list_.waivers().close(producer_epoch_lost_waiver, {.item = owner.start.transactional_id}, at);
-  }
+  if (state_loss(owner) != nullptr) owner.fenced = false;
   owner.confirmed_at = ended.began;
+  if (state_loss(owner) == nullptr)
+    list_.waivers().close(producer_epoch_lost_waiver, {.item = owner.start.transactional_id}, at);
   owner.has_stray_offsets = !sees_arrivals_ && late_offsets_.contains(ended.instance);
   zombies_.at(at).expect(!ended.by_zombie, "zombie_commit", subject_of(transaction), [&] {
     return fmt::format("{} was committed after a successor had fenced its producer", name_of(transaction));

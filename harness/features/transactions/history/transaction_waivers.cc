@@ -10,7 +10,10 @@ namespace squall::scenarios {
 
 TransactionChecks::TransactionChecks(CheckList& list, History& history, ClockSource clocks)
     : history_{&history}, list_{list}, clocks_{std::move(clocks)} {
-  history.on_loss(std::bind_front(&TransactionChecks::lost, this));
+  // An unreadable batch only blocks its readers until its repair.
+  history.on_loss([this](PartitionId id, const WaiverRecord& loss) {
+    if (loss.scope.offsets.to == INT64_MAX) lost(id, loss);
+  });
 }
 
 // What consumers have seen of the transaction until now is still enforced.
@@ -76,7 +79,10 @@ void TransactionChecks::lost(PartitionId id, const WaiverRecord& loss) {
   }
   const PartitionHistory& history = history_->partition(id);
   for (const TransactionWorkload& workload : workloads_) {
-    if (workload.input == history.topic()) list_.waivers().open(pipeline_input_lost_waiver, history.subject(), loss.cause);
+    if (workload.input == history.topic()) {
+      const std::int64_t end = std::max(partitions_[id].read_end, offsets.to == INT64_MAX ? offsets.from : offsets.to);
+      list_.waivers().open(pipeline_input_lost_waiver, history.subject({.to = end + 1}), loss.cause);
+    }
     if (workload.offsets_partition != id) continue;
     waive_offsets(workload.group, loss.cause);
     list_.waivers().open(transaction_may_hang_waiver, {.group = workload.group}, loss.cause);
@@ -90,7 +96,10 @@ void TransactionChecks::lost(PartitionId id, const WaiverRecord& loss) {
 
 void TransactionChecks::waive_new_transaction(TransactionId id) {
   const Instance& owner = instances_[transactions_[id].instance];
-  if (const WaiverRecord* const loss = state_loss(owner))
+  // A coordinator that has lost an unused epoch rejects it, and has no earlier transaction to confuse with this one.
+  const bool has_unused_epoch = owner.has_unique_epoch && !owner.fenced && (transactions_[id].version_2 || !owner.transaction);
+  if (const WaiverRecord* const loss =
+          has_unused_epoch ? loss_since(owner.start.state_partition, transactions_[id].began) : state_loss(owner))
     waive_hanging(id, waive(transaction_state_lost_waiver, id, loss->cause));
   if (owner.late_end && !sees_arrivals_) waive_late_end(id);
   if (owner.has_stray_offsets)
@@ -134,6 +143,7 @@ void TransactionChecks::waive_blocked_transactions() {
     const PartitionHistory& history = history_->partition(id);
     const auto loss = std::ranges::find(history.losses(), end_of_time, &WaiverRecord::until);
     if (loss == history.losses().end()) continue;
+    if ((*loss)->scope.offsets.to != INT64_MAX) lost(id, **loss);
     const auto open = [&](const Subject& scope) { list_.waivers().open(transaction_may_hang_waiver, scope, (*loss)->cause); };
     const bool has_state =
         std::ranges::any_of(instances_, [id](const Instance& one) { return one.start.state_partition == id; });

@@ -15,9 +15,11 @@ inline const WaiverRule transaction_state_lost_waiver{
     "transactions_atomic reads_committed exactly_once acknowledged_survive/transactional zombies_fenced "
     "producer_epochs_valid/fenced_without_cause",
     "the coordinator may have lost the transaction, or given out its epoch twice"};
-inline const WaiverRule producer_epoch_lost_waiver{"producer_epoch_lost", WaiverBasis::fault,
-                                                   "producer_epochs_valid transactions_progress",
-                                                   "the coordinator may have lost the epoch of the transactional id"};
+inline const WaiverRule producer_epoch_lost_waiver{
+    "producer_epoch_lost", WaiverBasis::fault,
+    "producer_epochs_valid/shared_id producer_epochs_valid/reused_epoch producer_epochs_valid/no_bump "
+    "producer_epochs_valid/wrong_bump producer_epochs_valid/fenced_without_cause transactions_progress",
+    "the coordinator may have lost the epoch of the transactional id"};
 inline const WaiverRule late_transaction_request_waiver{
     "late_transaction_request", WaiverBasis::fault,
     "transactions_atomic reads_committed exactly_once acknowledged_survive/transactional zombies_fenced/zombie_visible",

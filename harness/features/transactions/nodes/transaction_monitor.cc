@@ -165,9 +165,10 @@ void TransactionMonitor::check_epoch(const std::string& id, const protocol::Tran
 
 void TransactionMonitor::check_markers(const std::string& id, const Transaction& decision) {
   for (const auto& [topic, index] : std::exchange(decided_[marker_of_decision(decision.value)], {})) {
-    check_.during(decision.stored)
-        .expect(deleted_topics_.contains(topic), "marker_missing", {.topic = topic, .partition = index, .item = id},
-                "the transaction of '{}' completes without a committed marker in {}/{}", id, topic, index);
+    const Subject subject{.topic = topic, .partition = index, .item = id};
+    if (check_.during(decision.stored).skips("marker_missing", subject)) continue;
+    check_.expect(deleted_topics_.contains(topic), "marker_missing", subject,
+                  "the transaction of '{}' completes without a committed marker in {}/{}", id, topic, index);
   }
 }
 

@@ -113,6 +113,22 @@ TEST_F(TwoPhaseCommit, EpochsRiseByOneAndOnlyAnExhaustedIdIsReplaced) {
   expect_none();
 }
 
+TEST_F(TwoPhaseCommit, AfterALossOnlyADecisionWithAnOutdatedEpochNeedsNoMarker) {
+  check_time = at_ms(1);
+  monitor.leader_unobserved({"__transaction_state", 0}, LeaderEpoch{0});
+  store(ongoing, 1, {0});
+  sim::Simulation simulation{sim::SimulationOptions{.seed = 1}};
+  const StoredLog files{simulation.add_node({.name = "broker-2"}).disk(), "/__transaction_state-0"};
+  monitor.read_state({0, LeaderEpoch{1}, Offset{0}, LogShape{}, files});
+  store(empty, 0, {});
+  store(prepare_abort, 1, {0});
+  store(complete_abort, 1, {});
+  expect_none();
+  store(prepare_abort, 2, {0});
+  store(complete_abort, 2, {});
+  expect("without a committed marker");
+}
+
 using MonitorInsideWaiver = TwoPhaseCommit;
 using MonitorOutsideWaiver = TwoPhaseCommit;
 
@@ -126,8 +142,8 @@ TEST_F(MonitorInsideWaiver, transaction_log_unobserved) {
 TEST_F(MonitorOutsideWaiver, transaction_log_unobserved) {
   for (const std::int32_t index : {0, 1}) monitor.leader_unobserved({"__transaction_state", index}, LeaderEpoch{0});
   sim::Simulation simulation{sim::SimulationOptions{.seed = 1}};
-  const StoredLog empty{simulation.add_node({.name = "broker-2"}).disk(), "/__transaction_state-0"};
-  monitor.read_state({0, LeaderEpoch{1}, Offset{0}, LogShape{}, empty});
+  const StoredLog files{simulation.add_node({.name = "broker-2"}).disk(), "/__transaction_state-0"};
+  monitor.read_state({0, LeaderEpoch{1}, Offset{0}, LogShape{}, files});
   append_commit_marker();
   expect("no such decision");
 }

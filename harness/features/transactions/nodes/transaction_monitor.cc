@@ -164,7 +164,16 @@ void TransactionMonitor::check_epoch(const std::string& id, const protocol::Tran
 }
 
 void TransactionMonitor::check_markers(const std::string& id, const Transaction& decision) {
-  for (const auto& [topic, index] : std::exchange(decided_[marker_of_decision(decision.value)], {})) {
+  // Only a coordinator that has lost state decides with an outdated epoch. Leaders reject its markers, and it gives them up.
+  const Marker marker = marker_of_decision(decision.value);
+  const Producer producer{marker.producer_id, marker.epoch};
+  const auto added =
+      decision.value.client_transaction_version >= 2 ? added_.lower_bound(producer) : added_.upper_bound(producer);
+  const auto decided = decided_.upper_bound({marker.producer_id, marker.epoch, true});
+  const bool is_outdated = (added != added_.end() && added->first.first == marker.producer_id) ||
+                           (decided != decided_.end() && decided->first.producer_id == marker.producer_id);
+  for (const auto& [topic, index] : std::exchange(decided_[marker], {})) {
+    if (is_outdated && check_.during({}).skips("marker_missing", state_log_subject(decision.log))) continue;
     const Subject subject{.topic = topic, .partition = index, .item = id};
     if (check_.during(decision.stored).skips("marker_missing", subject)) continue;
     check_.expect(deleted_topics_.contains(topic), "marker_missing", subject,

@@ -33,6 +33,7 @@ bool is_assigned(const raft::MetadataImage& image, const LaggingReplicas::Name& 
 }  // namespace
 
 RebuildMeter::RebuildMeter(const Cluster& cluster) : cluster_{cluster}, throttles_{cluster} {
+  served_in_.resize(cluster.first_node);
   for (const ServerNode& server : cluster.servers) served_in_.push_back(cluster.target.incarnation(server.node));
   const broker::BrokerConfig& config = *cluster.servers.front().config;
   const std::int64_t seconds =

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "log/files.h"
+#include "log/producers/producer_reset.h"
 #include "protocol/record_batch.h"
 
 namespace squall::scenarios {
@@ -161,7 +162,7 @@ LastBatches StoredLog::last_batches() const {
     std::array<std::uint8_t, protocol::batch_header_bytes> bytes{};
     file->image.read(bytes, position_of(i, batches_[i].segment));
     const protocol::RecordBatchView header{bytes};
-    if (!header.has_producer_id() || header.is_control()) continue;
+    if (header.is_control() ? !log::is_producer_reset(header) : !header.has_producer_id()) continue;
     last[header.producer_id()] = {header.producer_epoch(), header.last_sequence(), header.last_offset()};
   }
   return last;

@@ -6,6 +6,8 @@
 #include <map>
 #include <utility>
 
+#include "log/producers/producer_reset.h"
+
 namespace squall::scenarios {
 namespace {
 
@@ -27,6 +29,8 @@ class CleaningAudit {
         // A marker that was appended during the swap must not bring later records into the comparison.
         table_after_{after, table_before_.stable_end()} {
     for (const LoggedBatch& batch : before) {
+      if (batch.is_control() && batch.producer == no_producer && batch.producer_epoch == log::producer_reset_epoch)
+        producer_state_.clear();
       if (batch.producer == no_producer) continue;
       const LoggedBatch*& last = producer_state_[batch.producer];
       if (last == nullptr || replaces_producer_state(batch, *last)) last = &batch;

@@ -115,6 +115,16 @@ void PartitionMonitor::leader_appended(NodeId node, LeaderEpoch epoch, const Bat
   log.append(batch);
 }
 
+void PartitionMonitor::leader_mirrored(NodeId node, LeaderEpoch epoch, const BatchHeader& batch) {
+  LogShape& log = replica(node).log;
+  divergence_.expect(batch.epoch < epoch && log.whole().epoch <= batch.epoch, "wrong_epoch", subject(node),
+                     "broker {} leads the mirror {} in epoch {}, but appended a batch of epoch {} after one of epoch {}", node,
+                     name_, epoch, batch.epoch, log.whole().epoch);
+  if (batch.base > log.end) set_compacted();  // a mirror keeps the gaps of its source
+  log.append(batch);
+  mirrored_end_ = std::max(mirrored_end_, log.end);
+}
+
 // A cleaner rewrites only committed batches, and only to remove records or to set the delete horizon.
 bool PartitionMonitor::is_cleaned_copy(const EpochHistory& history, const BatchHeader& batch,
                                        std::span<const std::uint64_t> records) const {
@@ -132,9 +142,9 @@ bool PartitionMonitor::is_cleaned_copy(const EpochHistory& history, const BatchH
 void PartitionMonitor::follower_appended(NodeId node, const BatchHeader& batch, std::span<const std::uint64_t> records) {
   LogShape& log = replica(node).log;
   if (batch.base > log.end) {
-    divergence_.expect(is_compacted_ && batch.base <= high_watermark_max_, "offsets_skipped", subject(node),
-                       "broker {} skipped the offsets {} to {} of {}, which no cleaner can have removed", node, log.end,
-                       batch.base - 1, name_);
+    divergence_.expect(is_compacted_ && batch.base <= std::max(high_watermark_max_, mirrored_end_), "offsets_skipped",
+                       subject(node), "broker {} skipped the offsets {} to {} of {}, which no cleaner can have removed", node,
+                       log.end, batch.base - 1, name_);
   }
   const LeaderEpoch tail = batch.base > log.end ? no_epoch : log.whole().epoch;
   log.append(batch);
@@ -162,7 +172,9 @@ void PartitionMonitor::truncating(NodeId node, LeaderEpoch epoch, Offset end) {
   if (end < follower.log.end) {
     const LogPrefix first_removed = follower.log.prefix(std::max(end, follower.log.start) + 1);
     const Replica* leader = leader_of(epoch);
-    const bool shared = leader != nullptr && first_removed.epoch != no_epoch && first_removed.offset > leader->log.start &&
+    // A mirror's leader may have fetched the same records again since its response.
+    const bool shared = leader != nullptr && end >= mirrored_end_ && first_removed.epoch != no_epoch &&
+                        first_removed.offset > leader->log.start &&
                         leader->log.epoch_before(first_removed.offset) == first_removed.epoch;
     divergence_.expect(!shared, "shared_truncated", subject(node),
                        "broker {} truncates {} to {}, but its leader in epoch {} has the same record there", node, name_, end,

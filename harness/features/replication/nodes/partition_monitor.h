@@ -67,6 +67,8 @@ class PartitionMonitor {
   [[nodiscard]] bool is_compacted() const { return is_compacted_; }
   // `records` are the digests of the batch's records, if the topic is compacted.
   void leader_appended(NodeId node, LeaderEpoch epoch, const BatchHeader& batch, std::vector<std::uint64_t> records = {});
+  // The leader of a mirror has appended a batch of another cluster, with that cluster's epoch. The link's checks compare it.
+  void leader_mirrored(NodeId node, LeaderEpoch epoch, const BatchHeader& batch);
   void follower_appended(NodeId node, const BatchHeader& batch, std::span<const std::uint64_t> records = {});
   // The follower of the leader of `epoch` is about to truncate its log.
   void truncating(NodeId node, LeaderEpoch epoch, Offset end);
@@ -161,6 +163,7 @@ class PartitionMonitor {
   LeaderEpoch tracked_from_{0};          // the commits of earlier leaders may be lost
   Offset high_watermark_max_{0};         // on any leader
   Offset log_start_max_{0};              // on any replica
+  Offset mirrored_end_{0};
   bool is_compacted_ = false;
   bool had_damage_ = false;
   std::set<NodeId> new_copies_;

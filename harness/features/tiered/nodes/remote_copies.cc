@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "harness/model/content/stored_batch_walk.h"
+#include "log/producers/producer_reset.h"
 #include "protocol/record_batch.h"
 
 namespace squall::scenarios {
@@ -14,7 +15,7 @@ std::vector<RemoteBatch> parse_remote_batches(const sim::Extents& bytes) {
     batches.push_back({.header = {batch.base_offset(), batch.next_offset(), batch.partition_leader_epoch(), batch.crc()},
                        .bytes = static_cast<std::int64_t>(batch.size_bytes()),
                        .max_timestamp_ms = batch.max_timestamp_ms()});
-    if (!batch.has_producer_id() || batch.is_control()) return true;
+    if (batch.is_control() ? !log::is_producer_reset(batch) : !batch.has_producer_id()) return true;
     batches.back().sequenced = {batch.producer_id(), {batch.producer_epoch(), batch.last_sequence(), batch.last_offset()}};
     return true;
   });

@@ -197,6 +197,11 @@ std::optional<TransactionMonitor::UndecidedEnd> TransactionMonitor::batch_append
   protocol::RecordView record;
   if (!records || !records->next(record)) return std::nullopt;
   const bool commit = protocol::control_type_of(record) == protocol::ControlType::commit;
+  // The end of a mirror aborts the source's transactions without a coordinator, and gives the highest coordinator epoch.
+  const ByteView value = record.value.value_or(ByteView{});
+  if (!commit && value.size() == 6 && load_be<std::int32_t>(value.data() + 2) == INT32_MAX &&
+      !producer_logs_.contains(batch.producer_id().value()))
+    return std::nullopt;
   return marker_appended(leader, partition, {batch.producer_id().value(), batch.producer_epoch().value(), commit},
                          batch.next_offset());
 }

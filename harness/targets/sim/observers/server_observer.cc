@@ -195,7 +195,7 @@ ServerObserver::Replica& ServerObserver::track(const broker::Partition& partitio
 // A follower may fetch from a compacted leader before it learns the topic's new policy, so the monitor keeps that for all.
 void ServerObserver::note_cleanup_policy(Replica& replica) {
   if (replica.partition.log().config().cleanup_compact) replica.monitor.set_compacted();
-  if (replica.monitor.is_compacted()) replica.files.allow_gaps();
+  if (replica.monitor.is_compacted() || replica.partition.is_mirror()) replica.files.allow_gaps();
 }
 
 // Clock jumps are shorter than the default expiry of one day.
@@ -402,7 +402,9 @@ void ServerObserver::appended(Replica& replica, Offset end) {
   for (const BatchHeader& batch : replica.files.extend(end)) {
     std::vector<std::uint64_t> records;
     if (monitor.is_compacted()) records = record_digests_of(replica.files.batch_at(batch.base));
-    if (partition.core().leader() != nullptr) {
+    if (partition.core().leader() != nullptr && partition.is_mirror()) {
+      monitor.leader_mirrored(id_, partition.leader_epoch(), batch);
+    } else if (partition.core().leader() != nullptr) {
       monitor.leader_appended(id_, partition.leader_epoch(), batch, std::move(records));
       // A leader that continues from the store aborts transactions whose markers were lost with the replicas.
       if (batch.is_transactional && !partition.is_continuing_from_store()) {

@@ -47,6 +47,9 @@ void ServerObserver::check_producers(const Replica& replica) const {
   if (cluster_.tiers != nullptr && log.log_start_offset() < start) {
     start = std::max(log.log_start_offset(), cluster_.tiers->add_remote_producers(tiered_view(replica), last));
   }
+  // The entry without a producer is the reset at the end of a mirror, which drops the state of the source's producers.
+  if (const auto reset = last.extract(no_producer))
+    std::erase_if(last, [&](const auto& one) { return one.second.last_offset < reset.mapped().last_offset; });
   check_producer_state(check(producer_state_matches_log_check),
                        {machine_.name(), log.path(), start, std::move(last), producers_may_expire(), is_compacted_away, id_},
                        log.producers());

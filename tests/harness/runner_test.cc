@@ -11,8 +11,8 @@
 #include <sstream>
 #include <string_view>
 
+#include "harness/engine/cluster_run.h"
 #include "harness/engine/engine_checks.h"
-#include "harness/engine/supervisor.h"
 #include "harness/runner/gates.h"
 #include "harness/scenario/plan/server_config.h"
 #include "harness/targets/node_inspector.h"
@@ -69,6 +69,19 @@ TEST(Gates, AnEmptyRunCannotPass) {
   Tally enough;
   enough.records_acked = enough.records_read = enough.operations = 1;
   EXPECT_THAT(closed_gates({.faults_min = 1, .operations_min = 1}, enough, 1), IsEmpty());
+}
+
+TEST(MetadataLoads, CorruptMetadataAtAStartNeedsAFault) {
+  for (const bool is_damaged : {false, true}) {
+    RunOptions options;
+    options.serve = [is_damaged](ClusterRun& run, ImpactMeter&) {
+      if (is_damaged) run.model.atlas.damaged(NodeId{1});
+      run.supervisor.start_failed(0, "wrong checksum", /*corrupt_metadata=*/true);
+      run.driver.interrupt();
+    };
+    const RunResult result = run_scenario(parse_scenario(small, "small.toml", "small").value(), options).value();
+    EXPECT_EQ(std::ranges::count(result.findings, metadata_loads_check.name, &Finding::check), is_damaged ? 0 : 1);
+  }
 }
 
 TEST(NothingLeaks, AFiberOfAnExitedProcessIsALeak) {

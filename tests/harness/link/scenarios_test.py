@@ -13,6 +13,7 @@ topic = [{ name = "orders" }, { name = "audit" }]
 workload = [{ produce = "orders", rate = "20/s" }]
 run = { duration = "5s" }
 """
+AT_DESTINATION = 'cluster = "destination"\n'
 ONE_BROKER = "[cluster]\nbrokers = 1\ncontrollers = 1\n"
 
 
@@ -81,6 +82,27 @@ run = { duration = "5s", heal = "60s" }
         link = json.loads(self.run_text(tables, "--json", base=base))["impact"]["link"]
         self.assertEqual((link["cutover"], link["transactions_aborted"]), ("failover", 1))
 
+    def test_operator_steps_replace_a_broker_of_the_destination(self):
+        tables = ("[link]\n[destination]\ncontrollers = 1\n" + fault(AT_DESTINATION + "add_broker = {}")
+                  + fault(AT_DESTINATION + 'reassign = { partition = "orders", to = [2] }', "2s")
+                  + fault('remove_broker = { node = "destination(broker.1)" }', "3s") + fault("promote = {}", "4s"))
+        output = self.run_text(tables)
+        self.assertIn("reassign orders/0 to destination-2", output)
+        self.assertIn("destination-1 has no replicas left", output)
+
+    def test_a_wiped_mirror_is_copied_again_and_waives_nothing_at_the_source(self):
+        tables = ("[link]\n[destination]\ncontrollers = 1\n" + fault('wipe = { node = "destination(broker.1)", for = "1s" }')
+                  + fault("promote = {}", "4s"))
+        impact = json.loads(self.run_text(tables, "--json"))["impact"]
+        self.assertEqual((impact["link"]["cutover"], impact["link"]["records_lost"]), ("promotion", 0))
+        self.assertEqual({one.get("cluster") for one in impact["waived"]}, {"destination"})
+
+    def test_a_fault_reaches_the_moved_clients_of_a_secured_link(self):
+        faults = fault("fail_over = {}") + fault('kill_client = { node = "destination(any.client)" }', "3s")
+        for protocol in ("SSL", "SASL_PLAINTEXT"):
+            with self.subTest(protocol=protocol):
+                self.assertIn("moved-client-1 killed", self.run_text(f'[link]\n[security]\nprotocol = "{protocol}"\n{faults}'))
+
     def test_each_bound_fails_the_run(self):
         for key, bound in (("failover_lost_max", 5), ("recovery_time_max", '"< 500ms"'), ("link_lag_max", 5)):
             with self.subTest(key=key):
@@ -107,10 +129,11 @@ run = { duration = "5s", heal = "60s" }
             ('[link]\nconfig = { bootstrap.servers = "x:1" }\n', "bootstrap.servers: is set by the simulator"),
             ("[link]\nconfig = { sync.interval = 5 }\n", "link.config: "),
             ("[link]\n[destination]\nconfig = { log.segment.byte = 5 }\n", "destination.config.log.segment.byte: "),
-            ("[link]\n[security]\n", "link: cannot be combined with [security]"),
-            ("[link]\n" + fault('wipe = { node = "destination(any.broker)" }'), "wipe cannot target the destination"),
+            ("[link]\n" + fault(AT_DESTINATION + "crash = {}"), "applies only to add_broker, reassign and alter_config"),
+            ("[link]\n" + fault(AT_DESTINATION + 'reassign = { partition = "orders", to = [2] }'), "broker 2 never exists"),
+            ("[link]\n" + fault('request_delay = { to = "destination(all.brokers)" }'), "clients and brokers of one cluster"),
             ("[link]\n" + fault('crash = { node = "destination(broker.2)" }'), "raise `brokers` in [destination]"),
-            ("[link]\n" + fault('pause = { node = "destination(any.client)" }'), "must name brokers or controllers"),
+            ("[link]\n" + fault('pause = { node = "destination(rack.1)" }'), "must name brokers, controllers"),
             ("[link]\n" + fault('recreate_topic = { topic = "orders" }'), 'a workload uses "orders"'),
             ("[link]\n" + fault("fail_over = {}") * 2, "can happen only once"),
             ("[link]\n[expect]\nfailover_lost_max = 0\n", "add a fail_over or promote step"),

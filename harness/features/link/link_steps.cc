@@ -10,7 +10,6 @@
 #include "base/plural.h"
 #include "harness/features/groups/history/group_checks.h"
 #include "harness/features/link/destination_audit.h"
-#include "harness/features/quorum/history/metadata_durable.h"
 #include "harness/features/records/record_clients.h"
 #include "harness/features/transactions/history/transaction_checks.h"
 #include "harness/scenario/plan/security.h"
@@ -275,7 +274,6 @@ class LinkOperator {
     GroupChecks& groups = link_.to.groups;
     model.next_client = link_.from.run.model.next_client;  // so that no new record has the tag of a mirrored one
     for (TopicPlan& topic : link_.destination.plan.topics) {
-      link_.to.metadata.widened(topic.name, topic.partitions);
       topic.age_max = std::ranges::find(source_.plan.topics, topic.name, &TopicPlan::name)->age_max;
     }
     for (const auto& [directory, partition] : link_.mirrors.partitions()) {
@@ -476,8 +474,12 @@ StepResult recreate_source_topic(RunningStep& step, Random& random) {
   if (!result) return result;
   const std::array again{client::NewTopic{
       .name = plan.name, .partitions = partitions, .replication_factor = plan.replication, .configs = plan.config}};
-  result = change_source_topic(step, "the new topic", protocol::ErrorCode::topic_already_exists,
-                               [&](Instant deadline) { return only(step.admin().create_topics(again, deadline)); });
+  // ZooKeeper mode reports that the topic exists until its deletion is complete.
+  while (result && (step.image()->find(plan.name) == nullptr || step.image()->find(id) != nullptr)) {
+    result = change_source_topic(step, "the new topic", protocol::ErrorCode::topic_already_exists,
+                                 [&](Instant deadline) { return only(step.admin().create_topics(again, deadline)); });
+    step.wait("the new topic");
+  }
   // The new log is longer, so that its offsets alone do not reveal the change.
   if (result) write_to_source_topic(step, partitions, 2 * records);
   return result;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "harness/model/atlas_waivers.h"
+
 namespace squall::scenarios {
 
 LinkWaivers::LinkWaivers(const Plan& plan, ClusterModel& source, ClusterModel& destination, CheckList& checks)
@@ -10,6 +12,11 @@ LinkWaivers::LinkWaivers(const Plan& plan, ClusterModel& source, ClusterModel& d
     const StoredSubject& lost = loss.scope;
     if (std::ranges::count(plan_.topics, lost.topic, &TopicPlan::name) > 0)
       follow_loss(mirror_loss_waiver, {.topic = lost.topic, .partition = lost.partition}, loss);
+  });
+  source.history.on_loss([this](PartitionId, const WaiverRecord& loss) {
+    if (loss.rule != &corrupt_header_served_waiver && loss.rule != &corrupt_disk_served_waiver) return;
+    checks_.waivers().open(corrupt_header_mirrored_waiver, {.topic = loss.scope.topic, .partition = loss.scope.partition},
+                           loss.cause);
   });
   source.atlas.on_metadata_destroyed([this] {
     checks_.waivers().open(link_source_damage_waiver, {}, {checks_.now(), "the source's metadata was destroyed"});

@@ -46,7 +46,8 @@ bool create_topic(const Cluster& cluster, MetadataDurable& metadata, client::Adm
     if (is_final(outcome.code)) refused = true;
     return false;
   }
-  if (cluster.plan.is_outside_topic(topic.name)) return true;  // the application may delete or widen it
+  if (cluster.plan.is_outside_topic(topic.name)) return true;            // the application may delete or widen it
+  if (!outcome.done() && !cluster.plan.is_first_cluster()) return true;  // a link has created it, and may have widened it
   // After the heal, an existing topic may have been widened.
   outcome.done() ? metadata.created(topic.name, topic.partitions) : metadata.widened(topic.name, topic.partitions);
   return true;
@@ -77,7 +78,9 @@ bool works(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime
   const Instant sent = cluster.now();
   // A table has its own history, and needs keys. Each probe has another, so that the cleaner keeps it.
   const bool is_table = cluster.plan.is_table(history.topic());
-  const bool needs_key = is_table || history.has_gaps();  // a transactional topic may be compacted too
+  // A transactional topic may be compacted too.
+  const bool needs_key =
+      is_table || (cluster.plan.is_first_cluster() ? history.has_gaps() : cluster.plan.may_be_compacted(history.topic()));
   const auto offset = producer.send_and_wait({.topic = partition.topic,
                                               .partition = partition.partition,
                                               .timestamp_ms = tag.timestamp_ms,

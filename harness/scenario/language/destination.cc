@@ -63,6 +63,11 @@ Scenario destination_of(const Scenario& source) {
   Scenario destination = source;
   destination.cluster = destination_cluster(source.cluster, link.destination);
   destination.expect = {};
+  // A scenario that sets these limits may need more time than their defaults.
+  for (const auto limit : {&ExpectSpec::full_isr_after_heal, &ExpectSpec::groups_settle_after_heal}) {
+    if (const auto& given = source.expect.*limit)
+      destination.expect.*limit = Value::fixed(std::max(given->least(), source.run.heal.count()), Unit::duration);
+  }
   destination.migration.reset();
   destination.swarm.reset();
 

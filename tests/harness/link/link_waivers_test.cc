@@ -68,6 +68,18 @@ TEST_F(LinkOutsideWaiver, link_source_damage) {
   EXPECT_FALSE(permits(checks.prefix, "differs", log_subject("orders-0", NodeId{2})));
 }
 
+TEST_F(LinkInsideWaiver, corrupt_header_mirrored) {
+  source.history.permit_loss(source_list.waivers(), corrupt_disk_served_waiver, source.track("orders", 0), {0},
+                             {now, "bit rot"});
+  EXPECT_TRUE(permits(checks.prefix, "differs", log_subject("orders-0", NodeId{1})));
+}
+
+TEST_F(LinkOutsideWaiver, corrupt_header_mirrored) {
+  source.history.permit_loss(source_list.waivers(), unclean_election_waiver, source.track("orders", 0), {0},
+                             {now, "an election"});
+  EXPECT_FALSE(permits(checks.prefix, "differs", log_subject("orders-0", NodeId{1})));
+}
+
 TEST_F(LinkInsideWaiver, mirror_loss) {
   lose_mirror();
   EXPECT_TRUE(permits(checks.promotion, "records", log_subject("orders-0")));

@@ -12,6 +12,7 @@
 #include "harness/targets/node_inspector.h"
 #include "harness/verdict/impact/impact.h"
 #include "protocol/api.h"
+#include "raft/metadata/links.h"
 #include "raft/metadata/metadata_image.h"
 #include "raft/quorum/config.h"
 #include "runtime/events.h"
@@ -35,6 +36,16 @@ bool settings_mention(const Plan& plan, std::string_view word) {
 
 // The quiet periods and allowances are those of one cluster, without a WAN.
 bool is_from_other_cluster(const Cluster& cluster, const Exchange& exchange) { return !cluster.has_node(exchange.client); }
+
+// A broker whose metadata lags has not learned of the cutover yet.
+bool has_read_only_mirror(const Cluster& cluster, NodeIndex server) {
+  const ServerInspector* const process = cluster.inspector->server(server);
+  const auto image = process == nullptr ? nullptr : process->image();
+  return image != nullptr && std::ranges::any_of(cluster.plan.topics, [&](const TopicPlan& topic) {
+           const auto mirror = raft::find_mirror(*image, topic.name);
+           return mirror && !protocol::is_writable(mirror->state);
+         });
+}
 
 bool is_group_api(ApiKey api) {
   return (api >= ApiKey::offset_commit && api <= ApiKey::list_groups) || api == ApiKey::consumer_group_heartbeat;
@@ -246,6 +257,8 @@ bool ExchangeWatch::is_explained(const Exchange& exchange, ErrorCause cause, con
   if (cause == ErrorCause::request || cause == ErrorCause::change || is_store_failure(cluster_, model_, exchange, error.code))
     return true;
   if (is_transaction_outcome(exchange.api, error.code) && is_from_transactional_client(cluster_, exchange)) return true;
+  if (exchange.api == ApiKey::produce && error.code == KafkaError::policy_violation)
+    return has_read_only_mirror(cluster_, exchange.server);
   // A compacted topic rejects records without a key.
   if (error.code == KafkaError::invalid_record) return may_compact_ || has_reconfigured(cluster_);
   if (cause != ErrorCause::disk) return false;

@@ -190,6 +190,8 @@ void PartitionMonitor::truncating(NodeId node, LeaderEpoch epoch, Offset end) {
 
 void PartitionMonitor::truncated(NodeId node, LogShape log) {
   log_start_max_ = std::max(log_start_max_, log.start);
+  // Only a mirror's leader truncates: it skips to its source's log start, which becomes its high watermark.
+  if (replica(node).leads != no_epoch) high_watermark_max_ = std::max(high_watermark_max_, log.start);
   replica(node).log = std::move(log);
 }
 

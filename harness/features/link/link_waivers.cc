@@ -15,8 +15,9 @@ LinkWaivers::LinkWaivers(const Plan& plan, ClusterModel& source, ClusterModel& d
   });
   source.history.on_loss([this](PartitionId, const WaiverRecord& loss) {
     if (loss.rule != &corrupt_header_served_waiver && loss.rule != &corrupt_disk_served_waiver) return;
-    checks_.waivers().open(corrupt_header_mirrored_waiver, {.topic = loss.scope.topic, .partition = loss.scope.partition},
-                           loss.cause);
+    for (const WaiverRule* rule : {&corrupt_header_mirrored_waiver, &damage_copied_waiver, &repair_not_guaranteed_waiver}) {
+      checks_.waivers().open(*rule, {.topic = loss.scope.topic, .partition = loss.scope.partition}, loss.cause);
+    }
   });
   source.atlas.on_metadata_destroyed([this] {
     checks_.waivers().open(link_source_damage_waiver, {}, {checks_.now(), "the source's metadata was destroyed"});

@@ -19,8 +19,7 @@ inline const WaiverRule link_source_damage_waiver{"link_source_damage", WaiverBa
                                                   "a fault corrupted the source, so the link may be unable to read it"};
 inline const WaiverRule corrupt_header_mirrored_waiver{
     "corrupt_header_mirrored", WaiverBasis::fault,
-    "mirror_is_prefix promotion_loses_nothing failover_ends_transactions logs_never_diverge/wrong_epoch "
-    "logs_never_diverge/epoch_cache_differs",
+    "mirror_is_prefix promotion_loses_nothing failover_ends_transactions responses_valid",
     "a damaged replica of the source has served the link, and no CRC covers a batch's offset and epoch"};
 inline const WaiverRule mirror_loss_waiver{
     "mirror_loss", WaiverBasis::fault,

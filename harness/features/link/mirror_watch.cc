@@ -202,6 +202,11 @@ CommittedLog::Comparison MirrorWatch::compare_replica(MirroredPartition& partiti
   const ReplicaStatus& status = replica.status;
   const std::string name = fmt::format("{}'s replica of {}", replica.server->name, partition.name.to_string());
   CommittedLog::Comparison found = compare_files(partition.source, replica);
+  if (found.last == CommittedLog::none && !partition.own_from && !is_writable() && status.local_start > status.log_start) {
+    found.last = partition.source.cut(
+        partition.source.head(),
+        std::min(status.local_start, partition.lost_from.value_or(status.local_start)));  // all of it is in the store
+  }
   const Subject subject{.topic = status.topic, .partition = status.partition, .server = replica.server->plan->id};
   const Check& check = checks_.prefix;
   check.expect(!found.problem, "differs", subject, "{} {}", name, found.problem.value_or(""));

@@ -131,7 +131,7 @@ run = { duration = "5s", heal = "60s" }
             ("[link]\n[destination]\nconfig = { log.segment.byte = 5 }\n", "destination.config.log.segment.byte: "),
             ("[link]\n" + fault(AT_DESTINATION + "crash = {}"), "applies only to add_broker, reassign and alter_config"),
             ("[link]\n" + fault(AT_DESTINATION + 'reassign = { partition = "orders", to = [2] }'), "broker 2 never exists"),
-            ("[link]\n" + fault('request_delay = { to = "destination(all.brokers)" }'), "clients and brokers of one cluster"),
+            ("[link]\n" + fault('response_drop = { to = "destination(all.brokers)" }'), "clients and brokers of one cluster"),
             ("[link]\n" + fault('crash = { node = "destination(broker.2)" }'), "raise `brokers` in [destination]"),
             ("[link]\n" + fault('pause = { node = "destination(rack.1)" }'), "must name brokers, controllers"),
             ("[link]\n" + fault('recreate_topic = { topic = "orders" }'), 'a workload uses "orders"'),

@@ -47,6 +47,9 @@ void ServerObserver::check_remote_part(const Replica& replica, Offset start_max)
   const Offset local_start = std::min(log.local_log_start_offset(), shape.end);
   replica.monitor.local_start_moved(id_, local_start);
   if (cluster_.tiers == nullptr) return;
+  // A mirror may skip to its source's log start.
+  if (const log::TopicPartition& name = replica.partition.name(); replica.partition.is_mirror())
+    start_max = std::max(start_max, cluster_.scope.deletable_below(name.topic, name.partition.value()).value_or(shape.start));
   // As a leader, such a replica would hide the records that it has forgotten.
   start_max = std::max(start_max, cluster_.tiers->disabled_end(tiered_view(replica).key));
   check(tiered_deletes_safe_check)

@@ -68,14 +68,15 @@ TEST(InsideWaiver, metadata_unknown) {
 TEST(OutsideWaiver, metadata_unknown) {
   FaultedRun test{kraft, fault_at("100ms", "wipe = { node = 'controller.1', for = '100ms' }"), 8};
   EXPECT_FALSE(test.permits(ids_unique_check, "broker_epoch", {}));
-  EXPECT_EQ(test.counts("quorum_commit_durable").anomalies, 1U) << "the voter restarted without its log";
+  EXPECT_FALSE(test.permits(*find_check("log_matching"), "epoch", {}));
+  EXPECT_EQ(test.counts("quorum_commit_durable").anomalies, 0U) << "a replaced disk is no anomaly";
   EXPECT_FALSE(test.permits(votes_valid_check, "before_wipe", metadata_log_of(101))) << "it has caught up";
 }
 
 TEST(InsideWaiver, metadata_log_damaged) {
   FaultedRun test{kraft, fault_at("1s", "restart = { node = 'controller.1', for = '1s' }") + corrupt_controller(1, "1900ms"),
                   5};
-  EXPECT_EQ(test.counts("quorum_commit_durable").anomalies, 1U) << "the voter restarted without its log";
+  EXPECT_GT(test.counts("quorum_commit_durable").waived, 0U) << "the voter restarted without its log";
   EXPECT_EQ(test.counts("votes_valid").waived, 0U);
 }
 
@@ -157,7 +158,7 @@ TEST(OutsideWaiver, znodes_lost) { EXPECT_EQ(lost_znode_after("").violations, 1U
 
 TEST(InsideWaiver, zookeeper_server_wiped) {
   const FaultedRun test{ensemble, wipe_first(), 5};
-  EXPECT_EQ(test.counts("zab_commit_durable").anomalies, 1U) << "it accepts the same epoch again";
+  EXPECT_EQ(test.counts("zab_commit_durable").waived, 1U) << "it accepts the same epoch again";
   EXPECT_EQ(test.counts("znodes_survive").waived, 0U);
 }
 

@@ -11,12 +11,14 @@ inline const WaiverRule metadata_destroyed_waiver{
     "leader_completeness replayed_equally recovers stays_available/no_recovery",
     "at least half of the controllers were wiped or corrupted"};
 
+// No CRC covers the epoch of a batch, so a follower can copy and replay a corrupt one from its leader.
 inline const WaiverRule metadata_unknown_waiver{
     "metadata_unknown", WaiverBasis::fault,
     "quorum_commit_durable votes_valid quorum_leader_valid metadata_state_committed controller_decisions_valid "
     "partition_changes_valid ids_unique isr_has_committed logs_never_diverge durability_claims_true "
     "stale_controller_rejected zab_commit_durable producer_state_matches_log server_messages_valid compaction_valid "
-    "transaction_decisions_valid tiered_copies_identical tiered_deletes_safe tiered_uploads_progress tiered_no_leaks",
+    "transaction_decisions_valid tiered_copies_identical tiered_deletes_safe tiered_uploads_progress tiered_no_leaks "
+    "log_matching/epoch",
     "a wipe or corruption may have lost the committed metadata that the invariants compare with"};
 
 inline const WaiverRule metadata_log_damaged_waiver{

@@ -75,12 +75,12 @@ void LogMatching::replayed(std::string_view node, const CommittedBatchSeen& batc
   const auto known = std::ranges::upper_bound(log_, batch.base, {}, &CommittedBatchSeen::end);
   if (known == log_.end() || known->base >= batch.end) return static_cast<void>(log_.insert(known, batch));
   // After a snapshot, the replay may begin within a batch.
-  const bool matches =
-      batch.base >= known->base && batch.end == known->end && batch.epoch == known->epoch && batch.crc == known->crc;
-  expect(matches, "batch", {.node = node}, [&] {
-    return fmt::format("{} has committed the batch {} of the metadata log, but {} was committed before", node,
-                       show_committed_batch(batch), show_committed_batch(*known));
-  });
+  const bool matches = batch.base >= known->base && batch.end == known->end && batch.crc == known->crc;
+  expect(matches && batch.epoch == known->epoch, matches && batch.epoch != known->epoch ? "epoch" : "batch", {.node = node},
+         [&] {
+           return fmt::format("{} has committed the batch {} of the metadata log, but {} was committed before", node,
+                              show_committed_batch(batch), show_committed_batch(*known));
+         });
 }
 
 void LogMatching::loaded(std::string_view node, Offset end, LeaderEpoch epoch) {
@@ -109,9 +109,12 @@ void CommittedNeverTruncated::replayed(std::string_view node, Offset end) {
 
 void CommittedNeverTruncated::shortened(const std::string& node) {
   if (committed(node) == Offset{0} || waivers_.contains(node)) return;
-  waivers_[node] =
-      &list().waivers().open(metadata_log_shortened_waiver, {.offsets = {0, committed(node).value()}, .node = node},
-                             {list().now(), node + " lost power or stored data"});
+  waivers_[node] = &list().waivers().open(metadata_log_shortened_waiver,
+                                          {.topic = log_subject(raft::metadata_log_name).topic,
+                                           .partition = 0,
+                                           .offsets = {0, committed(node).value()},
+                                           .node = node},
+                                          {list().now(), node + " lost power or stored data"});
 }
 
 void CommittedNeverTruncated::recovered(std::string_view node, Offset end) {
@@ -121,7 +124,11 @@ void CommittedNeverTruncated::recovered(std::string_view node, Offset end) {
 }
 
 void CommittedNeverTruncated::truncated(std::string_view node, Offset end) {
-  expect(end >= committed(node), "truncated", {.offsets = {end.value(), end.value() + 1}, .node = node},
+  expect(end >= committed(node), "truncated",
+         {.topic = log_subject(raft::metadata_log_name).topic,
+          .partition = 0,
+          .offsets = {end.value(), end.value() + 1},
+          .node = node},
          "{} truncated its metadata log to {}, but had replayed everything below {} as committed", node, end, committed(node));
 }
 

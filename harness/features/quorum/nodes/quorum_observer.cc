@@ -118,20 +118,22 @@ void QuorumObserver::quorum_started(const raft::Quorum& quorum, Instant now) {
     claims_.opened(process.files);
     check_log_start();
   }
-  if (is_wiped_ && (process.may_vote || epoch_sent_ > LeaderEpoch{0})) cluster_.elections.wiped(id_);
-  votes_.expect(quorum.epoch() >= epoch_sent_, is_wiped_ ? "before_wipe" : "epoch_forgotten", replica_,
+  if (std::exchange(is_wiped_, false) && (process.may_vote || epoch_sent_ > LeaderEpoch{0})) {
+    cluster_.elections.wiped(id_);
+    if (votes_.skips("before_wipe", replica_))
+      forgotten_epoch_ = std::max(forgotten_epoch_, std::exchange(epoch_sent_, LeaderEpoch{0}));
+    if (quorum_commit_.skips("before_wipe", replica_))
+      forgotten_log_ = std::max(forgotten_log_, std::exchange(acknowledged_, {}));
+  }
+  votes_.expect(quorum.epoch() >= epoch_sent_, "epoch_forgotten", replica_,
                 "{} restarted in epoch {}, but had sent epoch {} before", machine_.name(), quorum.epoch(), epoch_sent_);
-  const LogPrefix last{quorum.log().epoch_before(end), end};
   // A node that has lost records must know it, and must not vote. It may also have copied a corrupt epoch from its leader.
-  const bool repairs = !is_wiped_ && awaits_repair();
-  const std::string_view code = repairs ? "metadata_files" : "log_forgotten";
-  quorum_commit_.expect(repairs && !is_damaged() ? keeps_metadata(last >= acknowledged_) : last >= acknowledged_,
-                        is_wiped_ ? "before_wipe" : code, replica_,
-                        "{} restarted with a metadata log that ends at {} in epoch {}, but had acknowledged {} in epoch {}",
-                        machine_.name(), last.offset, last.epoch, acknowledged_.offset, acknowledged_.epoch);
-  if (std::exchange(is_wiped_, false)) {
-    forgotten_epoch_ = std::max(forgotten_epoch_, std::exchange(epoch_sent_, LeaderEpoch{0}));
-    forgotten_log_ = std::max(forgotten_log_, std::exchange(acknowledged_, {}));
+  if (!awaits_repair() || !is_damaged() || !skips_files(quorum_commit_)) {
+    const LogPrefix last{quorum.log().epoch_before(end), end};
+    quorum_commit_.expect(awaits_repair() ? keeps_metadata(last >= acknowledged_) : last >= acknowledged_, "log_forgotten",
+                          replica_,
+                          "{} restarted with a metadata log that ends at {} in epoch {}, but had acknowledged {} in epoch {}",
+                          machine_.name(), last.offset, last.epoch, acknowledged_.offset, acknowledged_.epoch);
   }
   if (quorum.is_leader()) check_election(quorum, now);
   remember(quorum);

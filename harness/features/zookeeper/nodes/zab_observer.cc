@@ -224,6 +224,7 @@ void ZabObserver::sending(const zookeeper::LinkMessage& message) {
                        "{} proposed epoch {} before that epoch was durable", machine_.name(), info->epoch);
   } else if (const auto* promise = std::get_if<zookeeper::AckEpoch>(&message); promise != nullptr && promise->counts) {
     // The promise is for a later epoch than any that this server has promised before.
+    if (zab_commit_.is_waived("promised_epoch", server_)) promised_ = {};  // the fault may have erased it
     zab_commit_.expect(are_durable({.accepted = promised_ + 1}), "promised_epoch", server_,
                        "{} accepted an epoch after {} before that was durable", machine_.name(), promised_);
     promised_ = durable_epochs_.accepted;

@@ -63,7 +63,7 @@ void emit_committed(runtime::World& world, std::string_view group, std::int32_t 
 
 class GroupClient final : public client::RebalanceListener {
  public:
-  GroupClient(Cluster& cluster, ClusterModel& model, GroupMembers& shared, ClientNode& node, runtime::World& world)
+  GroupClient(Cluster& cluster, ClusterModel& model, GroupClients& shared, ClientNode& node, runtime::World& world)
       : cluster_{cluster},
         model_{model},
         shared_{shared},
@@ -467,7 +467,7 @@ class GroupClient final : public client::RebalanceListener {
 
   Cluster& cluster_;
   ClusterModel& model_;
-  GroupMembers& shared_;
+  GroupClients& shared_;
   ClientNode& node_;
   runtime::World& world_;
   const WorkloadPlan& plan_;
@@ -499,7 +499,7 @@ class GroupClient final : public client::RebalanceListener {
 
 }  // namespace
 
-void run_group_member(Cluster& cluster, ClusterModel& model, GroupMembers& shared, ClientNode& node, runtime::World& world) {
+void run_group_member(Cluster& cluster, ClusterModel& model, GroupClients& shared, ClientNode& node, runtime::World& world) {
   GroupClient{cluster, model, shared, node, world}.run();
 }
 

@@ -15,14 +15,14 @@ class HistoryChecks;
 class ImpactMeter;
 
 // Shared by the members of all groups.
-struct GroupMembers {
+struct GroupClients {
   GroupChecks& checks;
   HistoryChecks& records;
   ImpactMeter& impact;
   std::map<std::tuple<std::string, PartitionId, std::int64_t>, int> deaths{};  // by group and poison record
 };
 
-void run_group_member(Cluster& cluster, ClusterModel& model, GroupMembers& shared, ClientNode& node, runtime::World& world);
+void run_group_member(Cluster& cluster, ClusterModel& model, GroupClients& shared, ClientNode& node, runtime::World& world);
 
 class GroupsFeature {
  public:
@@ -38,7 +38,7 @@ class GroupsFeature {
 
   ClusterRun& run_;
   GroupChecks checks_;
-  GroupMembers members_;
+  GroupClients members_;
   GroupWatch watch_;
   CoordinatorWatch coordinators_;
   Instant repairs_from_{};

@@ -119,7 +119,8 @@ void CommittedNeverTruncated::shortened(const std::string& node) {
 
 void CommittedNeverTruncated::recovered(std::string_view node, Offset end) {
   committed(node) = std::min(committed(node), end);
-  if (const auto waiver = waivers_.find(node); waiver != waivers_.end() && end > Offset{0})
+  if (end == Offset{0}) return replayed(node, end);  // an empty log needs no waiver
+  if (const auto waiver = waivers_.find(node); waiver != waivers_.end())
     waiver->second->scope.offsets.to = committed(node).value();
 }
 

@@ -215,7 +215,7 @@ void FaultScheduler::inject_on_node(const FaultSpec& spec, NodeIndex node, Rando
     case FaultKind::restart:
     case FaultKind::wipe: return go_down(spec, node, random, into);
     case FaultKind::pause:
-    case FaultKind::zombie_producer: return pause_node(spec, node, random, into);
+    case FaultKind::zombie_producer: model_.quiet.fault_target(spec.kind, node); return pause_node(spec, node, random, into);
     case FaultKind::add_voter:
     case FaultKind::remove_voter:
     case FaultKind::replace_voter: return change_voters(spec, node, random, into);

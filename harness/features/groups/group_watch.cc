@@ -281,7 +281,6 @@ bool GroupWatch::has_reader(const Group& group, const std::string& topic) const 
   });
 }
 
-// A failing partition also fails the polls for a member's other partitions.
 void GroupWatch::waive_liveness(const Group& group) const {
   const std::string& name = group.measures.name;
   WaiverLedger& ledger = checks_.list.waivers();
@@ -289,8 +288,18 @@ void GroupWatch::waive_liveness(const Group& group) const {
     const PartitionHistory& lost = checks_.history.partition(id);
     const bool stores_group = lost.topic() == offsets_topic && lost.partition() == cluster_.plan.offsets_partition_of(name);
     if (!stores_group && std::ranges::count(group.partitions, id, &Waiting::id) == 0) continue;
-    ledger.open(stores_group ? group_coordinator_offline_waiver : group_input_offline_waiver, {.group = name},
-                {cluster_.now(), lost.name() + " was damaged beyond repair"});
+    const WaiverCause cause{cluster_.now(), lost.name() + " was damaged beyond repair"};
+    ledger.open(stores_group ? group_coordinator_offline_waiver : group_input_offline_waiver,
+                stores_group ? Subject{.group = name} : group_subject(lost, name), cause);
+    // A corrupt batch fails every poll of its owner, which then reads none of its other partitions either.
+    const client::TopicPartition failing{lost.topic(), PartitionIndex{lost.partition()}};
+    for (const std::size_t at : clients_of(group)) {
+      const client::GroupConsumer* const member = cluster_.clients[at]->member;
+      if (cluster_.sending || member == nullptr || std::ranges::count(member->assignment(), failing) == 0) continue;
+      for (const client::TopicPartition& other : member->assignment())
+        ledger.open(group_input_offline_waiver, {.topic = other.topic, .partition = other.partition.value(), .group = name},
+                    cause);
+    }
   }
   for (const TopicPlan* topic : group.topics) {
     if (!has_reader(group, topic->name))
@@ -314,7 +323,7 @@ bool GroupWatch::drained() {
   for (Group& group : groups_) {
     const bool done = is_drained(group);
     // A group that may be blocked has no drain time.
-    if (done && !group.measures.drain && !checks_.delivered.is_waived("not_processed", {.group = group.measures.name}))
+    if (done && !group.measures.drain && model_.atlas.lost_partitions().empty())
       group.measures.drain = cluster_.now() - ended_at_;
     all = all && done;
   }

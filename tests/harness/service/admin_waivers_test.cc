@@ -190,7 +190,8 @@ TEST_F(LivenessOutsideWaiver, members_stopped) {
 TEST_F(LivenessInsideWaiver, group_input_offline) {
   lose("single", 0);
   expect_violations(1, 0);
-  EXPECT_TRUE(features.groups.checks().delivered.is_waived("not_processed", {.group = "g"}));
+  EXPECT_TRUE(features.groups.checks().delivered.is_waived("not_processed", {.topic = "single", .partition = 0, .group = "g"}));
+  EXPECT_FALSE(features.groups.checks().delivered.is_waived("not_processed", {.topic = "other", .partition = 0, .group = "g"}));
 }
 
 TEST_F(LivenessOutsideWaiver, group_input_offline) {

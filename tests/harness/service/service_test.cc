@@ -497,14 +497,25 @@ TEST_F(ServiceTest, ChecksAndQuietPeriodsResumeAfterARepair) {
   EXPECT_EQ(counts("responses_valid").violations, 1U);
 }
 
-TEST_F(ServiceInsideWaiver, metadata_copy_lost) {
-  wipe(3);
+struct WipedVoterInsideWaiver : ServiceTest {
+  WipedVoterInsideWaiver()
+      : ServiceTest{
+            {.faults = "[[fault]]\nat = '800ms'\nwipe = { node = 'controller.active', for = '100ms' }", .controllers = 3}} {}
+};
+using WipedVoterOutsideWaiver = WipedVoterInsideWaiver;
+
+TEST_F(WipedVoterInsideWaiver, metadata_copy_lost) {
+  for (int step = 0; step < 500 && !damage.disturbs(); ++step) {
+    pass(milliseconds{10});
+    damage.update();
+  }
   for (int time = 0; time < 2; ++time) respond(protocol::AllocateProducerIdsResponse{.producer_id_len = 10});
   expect_permitted("responses_valid");
 }
 
-TEST_F(ServiceOutsideWaiver, metadata_copy_lost) {
-  wipe(0);
+TEST_F(WipedVoterOutsideWaiver, metadata_copy_lost) {
+  pass(std::chrono::seconds{25});
+  EXPECT_TRUE(model.quiet.since());
   for (int time = 0; time < 2; ++time) respond(protocol::AllocateProducerIdsResponse{.producer_id_len = 10});
   EXPECT_EQ(counts("responses_valid").violations, 1U);
 }

@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "harness/features/api/history/api_waivers.h"
+#include "harness/features/quorum/history/quorum_waivers.h"
 #include "raft/metadata/metadata_image.h"
 #include "raft/metadata/metadata_topic.h"
 #include "runtime/events.h"
@@ -53,8 +56,16 @@ void DamageWaivers::update() {
   constexpr Duration reopening = std::chrono::seconds{5};  // a broker stores the result of a repair before it serves again
   const Atlas& atlas = model_.atlas;
   const Instant now = cluster_.now();
-  if ((atlas.may_lose_metadata() || atlas.metadata_destroyed() || atlas.are_znodes_lost()) &&
-      !std::exchange(has_lost_metadata_, true))
+  const auto lacks_metadata = [](const WaiverRecord& one) {
+    return one.until == end_of_time && (one.rule == &voter_wiped_waiver || one.rule == &metadata_unknown_waiver);
+  };
+  // A wiped voter of a static quorum catches up. In a dynamic quorum, its old directory id may stay a voter.
+  const bool is_lost = atlas.metadata_destroyed() || atlas.are_znodes_lost() ||
+                       (atlas.may_lose_metadata() && (atlas.controller_corrupted() || cluster_.plan.dynamic_voters ||
+                                                      std::ranges::any_of(ledger_.records(), lacks_metadata)));
+  const bool was_lost = std::exchange(has_lost_metadata_, is_lost);
+  if (was_lost && !is_lost) ledger_.close(metadata_copy_lost_waiver, {}, now);
+  if (is_lost && !was_lost)
     ledger_.open(metadata_copy_lost_waiver, {}, {now, "a controller or ZooKeeper server was wiped or corrupted"});
   for (const NodeId server : atlas.unlocated_damage()) renew({}, "an unknown file", server);
   for (const auto& [log, server] : reported_) renew_replica(log, server);

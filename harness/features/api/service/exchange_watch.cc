@@ -151,7 +151,10 @@ Subject ExchangeWatch::subject_of(const Exchange& exchange) const {
 Subject ExchangeWatch::subject_of(const Exchange& exchange, const ResponsePart& part) const {
   Subject subject = subject_of(exchange);
   subject.topic = part.topic.empty() ? damage_.topic_name(part.topic_id) : part.topic;
-  subject.partition = part.partition;
+  // A server keeps the image, and so the name, for the length of the comparison.
+  const auto image = subject.topic.empty() && part.partition >= 0 ? cluster_.newest_image() : nullptr;
+  if (const auto topic = image == nullptr ? nullptr : image->find(part.topic_id)) subject.topic = topic->name;
+  if (!subject.topic.empty()) subject.partition = part.partition;
   if (!is_served_locally(exchange.api)) subject.item = DamageWaivers::control_requests;
   return subject;
 }

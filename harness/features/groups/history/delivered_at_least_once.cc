@@ -71,9 +71,10 @@ void DeliveredAtLeastOnce::compare(const History& history, std::string_view grou
     if ((slot.flags & Slot::acknowledged) == 0 || seen.processed.contains(offset) || known.first_required(offset) != offset)
       continue;
     const std::string what = describe(known, slot.client, slot.sequence, offset);
-    return check.fail(code, record,
-                      commit ? fmt::format("group \"{}\" commits offset {}, but has not processed {}", group, *commit, what)
-                             : fmt::format("group \"{}\" has not processed {} within the time limit", group, what));
+    check.fail(code, record,
+               commit ? fmt::format("group \"{}\" commits offset {}, but has not processed {}", group, *commit, what)
+                      : fmt::format("group \"{}\" has not processed {} within the time limit", group, what));
+    if (!check.is_waived(code, record)) return;
   }
   check.pass(code, group_subject(known, group, {0, end}));
 }

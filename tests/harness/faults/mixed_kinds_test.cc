@@ -106,7 +106,7 @@ TEST(MixedFaults, APowerCutPermitsLossAfterACrashButNotAfterAControlledShutdown)
     run_in_steps("", fault_between(kind, 2, 5) + fault_between("power_cut", 3, 4, ", kept=0, torn=0"),
                  [&](const SteppedRun& run) {
                    run.advance_to(4s);
-                   EXPECT_EQ(run.run.model.atlas.waived().empty(), kind == "restart") << kind;
+                   EXPECT_EQ(run.run.model.history.partition(0).losses().empty(), kind == "restart") << kind;
                  });
   }
 }

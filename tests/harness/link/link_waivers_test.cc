@@ -100,7 +100,8 @@ TEST_F(LinkInsideWaiver, mirror_damage) {
 
 TEST_F(LinkOutsideWaiver, mirror_damage) {
   corrupt(destination);
-  EXPECT_FALSE(permits(checks.prefix, "differs", log_subject("orders-0", NodeId{1})));
+  waivers.follow_damage("orders-1");
+  EXPECT_FALSE(permits(checks.prefix, "differs", log_subject("orders-1", NodeId{2})));
 }
 
 }  // namespace

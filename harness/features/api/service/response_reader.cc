@@ -49,7 +49,10 @@ std::string_view defect_of(const Part& part, [[maybe_unused]] std::int16_t versi
   if constexpr (requires { part.base_offset; }) {  // Produce
     if (part.error_code == 0 && part.base_offset < 0) return "neither an error nor an offset";
   } else if constexpr (requires { part.diverging_epoch; }) {  // Fetch
-    if (part.diverging_epoch.end_offset >= 0 && part.diverging_epoch.epoch < 0) return "a diverging offset that has no epoch";
+    // Only a follower that has skipped records is sent back without an epoch, to the log start.
+    if (part.diverging_epoch.end_offset >= 0 && part.diverging_epoch.epoch < 0 &&
+        part.diverging_epoch.end_offset != part.log_start_offset)
+      return "a diverging offset that has no epoch";
     if (part.last_stable_offset > part.high_watermark) return "a last stable offset above the high watermark";
   } else if constexpr (requires { part.isr_nodes; }) {  // Metadata
     constexpr std::int16_t first_with_epochs = 7;

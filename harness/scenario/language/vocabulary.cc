@@ -163,13 +163,12 @@ void add_disk_faults(Faults& faults) {
 }
 
 void add_clock_and_client_faults(Faults& faults) {
-  faults.add(FaultKind::clock_drift, "clock_drift", Harm::none, {keeps_packets, moves_clock},
-             "the node's clocks run too fast or too slow",
+  faults.add(FaultKind::clock_drift, "clock_drift", Harm::none, {keeps_packets}, "the node's clocks run too fast or too slow",
              {node().fuzz(any_node),
               value("ppm", limited(count(-999'999), "1000000000"), "", "drift in parts per million; negative is slower")
                   .fuzz(uniform, -100'000, 100'000),
               lasts("10s").fuzz(lengths, 4)});
-  faults.add(FaultKind::clock_jump, "clock_jump", Harm::none, {keeps_packets, moves_clock}, "the wall clock jumps",
+  faults.add(FaultKind::clock_jump, "clock_jump", Harm::none, {keeps_packets}, "the wall clock jumps",
              {node(), value("by", signed_duration(), "", "size of the step; may be negative")});
   faults.add(FaultKind::reconnect_storm, "reconnect_storm", Harm::none, {instantaneous, keeps_packets},
              "clients drop all connections and reconnect simultaneously",

@@ -129,7 +129,6 @@ enum class FaultTrait : std::uint8_t {
   keeps_packets,  // no packet is lost silently, so no TCP backoff follows
   limits_speed,   // it lowers throughput
   slows_process,  // timers and flushes of the process run late
-  moves_clock,    // wall-clock time can differ from elapsed time
   on_disk,        // it changes a disk; clients have none
   slows_disk,     // flushes take longer
   fails_disk,     // disk calls can fail or return wrong data

@@ -88,6 +88,7 @@ struct SentRecords {
   };
 
   std::int64_t count = 0;
+  bool is_probe = false;    // the harness's own writes
   bool is_ordered = false;  // duplicates and order are checked
   SendTimes sent;           // empty unless the impact on the client is measured
   RunMap<Timestamp> timestamps;

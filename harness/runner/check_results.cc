@@ -70,7 +70,7 @@ std::string waived_subjects_text(const std::vector<const WaiverRecord*>& records
     scope.offsets = scope.sequences = {};
     if (scope.transaction >= 0) {
       transactions.insert(scope.transaction);
-    } else if (const auto [name, is_new] = known.insert(to_string(scope)); is_new && names.size() < named_max) {
+    } else if (const auto [name, is_new] = known.insert(record->name_of(scope)); is_new && names.size() < named_max) {
       names.push_back(*name);
     }
   }
@@ -134,19 +134,24 @@ void add_check_results(const CheckList& checks, bool has_inspector, std::string_
 }
 
 std::optional<LanguageError> find_unknown_expected_name(const Scenario& scenario) {
-  for (const std::string& name : scenario.expect.enforced) {
-    const CheckInfo* const check = find_check(name);
-    if (check != nullptr && check->listed != Listed::never) continue;
-    return LanguageError{
-        scenario.file, find_place(scenario.expect.places, "enforced", {}), "expect.enforced",
-        fmt::format("\"{}\" is not a check that counts comparisons; `squall run --verbose` lists those", name)};
+  const ExpectSpec& expect = scenario.expect;
+  if (expect.enforced.empty() && expect.waivers.empty()) return std::nullopt;
+  const auto find_unknown = [&](const std::string& key, std::string_view kind, const std::vector<std::string>& names,
+                                std::vector<std::string_view>& known) -> std::optional<LanguageError> {
+    const auto name = std::ranges::find_if(names, [&](const std::string& one) { return std::ranges::count(known, one) == 0; });
+    if (name == names.end()) return std::nullopt;
+    std::ranges::sort(known);
+    return LanguageError{scenario.file, find_place(expect.places, key, {}), "expect." + key,
+                         fmt::format("\"{}\" is not a {}{}", *name, kind, suggestion(*name, known))};
+  };
+  std::vector<std::string_view> checks;
+  for (const CheckInfo* check : all_checks()) {
+    if (check->listed != Listed::never) checks.push_back(check->name);
   }
-  for (const std::string& id : scenario.expect.waivers) {
-    if (std::ranges::count(all_waiver_rules(), id, &WaiverRule::id) > 0) continue;
-    return LanguageError{scenario.file, find_place(scenario.expect.places, "waivers", {}), "expect.waivers",
-                         fmt::format("\"{}\" is not a waiver rule; see `squall list waivers`", id)};
-  }
-  return std::nullopt;
+  if (auto error = find_unknown("enforced", "check that counts comparisons", expect.enforced, checks)) return error;
+  std::vector<std::string_view> rules(all_waiver_rules().size());
+  std::ranges::transform(all_waiver_rules(), rules.begin(), &WaiverRule::id);
+  return find_unknown("waivers", "waiver rule", expect.waivers, rules);
 }
 
 std::vector<std::string> unmet_waiver_requirements(const ExpectSpec& expect, const RunResult& result) {
@@ -157,8 +162,10 @@ std::vector<std::string> unmet_waiver_requirements(const ExpectSpec& expect, con
   }
   for (const std::string& name : expect.enforced) {
     const auto check = std::ranges::find(result.checks, name, &CheckResult::name);
-    if (check == result.checks.end() || check->compared == 0 || check->is_wholly_waived)
-      unmet.push_back(fmt::format("{} enforced no comparison, which expect.enforced forbids", name));
+    const bool is_waived = check != result.checks.end() && check->is_wholly_waived;
+    if (is_waived || check == result.checks.end() || check->compared == 0)
+      unmet.push_back(fmt::format("{} {}, which expect.enforced forbids", name,
+                                  is_waived ? "was wholly waived" : "had nothing to compare"));
   }
   for (const std::string& id : expect.waivers) {
     if (std::ranges::count(result.impact.waived, id, &Waiver::rule) == 0)

@@ -31,6 +31,9 @@ struct WaiverRecord {
   std::uint64_t comparisons = 0;
   std::uint64_t anomalies = 0;
   std::optional<Finding> first_anomaly{};
+  std::string label{};  // if set, it names the scope in text
+
+  [[nodiscard]] std::string name_of(const StoredSubject& subject) const { return label.empty() ? to_string(subject) : label; }
 };
 
 class WaiverLedger {

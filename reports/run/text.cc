@@ -316,13 +316,16 @@ std::string states(const RunResult& result, bool whole) {
 
 std::string waiver_clauses(std::span<const CheckResult> checks) {
   std::vector<std::string> anomalies;
-  std::vector<std::string_view> unenforced;
+  std::array<std::vector<std::string>, 2> unenforced;  // by faults, by the workload
   for (const CheckResult& check : checks) {
     if (check.is_safety && check.anomalies > 0) anomalies.push_back(fmt::format("{} in {}", check.anomalies, check.name));
-    if (check.is_safety && check.is_wholly_waived) unenforced.emplace_back(check.name);
+    if (check.is_safety && check.is_wholly_waived) unenforced[check.is_wholly_waived_by_faults ? 0 : 1].push_back(check.name);
   }
-  return (anomalies.empty() ? "" : fmt::format("; anomalies: {}", fmt::join(anomalies, ", "))) +
-         (unenforced.empty() ? "" : fmt::format("; wholly waived: {}", fmt::join(unenforced, ", ")));
+  const auto clause = [](std::string_view label, const std::vector<std::string>& items) {
+    return items.empty() ? "" : fmt::format("; {}: {}", label, fmt::join(items, ", "));
+  };
+  return clause("anomalies", anomalies) + clause("wholly waived", unenforced[0]) +
+         clause("wholly waived by the workload's settings", unenforced[1]);
 }
 
 std::string struck_table(std::span<const StruckKind> kinds) {

@@ -66,11 +66,12 @@ Json waiver_json(const Waiver& waiver) {
 }
 
 std::string waiver_records_text(const Waiver& waiver, bool all) {
-  std::string text = fmt::format("    rule {}: {} of {}, of which {} failed\n", waiver.rule, counted(waiver.opened, "waiver"),
+  std::string text = fmt::format("    rule {}: opened {}; {} waived, {} failed\n", waiver.rule, counted(waiver.opened, "time"),
                                  counted(waiver.comparisons, "comparison"), waiver.anomalies);
   for (const WaiverRecord& record : waiver.records) {
-    text += fmt::format("    {}, {}: waives {} until {}\n", show_time(record.cause.at), printable(record.cause.event),
-                        printable(to_string(record.scope)), record.until == end_of_time ? "the end" : show_time(record.until));
+    text +=
+        fmt::format("    {}, {}: waives {} until {}\n", show_time(record.cause.at), printable(record.cause.event),
+                    printable(record.name_of(record.scope)), record.until == end_of_time ? "the end" : show_time(record.until));
     if (const auto& anomaly = record.first_anomaly)
       text += fmt::format("      first anomaly, at {}: {}\n", show_time(anomaly->at), printable(anomaly->what));
     if (!all) break;

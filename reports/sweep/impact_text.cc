@@ -292,10 +292,14 @@ std::string loss_clause(JsonView summary) {
         std::pair{"aborted_reads", "aborted read"}, std::pair{"table_keys_lost", "lost table key"}}) {
     if (integer_of(summary, key) > 0) text += "; " + counted(integer_of(summary, key), noun);
   }
-  if (const std::size_t checks = summary["anomalies"].elements().size(); checks > 0 && text.empty())
-    text = "; permitted anomalies in " + counted(checks, "check");
-  if (const std::size_t checks = summary["wholly_waived"].elements().size(); checks > 0)
-    text += fmt::format("; {} wholly waived in at least one run", counted(checks, "safety check"));
+  for (const auto& [key, label] :
+       {std::pair{"anomalies", "permitted anomalies"}, std::pair{"wholly_waived", "wholly waived in a run"}}) {
+    constexpr std::size_t named_max = 3;
+    const std::vector<JsonView> checks = summary[key].elements();
+    for (std::size_t at = 0; at < std::min(checks.size(), named_max); ++at)
+      text += (at == 0 ? fmt::format("; {}: ", label) : ", ") + printable(text_of(checks[at], "name"));
+    if (checks.size() > named_max) text += fmt::format(" and {} more", checks.size() - named_max);
+  }
   return text;
 }
 

@@ -4,6 +4,7 @@ test('scenarios', executable('scenarios_test',
   implicit_include_directories: false, override_options: test_options, link_with: build_stamp, dependencies: [commands, gtest, gmock]),
   env: {'SQUALL_SCENARIOS': meson.project_source_root() / 'scenarios'}, suite: 'unit', timeout: 900, priority: 1)
 test('tiered scenarios', python, args: [files('tiered_test.py'), squall], depends: squall_broker, suite: 'clients', timeout: 600)
+test('waiver reports', python, args: [files('waiver_report_test.py'), squall], suite: 'commands')
 test('corrupt metadata header', squall, args: ['run', files('corrupt_metadata_header.toml'), '--brief'], suite: 'commands')
 foreach name : [
   'base_offset_moved_within_a_gap',

@@ -73,6 +73,7 @@ bool works(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime
                       .partition = id,
                       .sequence = history.next_sequence(client, now_ms),
                       .timestamp_ms = now_ms};
+  history.records().sender(client).is_probe = true;
   std::array<std::uint8_t, 64> payload{};
   write_payload(payload, tag);
   const Instant sent = cluster.now();

@@ -288,8 +288,8 @@ class ProducerClient final : public client::DeliveryListener {
     if (stream.sender == nullptr) {
       stream = impact_.open_stream(partition, id_, plan_);
       const bool is_weak = plan_.acks == "0" || !survives_;
-      checks_.first_sent(partition,
-                         {id_, node_.name, is_weak ? std::string_view{plan_.acks} : "all", effectively_idempotent()});
+      checks_.first_sent(
+          partition, {id_, node_.name, is_weak ? std::string_view{plan_.acks} : "all", effectively_idempotent(), plan_.name});
     }
     outstanding_[slot] = {partition, tag.sequence, cluster_.now(), stream, std::ssize(payload)};
     CompactedKeys* const keys = history.compacted_keys();

@@ -141,8 +141,10 @@ void HistoryChecks::first_sent(PartitionId id, const Producer& producer) {
   PartitionHistory& partition = history_.partition(id);
   partition.records().sender(producer.client).is_ordered = true;
   const auto waive = [&](const WaiverRule& rule, std::string_view how) {
-    list_.waivers().open(rule, {.topic = partition.topic(), .producer = producer.client},
-                         {list_.now(), fmt::format("{} sent a record {}", producer.node, how)});
+    list_.waivers()
+        .open(rule, {.topic = partition.topic(), .producer = producer.client},
+              {list_.now(), fmt::format("{} sent a record {}", producer.node, how)})
+        .label = fmt::format("workload \"{}\"", producer.workload);
   };
   if (producer.acks == "0") waive(acks_0_waiver, "with acks=0");
   if (producer.acks == "1") waive(acks_1_waiver, "with acks=1");

@@ -42,6 +42,7 @@ class HistoryChecks {
     std::string_view node{};
     std::string_view acks = "all";  // acks=1 with one replica counts as "all"
     bool is_idempotent = true;
+    std::string_view workload{};
   };
   void first_sent(PartitionId id, const Producer& producer);
   // The client continues with a new producer id, and no broker fences the old one.

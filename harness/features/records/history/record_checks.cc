@@ -52,7 +52,9 @@ class RecordCheck {
   void expect(bool holds, std::string_view code, const RecordRun& run, const Describe& describe) {
     holds ? pass(code, run) : compare_in_parts(code, run, describe);
   }
+  // Probes are checked but not counted. Otherwise they would hide that all records of the workloads were waived.
   void pass(std::string_view code, const RecordRun& run) {
+    if (const SentRecords* const sender = partition_.records().find(run.client); sender != nullptr && sender->is_probe) return;
     check_.has_waivers() ? compare_in_parts(code, run, nullptr) : check_.pass(code, {}, static_cast<std::uint64_t>(run.count));
   }
   [[nodiscard]] std::string name(const RecordRun& run, std::int64_t index) const {

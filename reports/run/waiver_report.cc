@@ -4,6 +4,7 @@
 
 #include "base/plural.h"
 #include "base/text.h"
+#include "reports/run/json.h"
 #include "reports/run/report.h"
 
 namespace squall::scenarios {

@@ -8,7 +8,6 @@ command_sources += files(
   'squall/calibrate/calibrate_target.cc',
   'squall/calibrate/calibrate_znodes.cc',
   'squall/calibrate/calibration.cc',
-  'squall/calibrate/cost_fit.cc',
   'squall/calibrate/measurements.cc',
   'squall/calibrate/profile_fit.cc',
   'squall/commands/application_extension.cc',
@@ -22,14 +21,10 @@ command_sources += files(
   'squall/commands/serve.cc',
   'squall/commands/serve_extensions.cc',
   'squall/commands/shrink.cc',
-  'squall/commands/step_back.cc',
-  'squall/commands/trial.cc',
   'squall/commands/trials.cc',
-  'squall/commands/verify.cc',
   'squall/compare/client_failover.cc',
   'squall/compare/client_grid.cc',
   'squall/compare/compare.cc',
-  'squall/compare/compare_run.cc',
   'squall/compare/compare_setup.cc',
   'squall/compare/compare_targets.cc',
   'squall/compare/compare_timeouts.cc',
@@ -43,7 +38,6 @@ command_sources += files(
   'squall/control/ctl_text.cc',
   'squall/control/loopback_http.cc',
   'squall/fuzz/fuzz.cc',
-  'squall/fuzz/generated_runs.cc',
   'squall/host/assert_report.cc',
   'squall/host/bundle.cc',
   'squall/host/child_runs.cc',
@@ -54,7 +48,6 @@ command_sources += files(
   'squall/host/out_of_memory.cc',
   'squall/host/output_paths.cc',
   'squall/sweep/explorer.cc',
-  'squall/sweep/fault_ledger.cc',
   'squall/sweep/scenario_runs.cc',
   'squall/sweep/sweep.cc',
   'squall/sweep/sweep_findings.cc',
@@ -64,12 +57,9 @@ command_sources += files(
   'squall/sweep/sweep_variants.cc',
 )
 doctor_command_sources = files(
-  'squall/doctor/command_config.cc',
   'squall/doctor/doctor.cc',
   'squall/doctor/doctor_rounds.cc',
   'squall/doctor/observed_scenario.cc',
-  'squall/doctor/prometheus_history.cc',
-  'squall/doctor/scenario_settings.cc',
 )
 
 # Everything of `squall` except main() and the build stamp, so that tests can supply their own.

@@ -2,7 +2,6 @@ subdir('generator')
 subdir('history')
 subdir('nodes')
 harness_sources += files(
-  'ensemble_watch.cc',
   'znode_client.cc',
   'znode_control.cc',
   'znode_reporter.cc',

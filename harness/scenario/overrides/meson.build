@@ -1,5 +1,4 @@
 harness_cold_sources += files(
   'override.cc',
-  'override_config.cc',
   'override_keys.cc',
 )

@@ -1,7 +1,6 @@
 command_sources += files(
   'child_process.cc',
   'client_world.cc',
-  'kafka_installation.cc',
   'kafka_launcher.cc',
   'launcher.cc',
   'layout.cc',

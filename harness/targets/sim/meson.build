@@ -7,7 +7,6 @@ harness_sources += files(
   'exchange_tap.cc',
   'file_faults.cc',
   'hardware.cc',
-  'key_store_writer.cc',
   'link_faults.cc',
   'loss_acceptance.cc',
   'message_log.cc',

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "broker/partition/partition.h"
@@ -12,14 +13,40 @@
 #include "broker/storage/repair_metadata.h"
 #include "harness/scenario/plan/node_config.h"
 #include "harness/scenario/plan/security.h"
-#include "harness/targets/sim/key_store_writer.h"
 #include "harness/targets/sim/observers/server_observer.h"
 #include "harness/targets/sim/request_faults.h"
 #include "raft/metadata/metadata_image.h"
 #include "raft/quorum/voter_set.h"
+#include "runtime/deadline.h"
+#include "runtime/task.h"
+#include "sim/simulation.h"
 
 namespace squall::scenarios {
 namespace {
+
+bool write_key_store(runtime::World& world, const std::string& text) {
+  const std::string path{server_key_store_path};
+  const auto file = world.open(path + ".new", runtime::OpenMode::create);
+  return file && (*file)->truncate(0) && runtime::pwrite_all(**file, as_bytes(text), 0) && (*file)->sync() &&
+         world.rename(path + ".new", path);
+}
+
+// Keeps a server's key store file up to date, as a certificate manager on its machine would.
+// May wait. Writes the file, and starts a fiber that rewrites it whenever the harness changes the certificate's expiry.
+runtime::Task<void> start_key_store_writer(const ProcessListener& harness, const ServerPlan& server, sim::Node& node,
+                                           runtime::World& world) {
+  while (!write_key_store(world, server_key_store(server))) runtime::sleep_for(world, key_store_check_interval);
+  return runtime::start_task(world, "key-store", [&harness, &server, &node, &world] {
+    for (std::optional<Instant> written;; runtime::sleep_for(world, key_store_check_interval / 2)) {
+      const std::optional<Instant> wanted = harness.certificate_expiry(node.index());
+      if (wanted == written) continue;
+      const WallTime expires =
+          wanted ? world.wall_now() + std::chrono::floor<std::chrono::milliseconds>(*wanted - node.simulation().now())
+                 : WallTime::max();
+      if (write_key_store(world, server_key_store(server, expires))) written = wanted;
+    }
+  });
+}
 
 // With a dynamic quorum, the initial voters are formatted with known directory ids. Other controllers are added later.
 broker::FormatOptions format_options(const Plan& plan, const ServerPlan& server, const std::string& cluster_id, bool again) {

@@ -12,7 +12,6 @@ harness_sources += files(
   'operation_meter.cc',
   'polled.cc',
   'record_ledger.cc',
-  'timeout_notes.cc',
   'totals.cc',
   'write_outages.cc',
 )

@@ -1,22 +1,28 @@
 #include <fmt/format.h>
 
 #include <chrono>
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <expected>
+#include <optional>
 #include <sstream>
+#include <string>
+#include <vector>
 
 #include "base/text.h"
 #include "harness/targets/process/target_choice.h"
 #include "harness/targets/scrape/simulated_endpoints.h"
+#include "harness/targets/sim/run_scenario.h"
 #include "reports/run/seeds_impact.h"
 #include "runtime/events.h"
+#include "sim/simulation.h"
 #include "tools/squall/commands/commands.h"
 #include "tools/squall/commands/progress.h"
 #include "tools/squall/commands/replay_source.h"
 #include "tools/squall/commands/run_output.h"
 #include "tools/squall/commands/serve.h"
-#include "tools/squall/commands/step_back.h"
-#include "tools/squall/commands/verify.h"
+#include "tools/squall/commands/trials.h"
 #include "tools/squall/host/assert_report.h"
 #include "tools/squall/host/library.h"
 #include "tools/squall/host/memory_limit.h"
@@ -24,6 +30,96 @@
 
 namespace squall::tools {
 namespace {
+
+std::uint64_t digest(const sim::TraceRecord& record) {
+  std::uint64_t value = sim::combine(record.digest, static_cast<std::uint64_t>(record.at));
+  value = sim::combine(value, record.a);
+  value = sim::combine(value, record.b);
+  return sim::combine(value, (static_cast<std::uint64_t>(record.node) << 8) | static_cast<std::uint64_t>(record.crossing));
+}
+
+std::string show(sim::Simulation& simulation, const sim::TraceRecord& record) {
+  const std::string node = record.node < simulation.node_count() ? simulation.node(record.node).name() : "?";
+  return sim::to_text(record, node);
+}
+
+// Running twice and comparing: the second run must cross the seam exactly as the first did.
+// Keeps a digest of each trace record of the first run; compares those of the second, and keeps the first that differs.
+class TraceComparison {
+ public:
+  void record_first(sim::Simulation& simulation) {
+    simulation.trace().set_sink([this](const sim::TraceRecord& record) { first_.push_back(digest(record)); });
+  }
+
+  void compare_second(sim::Simulation& simulation) {
+    simulation.trace().set_sink([this, &simulation](const sim::TraceRecord& record) {
+      const std::uint64_t at = seen_++;
+      if (!different_.empty()) return;
+      if (at < first_.size() && first_[at] == digest(record)) return;
+      different_ = fmt::format("event {} differs: the second run had {}", at, show(simulation, record));
+    });
+  }
+
+  // After the second run. Empty if they were the same.
+  [[nodiscard]] std::string difference() const {
+    if (different_.empty() && seen_ < first_.size()) {
+      return fmt::format("the second run ended after {} events, the first had {}", seen_, first_.size());
+    }
+    return different_;
+  }
+
+ private:
+  std::vector<std::uint64_t> first_;
+  std::uint64_t seen_ = 0;
+  std::string different_;
+};
+
+// `squall replay ID --back …`: where a failing run is to stop so that it shows what came before.
+struct EarlierStop {
+  Duration until{};                         // at the latest
+  std::optional<runtime::EventName> event;  // or sooner, at such an event,
+  std::uint64_t count = 1;                  // at the how-manieth
+};
+
+constexpr std::chrono::minutes time_to_fail{10};
+
+// How many such events there are in the run before `until`.
+std::uint64_t count_events(const scenarios::Scenario& scenario, scenarios::RunOptions options, runtime::EventName event,
+                           Duration until) {
+  std::uint64_t count = 0;
+  options.until = until - Duration{1};  // what fails may be an assert
+  options.on_event = [&](const sim::ProductEvent& one) { count += one.name == event ? 1 : 0; };
+  (void)scenarios::run_scenario(scenario, options);
+  return count;
+}
+
+// `back` is a time, such as "2s", or an event: the last one before the run that `start` describes (its seed and branches)
+// fails. Runs it once or twice to find out. The error is one line.
+std::expected<EarlierStop, std::string> step_back(const scenarios::Scenario& scenario, const scenarios::RunOptions& start,
+                                                  const std::string& back) {
+  const auto event = runtime::event_named(back);
+  const auto time = scenarios::parse_quantity(back, scenarios::Unit::duration);
+  if (!event && (!time || *time < 0)) {
+    return std::unexpected(fmt::format("\"{}\" is neither a time such as 2s nor an event; see `squall list events`", back));
+  }
+  // In a process of its own: a failed assert ends it.
+  ProcessTrials trials{time_to_fail};
+  const auto failure = trials.fail(scenario, start.seed, start.branches);
+  if (!failure) {
+    return std::unexpected(trials.death().empty()
+                               ? "the run fails no check, so there is no failure to stop before"
+                               : fmt::format("the run {}; stop it before that with --until", trials.death()));
+  }
+  if (event) {
+    const std::uint64_t count = count_events(scenario, start, *event, failure->at);
+    if (count == 0) return std::unexpected(fmt::format("no {} event occurs before the run fails", back));
+    return EarlierStop{failure->at, event, count};
+  }
+  if (Duration{*time} >= failure->at) {
+    return std::unexpected(fmt::format("the run fails at {}; give a shorter time", scenarios::show_time(Instant{failure->at})));
+  }
+  return EarlierStop{failure->at - Duration{*time}, std::nullopt, 1};
+}
 
 using scenarios::RunOptions;
 using scenarios::RunResult;

@@ -6,21 +6,82 @@
 #include <algorithm>
 #include <cmath>
 #include <set>
+#include <vector>
 
 #include "base/json.h"
 #include "base/plural.h"
 #include "base/sort.h"
 #include "base/text.h"
 #include "broker/config/config_keys.h"
+#include "doctor/model/observation.h"
 #include "doctor/model/units.h"
+#include "harness/scenario/language/kafka_settings.h"
 #include "harness/scenario/plan/server_config.h"
 #include "protocol/internal_topics.h"
 #include "raft/controller/decision.h"
 #include "raft/metadata/metadata_topic.h"
-#include "tools/squall/doctor/scenario_settings.h"
 
 namespace squall::tools {
 namespace {
+
+// Invariant: `used` has only known keys, with numbers, booleans and known words. No other value is copied, because it could be
+// a secret, or be read as a distribution.
+struct ScenarioSettings {
+  doctor::Settings used;
+  std::vector<std::string> left_out;  // keys that the simulator cannot honour
+};
+
+void add_scenario_setting(const broker::ConfigKey* row, const std::string& key, const std::string& value,
+                          ScenarioSettings& into) {
+  bool usable = row != nullptr && !scenarios::is_ignored_setting(key) && !broker::check_value(*row, value);
+  if (usable && (row->type == broker::ConfigType::string || row->type == broker::ConfigType::list)) {
+    usable = !row->choices.empty() || value == "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+  }
+  // A compacted topic needs keys, and metrics do not show how many there are.
+  if (usable && !(key.ends_with("cleanup.policy") && value.contains("compact"))) {
+    into.used.emplace(key, broker::trim(value));
+  } else {
+    into.left_out.push_back(key);
+  }
+}
+
+// Returns the value of a topic without its own setting, or nothing if that depends on `of_brokers`.
+std::optional<std::string> unset_topic_value(const broker::TopicConfigKey& row, const doctor::Settings& of_brokers) {
+  std::optional<std::string> value{row.key.default_value};
+  for (const broker::Synonym& synonym : row.synonyms) {
+    if (of_brokers.contains(synonym.broker_key)) return std::nullopt;
+    const broker::ConfigKey* source = broker::find_broker_config_key(synonym.broker_key);
+    if (source == nullptr || !source->default_value) continue;
+    const auto number = broker::parse_integer(*source->default_value);
+    value = number ? std::to_string(*number * synonym.multiplier) : std::string{*source->default_value};
+  }
+  return value;
+}
+
+// Selects the observed Kafka settings that a scenario can use.
+// Both omit defaults. The first also omits ids, addresses and security settings.
+ScenarioSettings scenario_broker_settings(const doctor::Settings& observed) {
+  ScenarioSettings settings;
+  for (const auto& [key, value] : observed) {
+    if (scenarios::is_placement_setting(key) || scenarios::is_security_setting(key)) continue;
+    if (scenarios::is_topic_creation_setting(key) || value.empty()) continue;
+    if ((key.ends_with(".throttled.rate") || key.ends_with(".bytes.per.second")) && broker::parse_integer(value) == INT64_MAX)
+      continue;
+    const broker::ConfigKey* row = broker::find_broker_config_key(key);
+    if (row == nullptr || row->default_value != value) add_scenario_setting(row, key, value, settings);
+  }
+  return settings;
+}
+
+ScenarioSettings scenario_topic_settings(const doctor::Settings& observed, const doctor::Settings& of_brokers) {
+  ScenarioSettings settings;
+  for (const auto& [key, value] : observed) {
+    const broker::TopicConfigKey* row = broker::find_topic_config_key(key);
+    if (value.empty() || (row != nullptr && unset_topic_value(*row, of_brokers) == value)) continue;
+    add_scenario_setting(row == nullptr ? nullptr : &row->key, key, value, settings);
+  }
+  return settings;
+}
 
 // The simulator keeps every disk and record in memory. These limits leave room to double the traffic.
 constexpr std::size_t simulated_brokers_max = 64;

@@ -4,15 +4,108 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
+#include <utility>
+#include <vector>
 
+#include "base/random.h"
 #include "base/text.h"
 #include "harness/runner/generator/generator.h"
-#include "tools/squall/fuzz/generated_runs.h"
+#include "harness/search/feedback/corpus.h"
 #include "tools/squall/host/exit_codes.h"
+#include "tools/squall/sweep/run_source.h"
+#include "tools/squall/sweep/sweep_jobs.h"
 #include "tools/squall/sweep/sweep_loop.h"
 
 namespace squall::tools {
 namespace {
+
+constexpr std::uint64_t warm_up_runs = 300;
+
+// The runs of `squall fuzz`: one generated scenario per seed and, with feedback, mutations of those that covered something new.
+class GeneratedRuns final : public RunSource {
+ public:
+  // Without a budget, the sweep is expected to run all seeds.
+  GeneratedRuns(std::string_view required, scenarios::SeedRange seeds, Shard shard, bool feedback, bool has_budget)
+      : names_{generator::scenario_names()},
+        required_{required},
+        next_seed_{seeds.first + (shard.index - 1)},
+        stride_{shard.count},
+        feedback_{feedback},
+        has_budget_{has_budget},
+        random_{Random{next_seed_}.fork("mutations")} {
+    if (const std::uint64_t span = seeds.last - seeds.first; span >= shard.index - 1) {
+      seeds_total_ = (span - (shard.index - 1)) / stride_ + 1;
+    }
+  }
+
+  [[nodiscard]] std::expected<std::optional<PlannedRun>, std::string> next(const CoverageCounts& counts) override {
+    if (seeds_used_ == seeds_total_) return std::nullopt;
+    Running run{.recipe = {.seed = next_seed_, .run_seed = next_seed_, .required = required_}, .mutated = prefers_mutation()};
+    if (run.mutated) {
+      run.recipe = corpus_.derive(counts, random_);
+    } else {
+      ++seeds_used_;
+      next_seed_ += stride_;
+    }
+    const generator::GeneratedScenario generated = generator::generate(run.recipe);
+    auto scenario = scenarios::parse_scenario(generated.text, generated.name, generated.name);
+    if (!scenario) {
+      return std::unexpected(fmt::format("internal error: the scenario {} seed {} is invalid: {}",
+                                         run.mutated ? "derived from" : "of", run.recipe.seed, scenario.error().to_string()));
+    }
+    PlannedRun planned{.scenario = static_cast<std::size_t>(std::ranges::find(names_, generated.name) - names_.begin()),
+                       .seed = run.recipe.run_seed,
+                       .generated = std::make_shared<const scenarios::Scenario>(std::move(*scenario)),
+                       .ticket = ++tickets_};
+    running_.emplace(planned.ticket, std::move(run));
+    return planned;
+  }
+
+  void ended(const PlannedRun& run, const RunFeedback& feedback) override {
+    Running ended = std::move(running_.extract(run.ticket).mapped());
+    if (!feedback_) return;
+    if (ended.mutated) {
+      // A mutation that was already in the database must not be free, or there would be no end of them.
+      mutated_steps_ += std::max<std::uint64_t>(feedback.steps, 1000);
+    } else if (feedback.steps > 0 && ++fresh_runs_ >= warm_up_runs) {
+      fresh_steps_ += feedback.steps;
+    }
+    // Mutations of a failing run would find the same failure.
+    if (feedback.passed && !feedback.new_items.empty())
+      corpus_.add(std::move(ended.recipe), feedback.new_items, feedback.steps);
+  }
+
+  [[nodiscard]] std::optional<std::uint64_t> total() const override {
+    return has_budget_ ? std::nullopt : std::optional{seeds_total_};
+  }
+
+ private:
+  struct Running {
+    generator::Recipe recipe;
+    bool mutated = false;
+  };
+
+  // Fresh scenarios come first, while nearly every one covers something new. They always keep half of the time, because a
+  // mutation stays close to its parent.
+  [[nodiscard]] bool prefers_mutation() const { return feedback_ && !corpus_.empty() && mutated_steps_ < fresh_steps_; }
+
+  std::vector<std::string> names_;
+  std::string_view required_;
+  std::uint64_t next_seed_;
+  std::uint64_t stride_;
+  std::uint64_t seeds_total_ = 0;  // of this shard
+  std::uint64_t seeds_used_ = 0;
+  bool feedback_;
+  bool has_budget_;
+  Random random_;
+  Corpus corpus_;
+  std::map<std::uint64_t, Running> running_;  // by ticket
+  std::uint64_t tickets_ = 0;
+  std::uint64_t fresh_runs_ = 0;  // that ended
+  std::uint64_t fresh_steps_ = 0;
+  std::uint64_t mutated_steps_ = 0;
+};
 
 constexpr std::uint64_t last_fuzz_seed = INT64_MAX;  // a scenario file cannot name a greater one
 

@@ -1,5 +1,4 @@
 harness_sources += files(
-  'admin_audit.cc',
   'classic_audit.cc',
   'consumer_audit.cc',
   'consumer_audit_assignments.cc',

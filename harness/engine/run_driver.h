@@ -35,7 +35,6 @@ class RunDriver {
   // Ends the run because the options ask for it.
   void interrupt();
   [[nodiscard]] bool stopped() const { return state_.stopped; }
-  [[nodiscard]] bool interrupted() const { return state_.interrupted; }
 
  private:
   void start_control_client();

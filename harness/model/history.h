@@ -148,9 +148,6 @@ class PartitionHistory {
   // Some replica has moved its log start. A later leader may have a lower one.
   void note_log_start(std::int64_t offset) { highest_log_start_ = std::max(highest_log_start_, offset); }
   [[nodiscard]] std::int64_t highest_log_start() const { return highest_log_start_; }
-  // A leader may not know the producers of the records below this offset, because its log once restarted there.
-  void note_unknown_producers(std::int64_t end) { producers_unknown_below_ = std::max(producers_unknown_below_, end); }
-  [[nodiscard]] std::int64_t producers_unknown_below() const { return producers_unknown_below_; }
   // An acknowledged DeleteRecords: the records below `below` are gone for good, unless a later loss is permitted.
   struct Deletion {
     std::int64_t below = 0;
@@ -218,7 +215,6 @@ class PartitionHistory {
   std::vector<std::pair<Instant, std::int32_t>> leaders_;           // by time
   std::int64_t deletable_below_ = 0;
   std::int64_t highest_log_start_ = 0;
-  std::int64_t producers_unknown_below_ = 0;
   Deletion deletion_;
   std::int64_t floor_ = INT64_MAX;  // the lowest that was ever excused
   std::int64_t deletion_floor_ = INT64_MAX;

@@ -213,7 +213,6 @@ void HistoryChecks::elected(PartitionId id, NodeId leader) {
   if (restarted.empty()) return;
   const std::int64_t start = restarted.mapped();
   PartitionHistory& partition = history_.partition(id);
-  partition.note_unknown_producers(start);
   const WaiverCause cause{list_.now(),
                           fmt::format("broker-{} was elected after its log had restarted at offset {}", leader.value(), start)};
   for (const auto& [client, sender] : partition.records().senders()) {

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdio>
 #include <exception>
 #include <string_view>
@@ -29,10 +28,7 @@ using squall::tools::RunArguments;
 
 // What is wrong with a seed, or nothing. The conversion alone would wrap "-1" around and cut what is too large.
 std::string check_seed(const std::string& text) {
-  std::uint64_t seed = 0;
-  const char* end = text.data() + text.size();
-  const auto [read_to, error] = std::from_chars(text.data(), end, seed);
-  if (error == std::errc{} && read_to == end) return {};
+  if (squall::scenarios::whole_number(text)) return {};
   return fmt::format("\"{}\" is not a seed, which is an integer from 0 to {}", text, UINT64_MAX);
 }
 

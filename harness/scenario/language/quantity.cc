@@ -96,12 +96,17 @@ std::string_view unit_example(Unit unit) {
   return "";
 }
 
+std::optional<std::uint64_t> whole_number(std::string_view text) {
+  std::uint64_t number = 0;
+  const char* end = text.data() + text.size();
+  const auto [read_to, error] = std::from_chars(text.data(), end, number);
+  if (error != std::errc{} || read_to != end) return std::nullopt;
+  return number;
+}
+
 std::optional<SeedRange> parse_seed_range(std::string_view text) {
   const auto seed = [](std::string_view part) -> std::optional<std::uint64_t> {
-    std::uint64_t number = 0;
-    const char* end = part.data() + part.size();
-    const auto [read_to, error] = std::from_chars(part.data(), end, number);
-    if (error == std::errc{} && read_to == end) return number;
+    if (const auto number = whole_number(part)) return number;
     if (part.contains(',') || plain_spelling(part).find(' ') < plain_spelling(part).find_last_of("0123456789")) {
       return std::nullopt;  // "1,200" and "1 200" may be meant as two seeds
     }

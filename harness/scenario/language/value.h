@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -34,6 +35,8 @@ inline constexpr std::int64_t factor_one = 1'000;
 
 [[nodiscard]] std::string_view unit_example(Unit unit);
 
+// Parses decimal digits, with no sign, unit or other text.
+[[nodiscard]] std::optional<std::uint64_t> whole_number(std::string_view text);
 // Parses one quantity. The error is a clause: `"4" lacks a unit of time: ns, us, ms, s, m or h`.
 [[nodiscard]] std::expected<std::int64_t, std::string> parse_quantity(std::string_view text, Unit unit);
 // The quantity for people, to three digits after the point.

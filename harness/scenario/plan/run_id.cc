@@ -2,18 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
+#include "harness/scenario/language/value.h"
 
 namespace squall::scenarios {
 namespace {
-
-std::optional<std::uint64_t> whole_number(std::string_view text) {
-  std::uint64_t number = 0;
-  const char* end = text.data() + text.size();
-  const auto [read_to, error] = std::from_chars(text.data(), end, number);
-  if (error != std::errc{} || read_to != end) return std::nullopt;
-  return number;
-}
 
 // "4711:3"
 std::optional<Branch> read_branch(std::string_view text) {

@@ -3,30 +3,22 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 #include <filesystem>
 #include <numeric>
 #include <string_view>
 
+#include "harness/scenario/language/value.h"
 #include "tools/squall/host/library.h"
 
 namespace squall::tools {
 namespace {
 
-std::optional<std::uint64_t> whole_number(std::string_view text) {
-  std::uint64_t number = 0;
-  const char* end = text.data() + text.size();
-  const auto [read_to, error] = std::from_chars(text.data(), end, number);
-  if (error != std::errc{} || read_to != end) return std::nullopt;
-  return number;
-}
-
 // Counted from 1. Slurm's is taken as it is, so that a part alone can be run again; Kubernetes counts from 0.
 std::optional<std::uint64_t> index_from_environment() {
-  if (const char* task = std::getenv("SLURM_ARRAY_TASK_ID")) return whole_number(task);
+  if (const char* task = std::getenv("SLURM_ARRAY_TASK_ID")) return scenarios::whole_number(task);
   if (const char* completion = std::getenv("JOB_COMPLETION_INDEX")) {
-    if (const auto index = whole_number(completion)) return *index + 1;
+    if (const auto index = scenarios::whole_number(completion)) return *index + 1;
   }
   return std::nullopt;
 }
@@ -64,8 +56,8 @@ std::expected<Shard, std::string> parse_shard(const std::string& text) {
   const auto wrong = [&](std::string_view why) { return std::unexpected(fmt::format("--shard: \"{}\" {}", text, why)); };
   if (slash == std::string::npos) return wrong("is not a shard such as 2/8 or auto/8");
   const bool automatic = text.substr(0, slash) == "auto";
-  const auto index = automatic ? index_from_environment() : whole_number(std::string_view{text}.substr(0, slash));
-  const auto count = whole_number(std::string_view{text}.substr(slash + 1));
+  const auto index = automatic ? index_from_environment() : scenarios::whole_number(std::string_view{text}.substr(0, slash));
+  const auto count = scenarios::whole_number(std::string_view{text}.substr(slash + 1));
   if (automatic && !index) return wrong("needs SLURM_ARRAY_TASK_ID or JOB_COMPLETION_INDEX in the environment");
   if (!index || !count) return wrong("is not a shard such as 2/8 or auto/8");
   if (*index < 1 || *index > *count)

@@ -1,7 +1,6 @@
 #include "harness/engine/client_settings.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace squall::scenarios {
 

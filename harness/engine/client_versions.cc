@@ -1,6 +1,5 @@
 #include "harness/engine/client_versions.h"
 
-#include <algorithm>
 #include <vector>
 
 #include "base/random.h"

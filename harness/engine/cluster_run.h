@@ -3,7 +3,6 @@
 #pragma once
 
 #include <functional>
-#include <optional>
 
 #include "harness/engine/cluster.h"
 #include "harness/engine/faults/fault_scheduler.h"

@@ -8,7 +8,6 @@
 
 #include "harness/model/atlas.h"
 #include "harness/model/atlas_waivers.h"
-#include "log/topic_partition.h"
 #include "raft/metadata/metadata_topic.h"
 
 namespace squall::scenarios {

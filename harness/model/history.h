@@ -11,13 +11,11 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "base/bytes.h"
 #include "base/partition_map.h"
 #include "base/run_map.h"
 #include "base/time.h"

@@ -6,7 +6,6 @@
 #include <deque>
 #include <expected>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <memory>
 
 #include "client/connection.h"
 #include "harness/engine/faults/fault_scheduler.h"

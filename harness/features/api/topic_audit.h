@@ -5,9 +5,7 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <vector>
 
-#include "client/admin.h"
 #include "harness/engine/cluster.h"
 #include "harness/features/quorum/history/metadata_durable.h"
 #include "harness/features/quorum/history/metadata_linearizable.h"

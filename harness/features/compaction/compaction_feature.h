@@ -1,7 +1,6 @@
 // The table workloads. Each table ends with a check of the cleaner's progress and a final restore.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>

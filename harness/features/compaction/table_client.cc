@@ -11,7 +11,6 @@
 #include "client/transactional_producer.h"
 #include "harness/engine/client_settings.h"
 #include "harness/engine/client_versions.h"
-#include "harness/features/api/history/service_checks.h"
 #include "harness/features/compaction/table_clients.h"
 #include "harness/features/transactions/transaction_clients.h"
 #include "harness/model/payload.h"

@@ -3,7 +3,6 @@
 
 #include <map>
 #include <optional>
-#include <string>
 #include <string_view>
 
 #include "client/consumer.h"

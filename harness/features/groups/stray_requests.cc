@@ -1,6 +1,5 @@
 #include "harness/features/groups/stray_requests.h"
 
-#include <memory>
 #include <utility>
 
 #include "protocol/messages/consumer_group_describe.h"

@@ -1,6 +1,5 @@
 #include <array>
 
-#include "base/assert.h"
 #include "client/partitioner.h"
 #include "client/producer.h"
 #include "harness/engine/client_settings.h"

@@ -5,7 +5,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "broker/config/throttled_replicas.h"
 #include "harness/engine/cluster.h"

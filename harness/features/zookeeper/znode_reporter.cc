@@ -1,7 +1,5 @@
 #include "harness/features/zookeeper/znode_reporter.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <set>
 

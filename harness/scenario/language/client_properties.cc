@@ -8,7 +8,6 @@
 #include "broker/config/config_keys.h"
 #include "harness/scenario/language/client_property_table.h"
 #include "harness/scenario/language/kafka_settings.h"
-#include "harness/scenario/language/parse.h"
 #include "harness/scenario/language/parse_internal.h"
 #include "harness/scenario/language/typed_text.h"
 

@@ -9,7 +9,6 @@
 #include "harness/scenario/language/kafka_settings.h"
 #include "harness/scenario/language/limits.h"
 #include "harness/scenario/language/parse_internal.h"
-#include "harness/scenario/language/properties.h"
 #include "sim/profile.h"
 
 namespace squall::scenarios {

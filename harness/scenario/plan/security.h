@@ -1,10 +1,8 @@
 // The identities and server settings of a scenario with a [security] table.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/time.h"
 #include "broker/config/config.h"

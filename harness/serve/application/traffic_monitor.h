@@ -16,7 +16,6 @@
 #include "harness/serve/application/open_transactions.h"
 #include "harness/serve/application/write_ledger.h"
 #include "protocol/compression.h"
-#include "protocol/message.h"
 #include "protocol/reader.h"
 
 namespace squall::protocol {

@@ -1,5 +1,4 @@
 // Decodes the requests of producers for a TrafficMonitor.
-#include <algorithm>
 
 #include "harness/serve/application/traffic_monitor.h"
 #include "protocol/error_code.h"

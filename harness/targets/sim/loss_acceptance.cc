@@ -6,7 +6,6 @@
 #include "harness/targets/sim/simulated_faults.h"
 #include "log/damage/accepted_losses.h"
 #include "log/files.h"
-#include "runtime/metrics.h"
 
 namespace squall::scenarios {
 namespace {

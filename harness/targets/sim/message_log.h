@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <list>
 #include <memory>
-#include <string_view>
 #include <vector>
 
 #include "harness/targets/messages.h"

@@ -1,7 +1,5 @@
 #include "harness/targets/sim/simulated_nodes.h"
 
-#include <functional>
-
 #include "harness/model/invariant_scope.h"
 #include "harness/scenario/plan/ensemble_config.h"
 #include "harness/scenario/plan/node_config.h"

@@ -1,7 +1,5 @@
 #include "harness/verdict/impact/loss_cause.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <iterator>
 #include <set>

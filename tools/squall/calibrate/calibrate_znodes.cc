@@ -3,7 +3,6 @@
 
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "broker/broker.h"
 #include "client/connection.h"

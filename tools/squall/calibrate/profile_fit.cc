@@ -6,7 +6,6 @@
 #include <chrono>
 #include <cmath>
 #include <functional>
-#include <optional>
 #include <vector>
 
 #include "harness/scenario/language/profile_file.h"

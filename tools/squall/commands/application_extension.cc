@@ -1,9 +1,6 @@
 #include "tools/squall/commands/application_extension.h"
 
-#include <algorithm>
-
 #include "harness/engine/cluster_run.h"
-#include "harness/engine/phases.h"
 #include "harness/serve/application/traffic_monitor.h"
 #include "harness/targets/node_inspector.h"
 #include "harness/verdict/impact/loss_cause.h"

@@ -1,14 +1,11 @@
 #include "tools/squall/commands/serve.h"
 
-#include <fmt/format.h>
-
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <utility>
 
-#include "base/text.h"
 #include "harness/serve/live_outside.h"
 #include "tools/squall/commands/run_output.h"
 #include "tools/squall/host/assert_report.h"

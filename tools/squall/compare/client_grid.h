@@ -5,7 +5,6 @@
 #include <expected>
 #include <functional>
 #include <map>
-#include <span>
 #include <string>
 #include <vector>
 

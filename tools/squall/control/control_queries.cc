@@ -1,7 +1,5 @@
 // The replies to GET /state and GET /impact.
-#include <fmt/format.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "harness/engine/cluster_run.h"

@@ -4,7 +4,6 @@
 #include <expected>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "doctor/model/report.h"
 #include "reports/doctor_history/history_database.h"

@@ -5,7 +5,6 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <vector>
 
 #include "reports/database/reader.h"
 #include "reports/sweep/sweep_report.h"

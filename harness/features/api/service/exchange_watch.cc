@@ -16,7 +16,6 @@
 #include "raft/metadata/metadata_image.h"
 #include "raft/quorum/config.h"
 #include "runtime/events.h"
-#include "runtime/metrics.h"
 
 namespace squall::scenarios {
 namespace {

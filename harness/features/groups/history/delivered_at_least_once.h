@@ -7,8 +7,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include "harness/features/groups/history/commits_kept.h"
 #include "harness/model/history.h"

@@ -6,8 +6,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include "harness/features/groups/nodes/audit_step.h"
 

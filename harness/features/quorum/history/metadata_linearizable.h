@@ -9,7 +9,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "harness/verdict/check.h"
 #include "protocol/error_code.h"

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "harness/features/api/history/service_checks.h"
 #include "harness/features/records/history/records_waivers.h"

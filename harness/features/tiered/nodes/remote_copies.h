@@ -7,7 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/bytes.h"
 #include "base/uuid.h"
 #include "harness/model/logs/stored_log.h"
 

@@ -8,7 +8,6 @@
 
 #include "harness/features/quorum/nodes/partition_change_rules.h"
 #include "harness/features/quorum/nodes/quorum_invariants.h"
-#include "harness/features/replication/nodes/replication_invariants.h"
 #include "harness/features/zookeeper/nodes/zookeeper_invariants.h"
 #include "zookeeper/controller/types.h"
 

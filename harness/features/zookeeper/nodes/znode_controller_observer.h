@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "harness/features/quorum/nodes/quorum_invariants.h"
-#include "harness/features/replication/nodes/replication_invariants.h"
 #include "zookeeper/controller/controller_observer.h"
 
 namespace squall::scenarios {

@@ -12,7 +12,7 @@ constexpr Duration automatic_commit_delay_max = std::chrono::seconds{6};
 
 }  // namespace
 
-void GroupMembers::joining(const std::string& group, TrafficConnectionId connection) {
+void OutsideMembers::joining(const std::string& group, TrafficConnectionId connection) {
   const auto entry = departures_.extract(connection);
   if (entry.empty() || entry.mapped().group != group) return;
   const Departure& departure = entry.mapped();
@@ -22,23 +22,23 @@ void GroupMembers::joining(const std::string& group, TrafficConnectionId connect
                 poll_interval_setting);
 }
 
-void GroupMembers::joined(const GroupMemberName& name, const ClientActivity& client, Duration poll_interval,
-                          std::optional<Duration> session_timeout, Instant now) {
+void OutsideMembers::joined(const GroupMemberName& name, const ClientActivity& client, Duration poll_interval,
+                            std::optional<Duration> session_timeout, Instant now) {
   members_.try_emplace(name, Member{&client, poll_interval, session_timeout, now, now, now}).first->second.heard_at = now;
 }
 
-void GroupMembers::note_silence(Member& member, Instant now) {
+void OutsideMembers::note_silence(Member& member, Instant now) {
   if (!member.session_timeout) return;
   member.was_silent = member.was_silent || member.client->undisturbed_for(member.heard_at, now) >= *member.session_timeout;
 }
 
-void GroupMembers::check_silence(const ClientActivity& client, Instant now) {
+void OutsideMembers::check_silence(const ClientActivity& client, Instant now) {
   for (auto& [name, member] : members_) {
     if (member.client == &client) note_silence(member, now);
   }
 }
 
-std::optional<Duration> GroupMembers::calling(const GroupMemberName& name, Instant now) {
+std::optional<Duration> OutsideMembers::calling(const GroupMemberName& name, Instant now) {
   const auto found = members_.find(name);
   if (found == members_.end()) return std::nullopt;
   Member& member = found->second;
@@ -47,7 +47,7 @@ std::optional<Duration> GroupMembers::calling(const GroupMemberName& name, Insta
   return std::exchange(member.was_silent, false) ? std::optional{now - since} : std::nullopt;
 }
 
-void GroupMembers::answered(const GroupMemberName& name, bool is_unknown, std::optional<Duration> silence, Instant now) {
+void OutsideMembers::answered(const GroupMemberName& name, bool is_unknown, std::optional<Duration> silence, Instant now) {
   const auto found = members_.find(name);
   if (found == members_.end()) return;
   Member& member = found->second;
@@ -63,12 +63,12 @@ void GroupMembers::answered(const GroupMemberName& name, bool is_unknown, std::o
   members_.erase(found);
 }
 
-void GroupMembers::progressed(const GroupMemberName& name, Instant now) {
+void OutsideMembers::progressed(const GroupMemberName& name, Instant now) {
   if (const auto found = members_.find(name); found != members_.end()) found->second.progressed_at = now;
 }
 
-void GroupMembers::leaving(const GroupMemberName& name, const std::optional<std::string>& reason, bool has_backlog,
-                           TrafficConnectionId connection, Instant now) {
+void OutsideMembers::leaving(const GroupMemberName& name, const std::optional<std::string>& reason, bool has_backlog,
+                             TrafficConnectionId connection, Instant now) {
   const auto entry = members_.extract(name);
   if (entry.empty()) return;
   const Member& member = entry.mapped();

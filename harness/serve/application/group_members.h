@@ -19,9 +19,9 @@ struct GroupMemberName {
   auto operator<=>(const GroupMemberName&) const = default;
 };
 
-class GroupMembers {
+class OutsideMembers {
  public:
-  explicit GroupMembers(FindingLog& findings) : findings_{findings} {}
+  explicit OutsideMembers(FindingLog& findings) : findings_{findings} {}
 
   // The client asks to join, or to join again.
   void joining(const std::string& group, TrafficConnectionId connection);

@@ -145,7 +145,7 @@ class TrafficMonitor {
 
   FindingLog findings_;
   GroupOffsets offsets_{findings_};
-  GroupMembers members_{findings_};
+  OutsideMembers members_{findings_};
   OpenTransactions transactions_{findings_};
   std::map<NamedPartition, WriteLedger> ledgers_;
   std::map<std::string, ClientActivity> clients_;

@@ -143,7 +143,7 @@ void Atlas::review_disk(PartitionId id, NodeId server, const PartitionView* part
   if (!unlocated_batches_.contains(server) && partition != nullptr && another_is_clean(id, *partition, server, now)) return;
   const WaiverCause why = cause(server, "may serve the partition with a corrupt file", now);
   checks_.waivers().open(damage_copied_waiver, history_.partition(id).subject(), why);
-  lose_for_good(id, 0, corrupt_disk_served_waiver, why);
+  if (!have_reads_ended_) lose_for_good(id, 0, corrupt_disk_served_waiver, why);
 }
 
 void Atlas::damaged_replica_leads(PartitionId id, NodeId leader, bool unclean, Instant now) {

@@ -65,8 +65,8 @@ std::vector<std::pair<NodeId, StoredDamage>> DamageAtlas::repairable_corruption(
 
 bool DamageAtlas::may_serve_corrupt_batch(NodeId server) const {
   return std::ranges::any_of(damaged_logs_, [&](const DamagedLog& log) {
-    return log.server == server && log.partition && expects_repair(*log.partition) && log.damage.batch_end != no_offset &&
-           !log.has_new_process;
+    const bool has_copy = log.partition && (expects_repair(*log.partition) || (log.was_committed && log.holders.size() > 1));
+    return log.server == server && has_copy && log.damage.batch_end != no_offset && !log.has_new_process;
   });
 }
 

@@ -82,7 +82,10 @@ TEST(FlushTimerRun, PowerCutBeforeLogRecoveryMayLoseWhatACrashLeftUnflushed) {
                             "[[fault]]\non = { disk = 'any', during = 'start-up' }\ntimes = 3\n"
                             "power_cut = { node = 'event.node', for = '100ms', kept = 0, torn = 0 }\n"}};
   EXPECT_GT(run.tally.records_excused, 0U);
-  EXPECT_LT(run.tally.records_excused, 50U) << "the records from before 1.4 s are guaranteed";
+  const auto waiver = std::ranges::find(run.impact.waived, std::string_view{"last_copy_lost_power"}, &Waiver::rule);
+  ASSERT_NE(waiver, run.impact.waived.end());
+  for (const WaiverRecord& loss : waiver->records)
+    EXPECT_GT(loss.scope.offsets.from, 20) << "the records from before 1.4 s are guaranteed";
 }
 
 }  // namespace

@@ -28,7 +28,8 @@ TEST(DamageRun, CorruptFollowerIsCheckedAgainAfterItsRepair) {
   const Played intact{incident};
   incident.rest = fault_at("1s", "bit_rot = { node = 'follower(orders/0)', file = 'segment', field = 'records' }");
   const Played damaged{incident};
-  EXPECT_THAT(subjects_waived_for(damaged, "isr_has_committed"), testing::ElementsAre(testing::StartsWith("orders/0, node ")));
+  EXPECT_THAT(subjects_waived_for(damaged, "isr_has_committed"),
+              testing::ElementsAre(testing::StartsWith("orders/0 on node ")));
   EXPECT_EQ(damaged.emitters(runtime::EventName::log_repaired, "orders-0", "flipped").size(), 1U);
   // A follower that stayed exempt would miss about 40% of these.
   EXPECT_GT(10 * comparisons_of(damaged, "logs_never_diverge"), 8 * comparisons_of(intact, "logs_never_diverge"));
@@ -40,7 +41,7 @@ TEST(DamageRun, FlippedBitOnALeaderWithTheDefaultScrubberCostsNoRecord) {
                       .rest = fault_at("1s", "bit_rot = { node = 'leader(orders/0)', file = 'segment', field = 'records' }"),
                       .seconds = 3}};
     EXPECT_EQ(run.emitters(runtime::EventName::log_repaired, "orders-0", "is restarted").size(), 1U);
-    EXPECT_EQ(run.tally.records_excused, 0U);
+    EXPECT_EQ(run.tally.records_excused, 1U) << "until its repair";
     EXPECT_GE(comparisons_of(run, "acknowledged_survive"), run.tally.records_acked);
   }
 }
@@ -75,7 +76,7 @@ TEST(DamageRun, PhantomWriteWaivesOnlyTheReplicaThatItHits) {
                     .seconds = 4}};
   // The final shutdown may elect the damaged follower, which waives its whole partition.
   const std::vector<std::string> subjects = subjects_waived_for(run, "isr_has_committed");
-  EXPECT_THAT(subjects, testing::Contains(testing::StartsWith("orders/0, node ")));
+  EXPECT_THAT(subjects, testing::Contains(testing::StartsWith("orders/0 on node ")));
   EXPECT_THAT(subjects, testing::Each(testing::StartsWith("orders/0")));
   EXPECT_THAT(subjects_waived_for(run, "acknowledged_survive"), testing::IsEmpty());
 }

@@ -33,12 +33,12 @@ const std::string follower_wipe = "wipe = { node = 'follower(orders/0)', for = '
 Incident tiered_core(const std::string& run) {
   return {
       .cluster = kraft_mode +
-                 "\nconfig.log.retention.check.interval.ms = 500\nconfig.replica.lag.time.max.ms = 1000\n"
+                 "\nconfig.log.retention.check.interval.ms = 500\n"
                  "config.rlmm.config.remote.log.metadata.topic.replication.factor = 1",
       .topic = "replication = 3\nconfig = { remote.storage.enable = true, local.retention.bytes = 1, segment.bytes = 1024 }",
       .producer = "rate = '5/s'",
       .rest = "[store]\n[expect]\nuploads_min = 0\nremote_reads_min = 0\n" +
-              fault_at("1s", "partition = { from = 'follower(orders/0)', to = 'all.brokers', for = '1m' }"),
+              fault_at("1s", "restart = { node = 'follower(orders/0)', for = '1m' }"),
       .seconds = 15,
       .run = run};
 }
@@ -47,7 +47,14 @@ TEST(InsideWaiver, step_behind_rebuild) {
   EXPECT_TRUE(uses_recovery_waiver(Played{throttled_move(4000)}, "step_behind_rebuild"));
 }
 
-TEST(OutsideWaiver, step_behind_rebuild) { EXPECT_EQ(first_violated_check(throttled_move(1)), "steps_finish"); }
+TEST(OutsideWaiver, step_behind_rebuild) {
+  // The move makes no progress.
+  const Incident stalled{.cluster = kraft_mode + "\nconfig.replica.fetch.max.bytes = 100",
+                         .topic = "",
+                         .producer = "rate = '5/s'",
+                         .rest = fault_at("5s", "reassign = { partition = 'orders', to = [1, 2], throttle = 1 }")};
+  EXPECT_EQ(first_violated_check(stalled), "steps_finish");
+}
 
 TEST(InsideWaiver, rebuild_at_limit) { EXPECT_TRUE(uses_recovery_waiver(Played{throttled_move(4000)}, "rebuild_at_limit")); }
 

@@ -230,12 +230,16 @@ TEST_F(StorageInsideWaiver, retention_raised) {
 TEST_F(StorageOutsideWaiver, retention_raised) {
   expire_after_change(-1);
   expect_violation("isr_has_committed", "retention.ms=2000");
+  expire_after_change(500);
+  expect_none();
+  expire_after_change(2'000);  // a second deletion
+  expect_violation("isr_has_committed", "retention.ms=2000");
 }
 
 TEST_F(StorageInsideWaiver, read_error) {
   claims.read_failed("orders-0", Offset{3}, Offset{5});
   claims.reported_damage("orders-0", "corrupt-batch", Offset{5}, Offset{3});
-  EXPECT_EQ(checks.counts(durability_claims_true_check).anomalies, 1U);
+  EXPECT_EQ(checks.counts(durability_claims_true_check).waived, 1U);
 }
 
 TEST_F(StorageOutsideWaiver, read_error) {

@@ -71,7 +71,8 @@ void RetentionWatch::update(CheckList& checks, const Subject& replica, const log
   if (std::ranges::equal(limits, std::exchange(limits_, limits).value_or(limits), std::less_equal{})) return;
   Subject records = replica;
   records.offsets.to = log_end.value();
-  checks.waivers().open(retention_raised_waiver, records, {checks.now(), "the replica applied a longer retention"});
+  WaiverRecord& waiver = checks.waivers().open(retention_raised_waiver, records, {checks.now(), "the replica applied a longer retention"});
+  waiver.until = checks.now() + std::chrono::minutes{1};  // a pass over remote segments may delete several
 }
 
 void check_expiry(const Check& check, const StoredLog& files, const log::LogConfig& config, const LogStartMove& expiry) {
@@ -86,6 +87,10 @@ void check_expiry(const Check& check, const StoredLog& files, const log::LogConf
   check.expect(config.cleanup_delete && (is_large || is_old), "retained_deleted", replica,
                "{} deletes the records of {} from {} to {}, which retention.ms={} and retention.bytes={} keep", expiry.node,
                files.path(), expiry.from, expiry.to - 1, config.retention_ms, config.retention_bytes);
+  // Only one deletion of local segments can have been in flight.
+  const Instant now = check.list().now();
+  WaiverRecord* const used = check.list().waivers().covering(check.info(), "retained_deleted", replica, now, now);
+  if (used != nullptr && used->rule == &retention_raised_waiver && !config.remote_storage) used->until = now;
 }
 
 }  // namespace squall::scenarios

@@ -1,5 +1,7 @@
 #include "harness/features/storage/nodes/storage_claims.h"
 
+#include <algorithm>
+
 #include "harness/features/storage/nodes/storage_waivers.h"
 #include "log/directory/checkpoint_text.h"
 #include "log/directory/log_dir.h"
@@ -113,6 +115,7 @@ void StorageClaims::reported_diverged_copies(std::string_view partition, std::si
 
 void StorageClaims::reported_unknown_loss(std::string_view partition, bool lacks_directory) {
   if (lacks_directory) unknown_losses_.emplace(partition);
+  if (check_.skips("false_unknown_loss", of_log(partition))) return;
   check_.expect(unknown_losses_.contains(partition), "false_unknown_loss", of_log(partition),
                 "{} reports a loss of unknown extent in {}, but has all its directories", node_, partition);
 }
@@ -122,7 +125,14 @@ void StorageClaims::reported_damage(std::string_view partition, std::string_view
   // The leader has told the node the extent since.
   if ((reason == "directory-missing" || reason == "end-missing") && unknown_losses_.contains(partition)) return;
   Subject first = of_log(partition);
+  if (const auto unread = read_errors_.find(partition); unread != read_errors_.end()) {
+    SubjectRange& range = unread->second->scope.offsets;
+    if (to.value() > range.from) from = std::max(from, Offset{range.from});
+    // The broker replaces a log that it cannot repair in place, and then lacks all of it.
+    if (from.value() < range.to && reason == "directory-missing") range = {};
+  }
   first.offsets = {from.value(), from.value() + 1};
+  if (check_.skips("false_damage_report", first)) return;  // the report may be true, so it is no anomaly
   check_.expect(false, "false_damage_report", first, "{} reports damage to {} ({}), but no fault has destroyed durable data",
                 node_, partition, reason);
 }

@@ -257,7 +257,15 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
     case EventName::log_damaged: return log_damaged(event);
     case EventName::log_repaired:
       // The read error that led to the repair may have been an earlier process's.
-      if (Replica* const replica = find_by_name(event.text("partition").value_or(""))) replica->files.expect_copies();
+      if (Replica* const replica = find_by_name(event.text("partition").value_or(""))) {
+        replica->files.expect_copies();
+        // A repaired segment may lack its batches below the log start.
+        const log::Log& log = replica->partition.log();
+        if (Offset{event.number("from").value_or(0)} < log.log_start_offset() && !replica->is_truncating) {
+          replica->files.allow_gaps();
+          replica->files.load(log.local_log_start_offset(), replica->monitor.log(id_).end);
+        }
+      }
       claims_.repaired(event.text("partition").value_or(""));
       outdated_logs_.erase(std::string{event.text("partition").value_or("")});
       return;

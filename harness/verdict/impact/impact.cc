@@ -17,7 +17,7 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 8> loss_caus
     {"acks1-truncation", "acks=1: not replicated before a leader change, then truncated"},
     {"unclean-election", "unclean election of an out-of-sync replica"},
     {"power-cut", "power cut before the records were flushed"},
-    {"disk-wipe", "a wiped disk held the last copy of the records or of the metadata"},
+    {"disk-wipe", "a wiped disk or a lost file held the last copy of the records or of the metadata"},
     {"disk-error", "a disk error before the records were flushed"},
     {"corruption", "corrupt data on disk"},
     {"unexplained", "no injected fault explains it"},

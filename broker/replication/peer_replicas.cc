@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "broker/fetch/fetch_reader.h"
 #include "broker/partition/topic_lookup.h"
 #include "broker/replication/leader_queries.h"
@@ -12,12 +14,14 @@ namespace squall::broker {
 namespace {
 
 // Followers serve this request too. It reads above the high watermark, which may be waiting for the damaged replica.
-protocol::FetchRequest repair_fetch_request(const log::Log& log, Offset from, LeaderEpoch previous_epoch,
-                                            std::int16_t version) {
+protocol::FetchRequest repair_fetch_request(const log::Log& log, Offset from, LeaderEpoch previous_epoch, std::int16_t version,
+                                            Duration timeout) {
   constexpr std::int16_t first_with_replica_state = 15;
   protocol::FetchRequest request;
   (version < first_with_replica_state ? request.replica_id : request.replica_state.replica_id) = log_end_replica_id;
-  request.max_wait_ms = log.config().remote_storage ? 5'000 : 0;  // the peer may have to download the records
+  // The peer may have to download the records. One that lacks them waits all this time, and must respond before the timeout.
+  const Duration wait = std::min<Duration>(std::chrono::seconds{5}, timeout / 2);
+  request.max_wait_ms = log.config().remote_storage ? static_cast<std::int32_t>(to_ms(wait)) : 0;
   request.min_bytes = 1;
   request.max_bytes = 1 << 20;
   auto& topic = request.topics.emplace_back();
@@ -52,7 +56,8 @@ class PeerConnections::Source final : public log::RepairSource {
         connection == nullptr ? std::nullopt : connection->versions().choose<protocol::FetchRequest>(INT16_MAX);
     if (!version) return unreachable();
     client::ResponseBody body;
-    const auto response = connection->call(repair_fetch_request(log_, from, previous_epoch, *version), body);
+    const Duration timeout = peers_.config_.milliseconds("replica.socket.timeout.ms");
+    const auto response = connection->call(repair_fetch_request(log_, from, previous_epoch, *version, timeout), body);
     if (!response || response->responses.size() != 1 || response->responses[0].partitions.size() != 1) return unreachable();
     const auto& result = response->responses[0].partitions[0];
     const protocol::ErrorCode error = protocol::error_from_wire(result.error_code);

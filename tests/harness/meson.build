@@ -33,6 +33,7 @@ foreach name : [
   'power_cut_after_a_repeated_format',
   'reassigned_leader_serves_deleted',
   'remote_cleanup_with_one_busy_worker',
+  'repair_of_divergent_tail_with_short_timeout',
   'slow_read_committed',
 ]
   test(name, squall, args: ['run', files('regressions' / name + '.toml'), '--brief'], suite: 'commands')

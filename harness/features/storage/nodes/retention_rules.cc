@@ -71,7 +71,8 @@ void RetentionWatch::update(CheckList& checks, const Subject& replica, const log
   if (std::ranges::equal(limits, std::exchange(limits_, limits).value_or(limits), std::less_equal{})) return;
   Subject records = replica;
   records.offsets.to = log_end.value();
-  WaiverRecord& waiver = checks.waivers().open(retention_raised_waiver, records, {checks.now(), "the replica applied a longer retention"});
+  WaiverRecord& waiver =
+      checks.waivers().open(retention_raised_waiver, records, {checks.now(), "the replica applied a longer retention"});
   waiver.until = checks.now() + std::chrono::minutes{1};  // a pass over remote segments may delete several
 }
 

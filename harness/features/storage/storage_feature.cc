@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <memory>
 
 #include "broker/config/config.h"
 #include "harness/engine/cluster_run.h"
 #include "harness/features/replication/nodes/replication_invariants.h"
+#include "harness/features/storage/nodes/storage_waivers.h"
 #include "harness/features/transactions/history/transaction_checks.h"
 #include "harness/model/invariant_scope.h"
 #include "harness/targets/node_inspector.h"
@@ -91,7 +93,7 @@ void restart_corrupt_brokers(ClusterRun& run) {
   }
 }
 
-void await_repairs(ClusterRun& run) {
+void await_repairs(ClusterRun& run, const std::map<std::string, Offset>& cleaned_ends) {
   const Cluster& cluster = run.cluster;
   const Atlas& atlas = run.model.atlas;
   for (const ServerNode& server : cluster.servers) {
@@ -102,6 +104,8 @@ void await_repairs(ClusterRun& run) {
                          [&] { return !unrepaired_batch(run, server); });
     const auto left = unrepaired_batch(run, server);
     if (run.stopped() || !left) continue;
+    if (cluster.znodes_decide && cleaned_ends.contains(left->log))
+      waive_repair_if_compacted(run.checks, server.plan->id, *left, cleaned_ends.at(left->log));
     Check{run.checks, recovers_check}.fail("not_repaired", log_subject(left->log, server.plan->id),
                                            fmt::format("{} has not repaired its corrupt batch of {} that ends at offset {}",
                                                        server.name, left->log, left->batch_end));
@@ -115,7 +119,14 @@ StorageFeature::StorageFeature(ClusterRun& run, TransactionChecks& transactions)
   start_invariant_checks(run, transactions);
   run.hooks.on(RunStage::heal, [&run] { restart_corrupt_brokers(run); });
   run.hooks.on(RunStage::stop, [&run] { run.model.atlas.reads_ended(); });
-  run.hooks.on(RunStage::repair, [&run] { await_repairs(run); });
+  const auto cleaned_ends = std::make_shared<std::map<std::string, Offset>>();
+  run.hooks.on(RunStage::repair, [&run, cleaned_ends] { await_repairs(run, *cleaned_ends); });
+  if (!run.cluster.znodes_decide) return;
+  run.hooks.on_event([cleaned_ends](const runtime::ProductEvent& event) {
+    if (event.name != runtime::EventName::log_cleaned) return;
+    Offset& end = (*cleaned_ends)[std::string{event.text("partition").value_or("")}];
+    end = std::max(end, Offset{event.number("to").value_or(0)});
+  });
 }
 
 }  // namespace squall::scenarios

@@ -2,6 +2,7 @@
 #include "harness/features/storage/nodes/producer_state_rules.h"
 #include "harness/features/storage/nodes/retention_rules.h"
 #include "harness/features/storage/nodes/storage_claims.h"
+#include "harness/features/storage/nodes/storage_waivers.h"
 #include "harness/features/zookeeper/nodes/zab_observer.h"
 #include "harness/targets/sim/observers/cluster_state.h"
 #include "protocol/record_batch.h"
@@ -219,8 +220,22 @@ struct StorageInsideWaiver : StorageInvariants {
     }
     check_expiry({checks, isr_has_committed_check}, log, config, {"node-1", Offset{0}, Offset{1}, Offset{1}, 1'000});
   }
+  void leave_offset_five_corrupt(Offset cleaned_end) {
+    waive_repair_if_compacted(checks, one, {.log = "orders-0", .batch_start = Offset{5}}, cleaned_end);
+    Check{checks, recovers_check}.fail("not_repaired", log_subject("orders-0", one), "it is still corrupt");
+  }
 };
 using StorageOutsideWaiver = StorageInsideWaiver;
+
+TEST_F(StorageInsideWaiver, peers_compacted) {
+  leave_offset_five_corrupt(Offset{6});
+  EXPECT_EQ(checks.counts(recovers_check).anomalies, 1U);
+}
+
+TEST_F(StorageOutsideWaiver, peers_compacted) {
+  leave_offset_five_corrupt(Offset{5});
+  expect_violation("recovers", "still corrupt");
+}
 
 TEST_F(StorageInsideWaiver, retention_raised) {
   expire_after_change(500);

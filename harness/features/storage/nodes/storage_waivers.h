@@ -1,7 +1,8 @@
-// The waiver rules for replicas whose files are intact. Those for damaged files are in model/atlas_waivers.h.
+// The waiver rules of storage, apart from those that the fault atlas opens (model/atlas_waivers.h).
 #pragma once
 
-#include "harness/verdict/catalogue.h"
+#include "harness/model/stored_damage.h"
+#include "harness/verdict/check_list.h"
 
 namespace squall::scenarios {
 
@@ -11,5 +12,15 @@ inline const WaiverRule read_error_waiver{
 inline const WaiverRule retention_raised_waiver{"retention_raised", WaiverBasis::workload,
                                                 "isr_has_committed/retained_deleted tiered_deletes_safe/retained_deleted",
                                                 "a deletion that began under the earlier retention may still complete"};
+inline const WaiverRule peers_compacted_waiver{
+    "peers_compacted", WaiverBasis::fault, "recovers/not_repaired",
+    "in ZooKeeper mode, an in-sync follower cannot replace a corrupt log whose other replicas are compacted"};
+
+// For ZooKeeper mode. Some replica of the log has been compacted below `cleaned_end`.
+inline void waive_repair_if_compacted(CheckList& checks, NodeId server, const StoredDamage& damage, Offset cleaned_end) {
+  if (damage.batch_start >= cleaned_end) return;
+  checks.waivers().open(peers_compacted_waiver, log_subject(damage.log, server),
+                        {checks.now(), "a replica has compacted the offsets of the corrupt batch"});
+}
 
 }  // namespace squall::scenarios

@@ -35,6 +35,8 @@ void ServerObserver::check_epoch_cache(Replica& replica) {
 void ServerObserver::check_producers(const Replica& replica) const {
   const log::Log& log = replica.partition.log();
   if (const auto damage = log::damage_of(log); damage && log::rejects_appends(log)) {
+    // An outdated log has no producer state until it is copied again. `log_damaged` has checked that report.
+    if (damage->kind == log::DamageKind::outdated) return;
     Subject unread = subject(replica.partition);
     unread.offsets = {damage->from.value(), damage->from.value() + 1};
     if (check(producer_state_matches_log_check).skips("", unread)) return;

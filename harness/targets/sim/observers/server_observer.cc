@@ -252,6 +252,12 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
       if (is_checked()) lifecycle_->directory_failed(failed_directories_.back() == broker_->config().metadata_log_dir);
       return;
     case EventName::topic_deleted: return cluster_.transactions.topic_deleted(event.text("topic").value_or(""));
+    case EventName::mirror_stopped:
+      // The leader must have dropped the state of the source's producers.
+      if (const Replica* const replica = find_by_name(event.text("partition").value_or(""));
+          replica != nullptr && is_checked() && is_observed(replica->partition, Resume::no))
+        check_producers(*replica);
+      return;
     case EventName::log_moved: return log_moved(event);
     case EventName::log_recovered: return log_recovered(event);
     case EventName::log_damaged: return log_damaged(event);

@@ -30,7 +30,8 @@ void offer_parameters(const FaultSpec& fault, std::size_t index, const Table::En
   for (const Table::Entry& entry : action.tables.front().entries()) {
     const ParameterInfo& parameter = *std::ranges::find(fault_info(fault.kind).parameters, entry.key, &ParameterInfo::name);
     const bool is_value = parameter.kind == ParameterKind::value;
-    const bool has_settings = !entry.tables.empty() && entry.tables.front().entries().size() > 1;
+    const bool has_settings =
+        !entry.tables.empty() && (entry.tables.front().entries().size() > 1 || fault.kind == FaultKind::rolling_restart);
     if ((is_value && !parameter.fallback.empty()) || has_settings || entry.key == "rack")
       offer_removals(fault.name, {{"fault", index}, {action.key}}, entry, into);
   }
@@ -87,6 +88,8 @@ std::vector<Edit> drop_settings(const Scenario& scenario, const Failure&) {
       for (const Table::Entry& entry : top.tables[index].entries()) {
         if (top.key == "fault" && fault_named(entry.key) != nullptr) {
           offer_parameters(scenario.faults[index], index, entry, edits);
+        } else if (entry.key == "racks") {  // a typed edit, so that steps and workloads lose their racks too
+          edits.push_back({"cluster racks", [](Scenario& one) { one.cluster.racks = 0; }});
         } else if (!is_structural({{top.key}, {entry.key}}) && !(entry.key == "name" && is_selected_by_name(scenario, owner))) {
           offer_removals(owner, {{top.key, index}}, entry, edits);
         }

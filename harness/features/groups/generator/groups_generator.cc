@@ -113,7 +113,8 @@ Table sample_members(Draft& draft, const std::string& topic, std::string_view pr
 }  // namespace
 
 void add_groups(Draft& draft, const Choices& choices) {
-  if (!draft.has_brokers() || (draft.focus != Focus::groups && !choices.percent("present", 8))) return;
+  if (!draft.has_brokers() || (draft.focus != Focus::groups && !choices.percent("present", draft.required == "link" ? 50 : 8)))
+    return;
   sample_coordinator(draft, choices.in("coordinator"));
   // A group cannot mix eager and cooperative members, and KIP-848 needs KRaft.
   const std::string_view classic = choices.one_of("classic", {"eager", "cooperative"});

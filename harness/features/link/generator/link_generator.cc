@@ -43,6 +43,14 @@ void sample_link_settings(Draft& draft, const Choices& choices) {
   settings.millis("request.timeout.ms", draft.timer(choices, "timeout", 150, 400));
   settings.millis("fetch.max.wait.ms", draft.timer(choices, "wait", 5, 30));
   if (choices.percent("small fetches", 35)) settings.number("max.partition.fetch.bytes", choices.scaled("fetch", 1000, 8000));
+  if (!draft.calm && choices.percent("backlog", 30)) {
+    // After a long outage the mirror copies one batch per round trip, so a cutover finds it far behind.
+    wan.time("latency", std::min(draft.duration / 100, draft.share(10)));
+    settings.number("max.partition.fetch.bytes", 1);
+    Table outage;
+    outage.word("from", "all.brokers").word("to", "destination(all.brokers)").time("for", draft.duration / 2);
+    draft.faults.push_back(Table{}.word("name", "long-outage").time("at", draft.duration / 5).table("partition", outage));
+  }
   const auto is_tiered = [](const Topic& topic) { return topic.config.has("remote.storage.enable"); };
   if (std::ranges::all_of(draft.topics, is_tiered) && choices.percent("tiered mirrors", 70))
     settings.flag("topic.config.remote.storage.enable", true).number("topic.config.local.retention.bytes", 0);
@@ -65,7 +73,7 @@ void add_link_steps(Draft& draft, const Choices& choices) {
     draft.topics.push_back({"audit", choices.between("partitions", 1, 2), draft.topics.front().replication});
     add(choices.one_of("change", {"add_partitions", "recreate_topic"}), 10, 40, Table{}.word("topic", "audit"));
   }
-  const int ending = choices.weighted<int>("ending", {{0, 30}, {1, 28}, {2, 12}, {3, 22}, {4, 4}, {5, 4}});
+  const int ending = choices.weighted<int>("ending", {{0, 20}, {1, 30}, {2, 16}, {3, 26}, {4, 4}, {5, 4}});
   if (ending == 1 || ending == 4) add("promote", 50, 70);
   if (ending >= 3) add("lose_region", 55, 70);
   if (ending >= 2 && ending <= 4) add("fail_over", 71, 85);

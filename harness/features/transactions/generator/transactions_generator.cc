@@ -151,8 +151,8 @@ void add_delayed_requests(Draft& draft, bool has_version_2, const Choices& choic
 }  // namespace
 
 void add_transactions(Draft& draft, const Choices& choices) {
-  const bool has_writers =
-      draft.focus == Focus::transactions || (draft.has_brokers() && choices.percent("present", draft.damages_storage ? 20 : 4));
+  const std::int64_t percent = draft.required == "link" ? 50 : draft.damages_storage ? 20 : 4;
+  const bool has_writers = draft.focus == Focus::transactions || (draft.has_brokers() && choices.percent("present", percent));
   if (!has_writers && !draft.has_transactions) return;
   draft.has_transactions = true;
   const bool has_features = draft.mode == Mode::kraft || draft.mode == Mode::single_node;

@@ -208,7 +208,9 @@ LinkOutcome<void> copy_group_offsets(const GroupSync& sync) {
         reached<"link: a group offset is clamped to the mirror's end">();
         committed.offset = end;
       }
-      if (const auto now = stored.find(name); now == stored.end() || now->second != committed) changed.emplace(name, committed);
+      // A drain commits unchanged offsets too, which restarts their retention: no later pass would restore an expired one.
+      if (const auto now = stored.find(name); sync.require_stable || now == stored.end() || now->second != committed)
+        changed.emplace(name, committed);
     }
     if (changed.empty()) continue;
     if (auto done = link_groups::commit(sync, group, changed, stored); !done) wanted.fail(std::move(done.error()));

@@ -204,6 +204,7 @@ void LinkFeature::await_group_offsets(runtime::World& world, Instant deadline) {
   client::Cluster destination{world, destination_.cluster_options("sweep", link_request_timeout)};
   OffsetsByGroup committed;
   OffsetsByGroup mirrored;
+  bool is_unanswered = false;
   const auto subject_of = [this](const auto& key) { return state_.mirrors.find(key.second)->subject(key.first); };
   const auto is_settled = [&](const auto& one) {
     return offset_in(mirrored, one.first) == one.second ||
@@ -213,10 +214,17 @@ void LinkFeature::await_group_offsets(runtime::World& world, Instant deadline) {
     const auto fetched = fetch_group_offsets(state_, source);
     if (!fetched) continue;  // the source's own checks judge that
     committed = *fetched;
-    mirrored = fetch_group_offsets(state_, destination).value_or(OffsetsByGroup{});
+    const auto copies = fetch_group_offsets(state_, destination);
+    is_unanswered = !copies;
+    if (!copies) continue;
+    mirrored = *copies;
     judge_mirrored_offsets(state_, mirrored);
     std::erase_if(committed, [this](const auto& one) { return !is_complete_mirror(state_, one.first.second.topic); });
     if (std::ranges::all_of(committed, is_settled)) break;
+  }
+  if (is_unanswered) {
+    state_.checks.catches_up.fail("no_group_offsets", {}, "the destination returns no group offsets");
+    committed.clear();
   }
   for (const auto& [key, offset] : committed) {
     const Offset copy = offset_in(mirrored, key);

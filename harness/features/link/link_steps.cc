@@ -213,9 +213,9 @@ class LinkOperator {
     const OffsetsByGroup later = committed == mirrored ? committed : await_group_offsets(step_.admin().cluster(), is_overtaken);
     for (const auto& [key, offset] : committed) {
       const Offset copy = offset_in(mirrored, key);
-      link_.checks.promotion.during(asked).expect(is_drained_offset(copy, offset, offset_in(later, key)), "group_offset",
-                                                  link_.mirrors.find(key.second)->subject(key.first), "after the promotion, {}",
-                                                  unmirrored_offset_text(key, offset, copy));
+      link_.checks.promotion.during(asked).expect(is_drained_offset(copy, offset, later.contains(key) ? later.at(key) : offset),
+                                                  "group_offset", link_.mirrors.find(key.second)->subject(key.first),
+                                                  "after the promotion, {}", unmirrored_offset_text(key, offset, copy));
     }
     return {};
   }

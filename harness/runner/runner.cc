@@ -182,9 +182,12 @@ class ScenarioRun {
     RunResult result;
     const NodeInspector* inspector = target_.inspector();
     add_execution(result);
-    add_measures(result);
     for (const AssembledCluster& one : clusters_)
       add_check_results(one.run.checks, inspector != nullptr, one.run.cluster.scenario.cluster.name, result);
+    // After the checks, so that acknowledgements from after the run's end add no finding.
+    std::vector<Waiver> waived = std::move(result.impact.waived);
+    add_measures(result);
+    result.impact.waived = std::move(waived);
     const auto failed = std::ranges::find_if(clusters_, [](const auto& one) { return !one.run.checks.findings().empty(); });
     if (failed != clusters_.end()) result.journal = failed->impact.journal().entries();
     if (scale_.to_real_units) scale_.to_real_units(result);

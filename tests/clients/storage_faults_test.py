@@ -74,6 +74,7 @@ class Verify(BrokerTest):
     def test_running_killed_and_stopped_nodes(self):
         run = self.verify()
         self.assertEqual((run.returncode, run.stdout.splitlines()[0]), (4, f"unreadable: {self.data}: in-use"))
+        produce(self.node, "orders", VALUES[:1])  # the last roll may have flushed everything before it
         self.node.kill()
         active = segments(self.node)[-1]
         active.write_bytes(active.read_bytes()[:-7])

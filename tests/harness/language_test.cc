@@ -433,7 +433,7 @@ TEST(Language, EveryFaultIsAcceptedWithItsDefaults) {
       parameters += std::string{parameter.name} + " = " +
                     (parameter.type.unit == Unit::duration ? "\"1s\""
                      : parameter.type.unit == Unit::bytes  ? "\"8MiB\""
-                                                      : "1");
+                                                           : "1");
     }
     const bool of_voters = fault.name.ends_with("_voter");
     const std::string cluster = of_voters                    ? "[cluster]\ncontrollers = 3\nvoters = \"dynamic\"\n"

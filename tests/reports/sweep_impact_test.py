@@ -18,7 +18,8 @@ class ImpactTest(SweepCase):
         lost = sum(run["impact"]["records_lost"] for run in runs)
         self.assertGreater(lost, 0)
         text = self.squall("sweep", "lossy.toml", "--results", "r.db", "--junit", "r.xml")
-        self.assertIn(f"\npassed: 2 of 2 runs of 1 scenario; {lost} acknowledged records lost in 2 runs (permitted loss)\n", text)
+        self.assertIn(f"\npassed: 2 of 2 runs of 1 scenario; {lost} acknowledged records lost in 2 runs (permitted loss); "
+                      "permitted anomalies: acknowledged_survive; wholly waived in a run: acknowledged_survive, no_duplicates, order_kept\n", text)
         case = ElementTree.parse(self.folder / "r.xml").find("testcase")
         self.assertEqual(case.find("properties/property[@name='impact.records_lost']").get("value"), str(lost))
         for output in (text, case.find("system-out").text):

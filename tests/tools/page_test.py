@@ -196,7 +196,8 @@ class PageTest(unittest.TestCase):
         (self.folder / "lossy.toml").write_text(LOSSY)
         lost = self.squall("sweep", "lossy.toml", "--seeds", "1", "--vary", "acks=1,all", "--results", "vary.db")["impact"]["records_lost"]
         self.open_report("vary.db")
-        self.assertEqual(self.find("h1").text, f"All 2 runs passed; {lost} acknowledged records lost in 1 run (permitted loss)")
+        self.assertEqual(self.find("h1").text, f"All 2 runs passed; {lost} acknowledged records lost in 1 run (permitted loss); permitted anomalies: "
+                         "acknowledged_survive; wholly waived in a run: acknowledged_survive, no_duplicates, order_kept")
         self.assertEqual([cell.text for cell in self.all(".variants [data-key=records_lost]")], [str(lost), "0"])
         for words in ("Events leading to the loss on t/0", "Step", "Event", "acks1-truncation", "acknowledged_survive", "Download bundle"):
             self.assertIn(words, self.find("#run-impact").text)

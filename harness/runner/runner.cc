@@ -161,7 +161,12 @@ class ScenarioRun {
     result.available_after_heal = availability.available_after();
     result.impact = first_.impact.finish();
     result.groups = first_.features.groups.watch().measures();
-    if (link_) result.impact.link = link_->impact();
+    if (link_) {
+      LinkImpact& link = result.impact.link.emplace(link_->impact());
+      const Impact moved = link.cutover.empty() ? Impact{} : clusters_.back().impact.finish();
+      if (!link.cutover.empty() && (moved.complete || moved.records_lost > 0))
+        link.destination_records_lost = moved.records_lost;
+    }
     if (Gauges* gauges = first_.features.replication.gauges()) {
       result.series = gauges->series();
       result.without_leader = gauges->without_leader();

@@ -9,6 +9,7 @@ namespace squall::scenarios {
 namespace {
 
 std::string subject_range_text(std::string_view unit, const SubjectRange& range) {
+  if (range.to <= range.from) return fmt::format("no {}", unit);
   if (range.to == INT64_MAX) return fmt::format("{}s from {}", unit, range.from);
   if (range.from == INT64_MIN) return fmt::format("{}s below {}", unit, range.to);
   if (range.to == range.from + 1) return fmt::format("{} {}", unit, range.from);
@@ -40,13 +41,14 @@ std::string to_string(const StoredSubject& subject) {
   if (subject.sequences != SubjectRange{}) parts.push_back(subject_range_text("record", subject.sequences));
   if (subject.transaction >= 0) parts.push_back(fmt::format("transaction {}", subject.transaction));
   if (subject.producer >= 0) parts.push_back(fmt::format("client {}", subject.producer + 1));
-  if (!subject.node.empty()) parts.push_back(subject.node);
+
   if (!subject.group.empty()) parts.push_back("group " + subject.group);
   if (subject.offsets != SubjectRange{}) parts.push_back(subject_range_text("offset", subject.offsets));
   if (!subject.topic.empty())
     parts.push_back(subject.partition < 0 ? subject.topic : fmt::format("{}/{}", subject.topic, subject.partition));
-  if (subject.server == no_node) return parts.empty() ? "cluster" : fmt::format("{}", fmt::join(parts, " of "));
-  return fmt::format("{}{}node {}", fmt::join(parts, " of "), parts.empty() ? "" : " on ", subject.server.value());
+  const std::string node = subject.server == no_node ? subject.node : fmt::format("node {}", subject.server.value());
+  if (parts.empty()) return node.empty() ? "cluster" : node;
+  return fmt::format("{}{}{}", fmt::join(parts, " of "), node.empty() ? "" : " on ", node);
 }
 
 }  // namespace squall::scenarios

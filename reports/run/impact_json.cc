@@ -154,17 +154,19 @@ Json mirror_impact_json(const MirrorImpact& one) {
 
 Json link_impact_json(const std::optional<LinkImpact>& link) {
   if (!link) return {};
-  return Json::object({{"records_mirrored", link->records_mirrored},
-                       {"records_expired", link->records_expired},
-                       {"lag_records", link->lag_records},
-                       {"lag_s", seconds_json(link->lag_time)},
-                       {"cutover", link->cutover.empty() ? Json{} : Json{link->cutover}},
-                       {"records_lost", link->records_lost},
-                       {"transactions_aborted", link->transactions_aborted},
-                       {"records_redelivered", link->records_redelivered},
-                       {"recovery_s", link->recovery_time ? seconds_json(*link->recovery_time) : Json{}},
-                       {"initial_copy_s", link->initial_copy_time ? seconds_json(*link->initial_copy_time) : Json{}},
-                       {"mirrors", Json::array(link->mirrors, mirror_impact_json)}});
+  return Json::object(
+      {{"records_mirrored", link->records_mirrored},
+       {"records_expired", link->records_expired},
+       {"lag_records", link->lag_records},
+       {"lag_s", seconds_json(link->lag_time)},
+       {"cutover", link->cutover.empty() ? Json{} : Json{link->cutover}},
+       {"records_lost", link->records_lost},
+       {"destination_records_lost", link->destination_records_lost ? Json(*link->destination_records_lost) : Json{}},
+       {"transactions_aborted", link->transactions_aborted},
+       {"records_redelivered", link->records_redelivered},
+       {"recovery_s", link->recovery_time ? seconds_json(*link->recovery_time) : Json{}},
+       {"initial_copy_s", link->initial_copy_time ? seconds_json(*link->initial_copy_time) : Json{}},
+       {"mirrors", Json::array(link->mirrors, mirror_impact_json)}});
 }
 
 Json explanation_step_json(const ExplanationStep& step) {

@@ -164,7 +164,9 @@ class ImpactPrinter {
     if (link.cutover.empty()) return;
     row(link.cutover, {fmt::format("{} lost, {} aborted, {} redelivered", counted(link.records_lost, "committed record"),
                                    counted(link.transactions_aborted, "open transaction"), link.records_redelivered)});
-    row("time to recover", {link.recovery_time ? show_rounded(*link.recovery_time) : "not all clients work again"});
+    row("time to recover", {link.recovery_time ? show_rounded(*link.recovery_time)
+                            : impact_.complete ? "not all clients work again"
+                                               : "not measured: the run stopped first"});
     row("source", {"the figures and events below describe the source cluster, not the clients that moved"});
   }
 

@@ -30,7 +30,8 @@ std::string headline(const RunResult& result) {
   const std::string cost = impact.partitions.empty() && !impact.transactions && !impact.tables && impact.operations.empty()
                                ? ""
                                : "; " + summary_of(impact);
-  const bool has_loss = impact.records_lost > 0 || (impact.link && impact.link->records_lost > 0);
+  const bool has_loss = impact.records_lost > 0 ||
+                        (impact.link && impact.link->records_lost + impact.link->destination_records_lost.value_or(0) > 0);
   const auto has_anomaly = [](const CheckResult& check) { return check.is_safety && check.anomalies > 0; };
   const auto is_cleaning = [](const auto& event) { return event.first == "log-cleaned"; };
   const bool is_uncompacted =

@@ -76,6 +76,7 @@ void convert_totals(Impact& impact, ScaleUp up) {
   }
   if (auto& link = impact.link) {
     up(link->records_mirrored, link->records_expired, link->lag_records, link->records_lost, link->records_redelivered);
+    if (auto& lost = link->destination_records_lost) up(*lost);
     for (MirrorImpact& one : link->mirrors) up(one.records_mirrored, one.records_lost);
   }
 }

@@ -132,8 +132,10 @@ static std::string summary_without_link(const Impact& impact) {
 std::string summary_of(const Impact& impact) {
   if (!impact.link || impact.link->cutover.empty()) return summary_without_link(impact);
   const LinkImpact& link = *impact.link;
-  return fmt::format("the {} lost {}{}; at the source: {}", link.cutover, counted(link.records_lost, "committed record"),
+  const std::int64_t lost_later = link.destination_records_lost.value_or(0);
+  return fmt::format("the {} lost {}{}{}; at the source: {}", link.cutover, counted(link.records_lost, "committed record"),
                      link.recovery_time ? "; recovered in " + show_rounded(*link.recovery_time) : "",
+                     lost_later == 0 ? "" : "; the destination then lost " + counted(lost_later, "acknowledged record"),
                      summary_without_link(impact));
 }
 

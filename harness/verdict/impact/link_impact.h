@@ -28,7 +28,8 @@ struct LinkImpact {
   std::int64_t records_lost = 0;
   std::int64_t transactions_aborted = 0;
   std::int64_t records_redelivered = 0;
-  std::optional<Duration> recovery_time;  // empty until every moved client works
+  std::optional<Duration> recovery_time;                 // empty until every moved client works
+  std::optional<std::int64_t> destination_records_lost;  // of the moved producers; empty until the final read there
   std::vector<MirrorImpact> mirrors;
   bool has_initial_copy = false;              // a mirrored topic is preloaded
   std::optional<Duration> initial_copy_time;  // empty unless the mirrors have got all preloaded records

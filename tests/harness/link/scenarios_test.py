@@ -103,6 +103,12 @@ run = { duration = "5s", heal = "60s" }
             with self.subTest(protocol=protocol):
                 self.assertIn("moved-client-1 killed", self.run_text(f'[link]\n[security]\nprotocol = "{protocol}"\n{faults}'))
 
+    def test_a_loss_at_the_destination_is_in_the_verdict_line(self):
+        tables = "[link]\n" + fault("fail_over = {}") + fault('power_cut = { node = "destination(all.servers)", for = "1s" }', "4s")
+        lost = json.loads(self.run_text(tables, "--json"))["impact"]["link"]["destination_records_lost"]
+        self.assertGreater(lost, 0)
+        self.assertRegex(self.run_text(tables), f"passed, with permitted loss: .*the destination then lost {lost} acknowledged")
+
     def test_each_bound_fails_the_run(self):
         for key, bound in (("failover_lost_max", 5), ("recovery_time_max", '"< 500ms"'), ("link_lag_max", 5)):
             with self.subTest(key=key):

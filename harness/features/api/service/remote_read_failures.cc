@@ -26,8 +26,10 @@ bool is_tiered_partition(Cluster& cluster, const ResponsePart& partition) {
 
 // The store is outside the simulated network, so only faults on the process itself can make a request time out.
 bool had_process_delay(const QuietPeriods& quiet, NodeIndex node) {
-  constexpr std::array kinds{FaultKind::pause, FaultKind::slow_cpu, FaultKind::fiber_delay, FaultKind::clock_drift};
-  return std::ranges::any_of(kinds, [&](FaultKind kind) { return quiet.had_fault(kind, node); });
+  return quiet.had_fault(FaultKind::pause, node) || quiet.had_fault(FaultKind::clock_drift, node) ||
+         std::ranges::any_of(all_faults(), [&](const FaultInfo& fault) {
+           return has_trait(fault.kind, FaultTrait::slows_process) && quiet.had_fault(fault.kind, node);
+         });
 }
 
 }  // namespace

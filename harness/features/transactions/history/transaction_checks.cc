@@ -181,9 +181,9 @@ void TransactionChecks::check_atomicity(TransactionId id, bool is_final) {
   counts_.torn += is_final && is_torn ? 1 : 0;
   counts_.lost += is_final && is_lost ? 1 : 0;
   if (is_torn) {
-    atomic_.fail(
-        "torn", subject_of(id),
-        fmt::format("a transaction is torn: a consumer got {}, but one did not get {}", name_of(*visible), name_of(*missing)));
+    atomic_.fail("torn", subject_of(id),
+                 fmt::format("a transaction is torn: a consumer got {}, but another read lacked {}", name_of(*visible),
+                             name_of(*missing)));
   } else if (is_lost) {
     atomic_.fail("lost", subject_of(id), name_of(*missing) + " is invisible, although the commit was acknowledged");
   } else if (unread != nullptr) {

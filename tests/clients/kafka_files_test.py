@@ -50,7 +50,7 @@ def feature_level(name, level):
 
 
 def contents(directory):
-    return {path: path.is_file() and path.read_bytes() for path in directory.rglob("*") if path != directory / "log"}  # the node's output
+    return {path: path.is_file() and path.read_bytes() for path in directory.rglob("*") if path.name != "log"}  # the node's output
 
 
 class KafkaFiles(BrokerTest):

@@ -49,8 +49,8 @@ def feature_level(name, level):
     return bytes([1, 12, 0]) + compact(name) + struct.pack(">hb", level, 0)
 
 
-def contents(directory):
-    return {path: path.is_file() and path.read_bytes() for path in directory.rglob("*") if path.name != "log"}  # the node's output
+def contents(node):
+    return {path: path.is_file() and path.read_bytes() for path in node.directory.rglob("*") if path != node.log}
 
 
 class KafkaFiles(BrokerTest):
@@ -64,11 +64,11 @@ class KafkaFiles(BrokerTest):
         for lock in self.directory.glob("*/.lock"):
             lock.unlink()  # as Kafka does when it stops
         node.write_properties()
-        before = contents(self.directory)
+        before = contents(node)
         node.launch()
         self.assertEqual(node.wait(), code, node.output())
         self.assertIn(message, node.output())
-        self.assertEqual(contents(self.directory), before)
+        self.assertEqual(contents(node), before)
 
     def test_the_default_features_of_kafka_4_4_are_tolerated_and_named(self):
         node = self.stopped_node()

@@ -240,7 +240,12 @@ class RemoteReads(unittest.TestCase):
         with path.open("r+b") as file:
             file.seek(100)
             file.write(b"?")
-        self.wait_for(lambda: path.read_bytes() == original)
+        self.wait_for(lambda: "event=log-repaired partition=scrubbed-0" in self.cluster.node(2).output())
+        try:
+            self.assertEqual(path.read_bytes(), original)
+        except FileNotFoundError:  # the tiering task was first, and gave up the damaged segment for its remote copy
+            self.assertEqual(self.list_offset(EARLIEST_LOCAL, node=2)["offset"], len(base_offsets(original)))
+        self.wait_for(lambda: self.fetch(0, node=2)["records"] == original)
 
     def test_the_fetch_quota_holds_back_only_remote_reads(self):
         def set_quota(operation, value):

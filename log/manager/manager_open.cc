@@ -379,8 +379,8 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
     was_clean = false;  // the list had entries, whatever they were
     previous_broker_epoch = -1;
   }
-  if (!dir->was_clean && !found.empty()) {
-    // The name of a log that was made just before the end may not be on the disk.
+  if (!dir->was_clean && (!found.empty() || manifests->directory)) {
+    // The last process may not have synced a new log's name, or the checkpoints that no longer list a removed log.
     if (auto synced = world.sync_dir(dir->path()); !synced) {
       (void)dir->fail(synced.error(), "recover");
       return {};

@@ -94,11 +94,13 @@ std::expected<void, LogError> ManifestWriter::store(Shortage shortage) {
   is_catching_up_ = false;
   if (!log_.dir->online() || log_.quarantined) return std::unexpected(LogError::storage_error);
   if (log_.lacks_files || log_.removed) return {};
+  const Shortage required = shortage == Shortage::fails ? shortage : Shortage::returns_error;
   // Until the damage is stored, the old manifest is its evidence.
   if (log_.dir->damage_of(log_.partition)) {
-    const auto stored = log_.dir->store_damage(shortage == Shortage::fails ? shortage : Shortage::returns_error);
-    if (!stored) return stored;
+    if (auto stored = log_.dir->store_damage(required); !stored) return stored;
   }
+  // If recovery has emptied the log, only the old manifest overrides the recovery point of the removed records.
+  if (auto written = log_.dir->forget_departed(log_.partition, required); !written) return written;
   const int contradictions = contradictions_;
   const LogManifest manifest = describe();
   claimed_end_ = std::max(claimed_end_, claimed_end_of(manifest));

@@ -128,8 +128,11 @@ std::expected<void, LogError> LogState::write_snapshot(Offset at, ByteView bytes
 }
 
 std::expected<void, LogError> LogState::sync_snapshots_below(Offset start) {
-  if (!snapshots_dirty || segments.size() < 2 || segments[1]->base_offset() > start) return {};
-  while (snapshots_pending > 0 && usable()) flushed.wait();
+  if (segments.size() < 2 || segments[1]->base_offset() > start) return {};
+  // If the log start does not move, no manifest write syncs the name of the segment that becomes the first.
+  const bool may_lose_first = start == log_start && (names_dirty || flushing);
+  if (!snapshots_dirty && !may_lose_first) return {};
+  while (snapshots_dirty && snapshots_pending > 0 && usable()) flushed.wait();
   if (const auto state = usable(); !state) return state;
   if (auto synced = world.sync_dir(path); !synced) return failed(synced.error(), "sync directory");
   snapshots_dirty = false;

@@ -14,6 +14,7 @@ namespace {
 // The manifest has committed the removal of all records.
 std::expected<void, LogError> finish_emptying(LogState& log) {
   reached<"log: a start completes the removal of all records">();
+  if (is_partition_log(log.partition)) log.dir->departed(log.partition);  // the checkpoints may describe the removed records
   const auto entries = log.world.list(log.path);
   if (!entries) return log.failed(entries.error(), "load");
   std::vector<std::string> names;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "log/damage/scrub.h"
+#include "log/partition/log_state.h"
 #include "runtime/deadline.h"
 #include "runtime/events.h"
 #include "runtime/task.h"
@@ -46,6 +47,24 @@ class DamageTest : public LogFixture {
   }
   void expect_no_damage() {
     boot([&](LogManager&) { EXPECT_EQ(world_->count(runtime::EventName::log_damaged), 0U); });
+  }
+
+  static void fail_calls(tests::MemoryWorld& world, std::string_view failing, std::string_view suffix,
+                         runtime::IoError error = runtime::IoError::io_failure) {
+    world.fault = [=](std::string_view call, const std::string& file) {
+      return call == failing && file.ends_with(suffix) ? std::optional{error} : std::nullopt;
+    };
+  }
+  void expect_no_damage_after_power_cuts(const std::function<void()>& prepare) {
+    for (std::uint64_t seed = 1; seed <= 64 && !HasFailure(); ++seed) {
+      SCOPED_TRACE(seed);
+      disk_ = {};
+      prepare();
+      Random fate{seed};
+      disk_.cut_power(fate);
+      expect_no_damage();
+      EXPECT_FALSE(open_error_.has_value());
+    }
   }
 
   // Everything that legitimately shortens or removes a flushed log. It ends at the first failure.
@@ -128,6 +147,54 @@ TEST_F(DamageTest, RemovedEmptyLogIsNotMissed) {
       },
       End::crash);
   expect_no_damage();
+}
+
+TEST_F(DamageTest, RecreatedLogDoesNotInheritARecoveryPointWhoseRemovalWasNotSynced) {
+  const auto remove_last_log = [&](LogManager& manager) {
+    const auto dir = manager.find(orders)->state().dir;
+    ASSERT_TRUE(manager.remove_log(orders).has_value());
+    ASSERT_TRUE(dir->checkpoint_log_starts() && dir->checkpoint_high_watermarks());  // each has its own timer
+    fail_calls(*world_, "sync_dir", "/d1");
+    manager.checkpoint();
+  };
+  const auto begin_creation = [&](LogManager& manager) {
+    fail_calls(*world_, "sync_dir", "/d1");
+    EXPECT_FALSE(manager.create_log(orders, Uuid{7, 7}).has_value());
+  };
+  expect_no_damage_after_power_cuts([&] {
+    fill();
+    boot(remove_last_log, End::crash);
+    boot(begin_creation, End::crash);
+  });
+}
+
+TEST_F(DamageTest, EmptyingThatRecoveryCompletesOnAFullDiskIsNoDamage) {
+  fill();
+  with_log(
+      [&](Log& log) {
+        fail_calls(*world_, "open", "directory-manifest.tmp");
+        EXPECT_FALSE(log.truncate_fully_and_start_at(Offset{1}).has_value());
+      },
+      End::crash);
+  boot([](LogManager& manager) { EXPECT_EQ(manager.find(orders)->log_end_offset(), Offset{1}); }, End::crash, 1,
+       [](tests::MemoryWorld& world) { fail_calls(world, "open", "directory-manifest.tmp", runtime::IoError::no_space); });
+  EXPECT_FALSE(open_error_.has_value());
+  expect_no_damage();
+}
+
+TEST_F(DamageTest, RetentionSyncsTheSegmentThatWasRolledAtTheLogStart) {
+  const auto roll_and_delete = [&](Log& log) {
+    ASSERT_TRUE(append(log, {.records = 2}).has_value());
+    ASSERT_TRUE(log.advance_log_start(Offset{2}).has_value());
+    // Delays the flush that follows each roll.
+    world_->fault = [&](std::string_view call, const std::string& file) -> std::optional<runtime::IoError> {
+      if (call == "open" && file.ends_with(snapshot_suffix)) world_->sleep_until(world_->now() + std::chrono::seconds{1});
+      return std::nullopt;
+    };
+    ASSERT_TRUE(log.roll() && append(log, {.records = 2}) && log.roll());
+    EXPECT_EQ(log.delete_old_segments().value_or(0), 1U);
+  };
+  expect_no_damage_after_power_cuts([&] { with_log(roll_and_delete, End::crash); });
 }
 
 TEST_F(DamageTest, FindingSurvivesAPowerCutAtEveryDiskCall) {

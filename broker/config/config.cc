@@ -41,9 +41,11 @@ constexpr std::string_view lenient_keys[] = {
 };
 // clang-format on
 
+constexpr std::string_view override_location = "override: ";
+
 std::string where(const std::string& file, const Property& property) {
   if (!property.variable.empty()) return fmt::format("{}: {}", property.variable, property.key);
-  if (property.line == 0) return fmt::format("override: {}", property.key);
+  if (property.line == 0) return fmt::format("{}{}", override_location, property.key);
   return fmt::format("{}:{}: {}", file, property.line, property.key);
 }
 
@@ -567,6 +569,12 @@ ConfigReport check_broker_config(const ConfigSource& source) {
   ConfigReport report{.warnings = std::move(builder.parsed.warnings), .errors = std::move(builder.errors)};
   report.warnings.insert(report.warnings.end(), builder.parsed.advice.begin(), builder.parsed.advice.end());
   return report;
+}
+
+LocatedProblem locate_problem(std::string_view problem, std::string_view key) {
+  if (problem.starts_with(override_location)) problem.remove_prefix(override_location.size());
+  const std::string location = fmt::format("{}: ", key);
+  return {problem, problem.starts_with(location) ? std::optional{problem.substr(location.size())} : std::nullopt};
 }
 
 std::expected<ParsedConfig, std::string> broker_config_from(const ConfigValues& values) {

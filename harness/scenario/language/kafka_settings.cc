@@ -116,7 +116,7 @@ bool is_unknown_setting(std::string_view key) {
 
 bool causes_problem(const broker::ConfigValues& values, const std::string& key, const std::string& problem) {
   if (!values.contains(key)) return false;
-  if (without_location(problem).starts_with(key + ": ")) return true;
+  if (broker::locate_problem(problem, key).after_key) return true;
   if (is_unknown_setting(key)) return false;
   broker::ConfigSource others;
   for (const auto& [name, value] : values) {
@@ -131,11 +131,9 @@ bool causes_problem(const broker::ConfigValues& values, const std::string& key, 
   return has_problem();
 }
 
-std::string without_location(std::string problem, const std::string& key) {
-  for (const std::string& part : {std::string{"override: "}, key + ": "}) {
-    if (problem.starts_with(part)) problem.erase(0, part.size());
-  }
-  return problem;
+std::string without_location(const std::string& problem, const std::string& key) {
+  const broker::LocatedProblem located = broker::locate_problem(problem, key);
+  return std::string{located.after_key.value_or(located.with_key)};
 }
 
 std::int64_t time_unit_of(std::string_view key) {

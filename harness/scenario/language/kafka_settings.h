@@ -24,7 +24,7 @@ namespace squall::scenarios {
 // Whether `problem`, the broker's error or warning about `values`, is located at `key` or disappears without it.
 [[nodiscard]] bool causes_problem(const broker::ConfigValues& values, const std::string& key, const std::string& problem);
 // Removes the broker's location from a problem, and `key` too if it is located there.
-[[nodiscard]] std::string without_location(std::string problem, const std::string& key = "");
+[[nodiscard]] std::string without_location(const std::string& problem, const std::string& key = "");
 
 // Nanoseconds in the unit that ends the key, such as `.ms`; 0 if it is not a time.
 [[nodiscard]] std::int64_t time_unit_of(std::string_view key);

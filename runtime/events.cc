@@ -20,8 +20,8 @@ struct Fields {
 constexpr std::array every_fields{
     Fields{EventName::node_started, {"node_id", "cluster"}},
     Fields{EventName::node_stopped, {"node_id"}},
-    Fields{EventName::log_recovered, {"partition", "end", "bytes_cut"}},
-    Fields{EventName::log_truncated, {"partition", "offset", "high_watermark", "log_start", "gap_end"}},
+    Fields{EventName::log_recovered, {"partition", "end", "bytes_cut", "restarted"}},
+    Fields{EventName::log_truncated, {"partition", "offset", "high_watermark", "log_start", "gap_end", "restarted"}},
     Fields{EventName::segment_rolled, {"partition", "base"}},
     Fields{EventName::segment_deleted, {"partition", "base"}},
     Fields{EventName::log_cleaned, {"partition", "from", "to", "bytes_before", "bytes_after", "records_removed"}},

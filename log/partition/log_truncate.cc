@@ -193,9 +193,13 @@ std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
   if (auto made = log.make_files(); !made) return made;
   const Bounds before{log};
   if (auto emptied = empty_log(log, offset); !emptied) return emptied;
-  if (auto ended = end_emptying(log); !ended) return ended;
-  tell_truncated(log, offset, before);
-  return {};
+  // After a crash before this event, recovery reports the restart.
+  log.world.emit(EventName::log_truncated, {{"partition", log.name()},
+                                            {"offset", offset.value()},
+                                            {"high_watermark", before.high_watermark.value()},
+                                            {"log_start", before.log_start.value()},
+                                            {"restarted", 1}});
+  return end_emptying(log);
 }
 
 std::expected<void, LogError> end_emptying(LogState& log) {

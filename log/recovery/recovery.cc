@@ -265,6 +265,17 @@ std::expected<void, LogError> settle_cleaned_end(LogState& log, const LoadInput&
   return log.dir->lower_cleaned_end(log.partition, std::min(limit, log.log_end));
 }
 
+void emit_recovered(LogState& log, const LoadInput& input, const RecoveryReport& report) {
+  const runtime::EventField name{"partition", log.name()};
+  const runtime::EventField end{"end", log.log_end.value()};
+  const runtime::EventField cut{"bytes_cut", static_cast<std::int64_t>(report.bytes_cut)};
+  if (report.has(RecoveryCase::log_start_above_end) || (input.manifest && input.manifest->is_emptied)) {
+    log.world.emit(EventName::log_recovered, {name, end, cut, {"restarted", 1}});
+  } else {
+    log.world.emit(EventName::log_recovered, {name, end, cut});
+  }
+}
+
 }  // namespace
 
 std::expected<RecoveryReport, LogError> load_log(LogState& log, LoadInput& input) {
@@ -315,9 +326,7 @@ std::expected<RecoveryReport, LogError> load_log(LogState& log, LoadInput& input
   log.check_invariants();
   if (report.has(RecoveryCase::unclean)) {
     log.manifest.mark_incomplete();
-    log.world.emit(
-        EventName::log_recovered,
-        {{"partition", log.name()}, {"end", log.log_end.value()}, {"bytes_cut", static_cast<std::int64_t>(report.bytes_cut)}});
+    emit_recovered(log, input, report);
     if (auto written = write_rebuilt_indexes(log); !written) return std::unexpected(written.error());
     // What is exposed from here on is on the disk, names and all, whatever became of the syncs before.
     if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "recover");

@@ -132,14 +132,16 @@ void RecordsFeature::sample() {
 
 void RecordsFeature::event(const runtime::ProductEvent& event) {
   const bool is_election = event.name == runtime::EventName::leader_elected;
-  if (!is_election && event.name != runtime::EventName::log_truncated) return;
+  const bool is_recovery = event.name == runtime::EventName::log_recovered;
+  const bool is_restart = (is_recovery || event.name == runtime::EventName::log_truncated) && event.number("restarted") == 1;
+  if (!is_election && !is_restart) return;
   const Subject log = log_subject(event.text("partition").value_or(""));
   const ServerNode* const server = cluster_.server_at(event.node);
   if (server == nullptr || log.partition < 0) return;
   const std::optional<PartitionId> id = model_.tracked.get(std::string{log.topic}, PartitionIndex{log.partition});
   if (!id) return;
   is_election ? checks_.elected(*id, server->plan->id)
-              : checks_.log_truncated(*id, server->plan->id, event.number("offset").value_or(0));
+              : checks_.log_restarted(*id, server->plan->id, event.number(is_recovery ? "end" : "offset").value_or(0));
 }
 
 void RecordsFeature::write_to_partitions() {
@@ -230,7 +232,6 @@ void RecordsFeature::await_writers() {
              finished(WorkloadKind::table);
     });
     if (run_.stopped() || (finished(WorkloadKind::produce) && finished(WorkloadKind::table))) break;
-    cluster_.settle_clients();
     progressed = model_.tally.records_acked > acknowledged;
   }
   if (!run_.stopped()) impact_.producers_finished();

@@ -194,7 +194,7 @@ TEST_F(RecordsInsideWaiver, retry_of_deleted_record) {
   send(2);
   read_each({0, 1});
   history().note_log_start(1);
-  checks.log_truncated(partition, NodeId{2}, 1);
+  checks.log_restarted(partition, NodeId{2}, 1);
   checks.elected(partition, NodeId{2});
   read_each({0});
   EXPECT_TRUE(permits("retry_of_deleted_record"));
@@ -204,13 +204,47 @@ TEST_F(RecordsOutsideWaiver, retry_of_deleted_record) {
   send(2);
   read_each({0, 1});
   history().note_log_start(1);
-  checks.log_truncated(partition, NodeId{2}, 1);
-  checks.log_truncated(partition, NodeId{3}, 2);  // above the log start
+  checks.log_restarted(partition, NodeId{2}, 1);
+  checks.log_restarted(partition, NodeId{3}, 2);  // above the log start
   checks.elected(partition, NodeId{3});
   EXPECT_THAT(list.waivers().records(), IsEmpty());
   checks.elected(partition, NodeId{2});
   read_each({1});
   EXPECT_THAT(broken(), ElementsAre("no_duplicates"));
+}
+
+TEST_F(RecordWaivers, RestartedLeaderMayDuplicateOnlyTheInFlightRecordsThatItSkipped) {
+  send(2);
+  history().note_log_start(1);
+  checks.log_restarted(partition, NodeId{2}, 1);
+  checks.elected(partition, NodeId{2});
+  read_each({0, 1, 0});
+  EXPECT_TRUE(permits("retry_of_deleted_record"));
+  read_each({1});
+  EXPECT_THAT(broken(), ElementsAre("no_duplicates"));
+}
+
+TEST_F(RecordWaivers, RestartedLeaderMayReorderOnlyTheRecordsInFlightAtItsElection) {
+  send(3);
+  read_each({0});
+  history().note_log_start(1);
+  checks.log_restarted(partition, NodeId{2}, 1);
+  checks.elected(partition, NodeId{2});
+  send(2);
+  read_each({2, 1});
+  EXPECT_TRUE(permits("in_flight_at_loss"));
+  read_each({4, 3});
+  EXPECT_THAT(broken(), ElementsAre("order_kept"));
+}
+
+TEST_F(RecordWaivers, RestartedLeaderThatHasARecordOfTheProducerKeepsItsOrder) {
+  send(4);
+  read_each({0, 1});
+  history().note_log_start(1);
+  checks.log_restarted(partition, NodeId{2}, 1);
+  checks.elected(partition, NodeId{2});
+  read_each({3, 2});
+  EXPECT_THAT(broken(), ElementsAre("order_kept"));
 }
 
 TEST_F(RecordsInsideWaiver, last_batch_deleted) {

@@ -28,6 +28,7 @@ void HistoryChecks::acked(const AckedBatch& batch) {
   }
   // There is no offset to rely on with acks=0 or 1, or for a duplicate whose offset the broker no longer had.
   if (batch.base_offset >= 0) {
+    cover_if_skipped(batch.partition, {batch.base_offset, batch.count, batch.client, batch.first_sequence});
     check_acknowledgement(list_, partition, batch);
     const auto guaranteed = std::clamp<std::int64_t>(partition.lost_from(batch.sent) - batch.base_offset, 0, batch.count);
     if (!batch.probe) tally_.records_excused += batch.count - static_cast<std::uint64_t>(guaranteed);
@@ -79,6 +80,9 @@ void HistoryChecks::read(const ReadBatch& batch) {
   PartitionHistory& partition = history_.partition(batch.partition);
   ReadSession& session = *batch.session;
   divide(batch);
+  for (const ReadRun& run : runs_) {
+    if (!skipped_.empty() && run.is_sent_here()) cover_if_skipped(batch.partition, run);
+  }
   check_read(list_, history_, batch, runs_);
   const auto flags = static_cast<std::uint8_t>(batch.sweep ? Slot::read | Slot::swept : Slot::read);
   std::uint64_t probes = 0;
@@ -202,9 +206,25 @@ void HistoryChecks::on_loss(PartitionId id, const WaiverRecord& loss) {
   }
 }
 
-// A log that ends at or below a leader's log start has restarted there, without producer state.
-void HistoryChecks::log_truncated(PartitionId id, NodeId replica, std::int64_t end) {
-  if (end > 0 && end <= history_.partition(id).highest_log_start()) restarted_logs_[{id, replica}] = end;
+void HistoryChecks::log_restarted(PartitionId id, NodeId replica, std::int64_t start) {
+  if (start > 0 && start <= history_.partition(id).highest_log_start()) restarted_logs_[{id, replica}] = start;
+}
+
+// A record below the new leader's log was skipped, and so were its producer's earlier ones. A client may report its offset
+// only after the election.
+void HistoryChecks::cover_if_skipped(PartitionId id, const RecordRun& run) {
+  for (auto [entry, last] = skipped_.equal_range({id, run.client}); entry != last; ++entry) {
+    auto& [start, sent, cause, waiver] = entry->second;
+    if (run.offset < 0 || run.offset >= start) continue;
+    const std::int64_t end = static_cast<std::int64_t>(run.sequence) + std::min(run.count, start - run.offset);
+    if (waiver == nullptr) {
+      Subject scope = history_.partition(id).subject({start});
+      scope.producer = run.client;
+      scope.sequences.to = std::min(end, sent);
+      waiver = &list_.waivers().open(retry_of_deleted_record_waiver, scope, cause);
+    }
+    waiver->scope.sequences.to = std::max(waiver->scope.sequences.to, std::min(end, sent));
+  }
 }
 
 void HistoryChecks::elected(PartitionId id, NodeId leader) {
@@ -215,17 +235,22 @@ void HistoryChecks::elected(PartitionId id, NodeId leader) {
   const WaiverCause cause{list_.now(),
                           fmt::format("broker-{} was elected after its log had restarted at offset {}", leader.value(), start)};
   for (const auto& [client, sender] : partition.records().senders()) {
-    std::int64_t deleted = 0;  // the records before the first that is known to be in that log
-    while (sender.is_ordered && deleted < sender.count) {
-      const SentRecords::Range range = sender.range_at(deleted);
-      const std::int64_t offset = range.read_offset >= 0 ? range.read_offset : range.offset;
-      if (offset >= start) break;
-      deleted += offset < 0 ? range.count : std::min(range.count, start - offset);
+    if (!sender.is_ordered || sender.count == 0) continue;
+    skipped_.emplace(std::pair{id, client}, SkippedRecords{start, sender.count, cause});
+    std::int64_t in_flight = 0;  // the first record after those with a known offset
+    bool is_known_to_leader = false;
+    for (std::int64_t from = 0; from < sender.count;) {
+      const SentRecords::Range range = sender.range_at(from);
+      for (const std::int64_t offset : {range.offset, range.read_offset}) {
+        if (offset < 0) continue;
+        cover_if_skipped(id, {offset, range.count, client, static_cast<std::uint64_t>(from)});
+        in_flight = from + range.count;
+        is_known_to_leader = offset + range.count > start;
+      }
+      from += range.count;
     }
-    Subject scope = partition.subject({start});
-    scope.producer = client;
-    scope.sequences.to = deleted;
-    if (deleted > 0) list_.waivers().open(retry_of_deleted_record_waiver, scope, cause);
+    if (!is_known_to_leader && in_flight < sender.count)
+      waive_order(in_flight_at_loss_waiver, id, client, {in_flight, sender.count}, cause);
   }
 }
 

@@ -49,12 +49,22 @@ class HistoryChecks {
   void producer_id_abandoned(PartitionId id, ClientId client);
   // `error` is `out_of_range_error` or `sequence_error`.
   void error_injected(std::string_view node, std::string_view error);
-  void log_truncated(PartitionId id, NodeId replica, std::int64_t end);
+  // The replica continues with an empty log at `start`, without the producer state of the earlier records.
+  void log_restarted(PartitionId id, NodeId replica, std::int64_t start);
   void elected(PartitionId id, NodeId leader);
   // The final read of a partition that cannot be repaired got no further than `offset`.
   void read_abandoned(PartitionId id, std::int64_t offset);
 
  private:
+  // The election of a restarted replica, for one producer.
+  struct SkippedRecords {
+    std::int64_t start = 0;  // of the replica's log
+    std::int64_t sent = 0;   // the producer's record count at the election
+    WaiverCause cause{};
+    WaiverRecord* waiver = nullptr;  // opened at the first skipped record
+  };
+
+  void cover_if_skipped(PartitionId id, const RecordRun& run);
   void on_loss(PartitionId id, const WaiverRecord& loss);
   void waive_order(const WaiverRule& rule, PartitionId id, ClientId client, SubjectRange sequences, const WaiverCause& cause);
   void divide(const ReadBatch& batch);
@@ -65,6 +75,7 @@ class HistoryChecks {
   StaysAvailable availability_;
   std::map<std::pair<PartitionId, NodeId>, std::int64_t> restarted_logs_;                       // until the replica leads
   std::map<std::tuple<std::string_view, PartitionId, ClientId>, WaiverRecord*> order_waivers_;  // the latest, by rule
+  std::multimap<std::pair<PartitionId, ClientId>, SkippedRecords> skipped_;
   std::map<PartitionId, std::int64_t> unread_;
   std::vector<ReadRun> runs_;  // of the current read
 };

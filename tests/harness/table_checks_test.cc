@@ -135,6 +135,34 @@ TEST_F(TableChecksTest, PermittedLossIsStillCounted) {
   EXPECT_EQ(tables.lost_keys(id), 1);
 }
 
+TEST_F(TableChecksTest, ValueThatOvertookADeleteIsNotCountedAsLost) {
+  erase(1);
+  put(0);
+  is_final = true;
+  EXPECT_EQ(restore({}, 20), none);
+  EXPECT_EQ(tables.lost_keys(id), 0);
+}
+
+TEST_F(TableChecksTest, LossOfAValueThatADeleteOvertookIsCounted) {
+  put(1);
+  erase(0);
+  lose(id, 0);
+  is_final = true;
+  EXPECT_EQ(restore({}, 20), none);
+  EXPECT_EQ(tables.lost_keys(id), 1);
+}
+
+TEST_F(TableChecksTest, EarlierDeleteThatTimedOutExplainsAMissingKeyOnlyWithoutALoss) {
+  erase(-1, Outcome::unknown);
+  put(0);
+  is_final = true;
+  EXPECT_EQ(restore({}, 20), none);
+  EXPECT_EQ(tables.lost_keys(id), 0);
+  lose(id, 0);
+  EXPECT_EQ(restore({}, 21), none);
+  EXPECT_EQ(tables.lost_keys(id), 1);
+}
+
 TEST_F(TableChecksTest, DeletedKeyMustNotReturnBeforeTheHorizon) {
   const RestoredRecord value = put(0);
   const RestoredRecord tombstone = erase(1);
@@ -205,6 +233,14 @@ TEST_F(TableOutsideWaiver, table_write_lost) {
   put(5);
   lose(id, 6);
   EXPECT_EQ(restore({}, 3), only("table_latest_survives"));
+}
+
+TEST_F(TableChecksTest, PermittedGapDoesNotExcuseALaterWriteOfItsKey) {
+  put(5);
+  history.permit_loss(list.waivers(), no_intact_replica_waiver, id, {5, 6}, {now, "bit rot"});
+  EXPECT_EQ(restore({}), none);
+  put(6);
+  EXPECT_EQ(restore({}), only("table_latest_survives"));
 }
 
 TEST_F(TableInsideWaiver, table_marker_lost) {

@@ -215,18 +215,31 @@ bool TableChecks::check_record(const TableRestore& restore, const RestoredRecord
   return true;
 }
 
-// Offsets are reused after a loss, so this compares the writes that were sent last.
 bool TableChecks::is_lost(const TableRestore& restore, const Key& key, const RestoredRecord* found) const {
-  const bool has_retention = partitions_.at(restore.partition).rules.has_retention;
-  for (const WriteId id : std::views::reverse(key.writes)) {
-    const TableWrite& write = writes_[id];
-    if (found != nullptr && found->write == id) return false;
-    if (write.outcome == TableWrite::Outcome::unknown && write.is_delete && found == nullptr) return false;
-    if (write.outcome != TableWrite::Outcome::committed) continue;
-    if (found != nullptr) return found->offset <= write.offset && !(write.is_delete && found->is_tombstone);
-    return !write.is_delete && !(has_retention && write.offset < restore.start);
+  using enum TableWrite::Outcome;
+  // Offsets are reused after a loss, so they order only the writes that were in flight together.
+  const auto overtakes = [this](WriteId later, WriteId earlier) {
+    const TableWrite& write = writes_[later];
+    return write.offset >= 0 && write.offset < writes_[earlier].offset && write.sent <= writes_[earlier].acknowledged;
+  };
+  std::optional<WriteId> last_id;
+  for (const WriteId id : key.writes) {
+    if (writes_[id].outcome == committed && (!last_id || !overtakes(id, *last_id))) last_id = id;
   }
-  return false;
+  if (!last_id) return false;
+  const TableWrite& last = writes_[*last_id];
+  if (found != nullptr) {
+    if (found->write >= *last_id && found->write < writes_.size() && !overtakes(found->write, *last_id)) return false;
+    return found->offset <= last.offset && !(last.is_delete && found->is_tombstone);
+  }
+  if (last.is_delete || (partitions_.at(restore.partition).rules.has_retention && last.offset < restore.start)) return false;
+  return std::ranges::none_of(key.writes, [&](WriteId id) {
+    const TableWrite& write = writes_[id];
+    if (!write.is_delete || write.outcome == aborted || write.outcome == open) return false;
+    if (id > *last_id) return !overtakes(id, *last_id);
+    const bool may_arrive_late = write.offset < 0 && write.outcome == unknown;
+    return overtakes(*last_id, id) || (may_arrive_late && !may_be_lost(last));
+  });
 }
 
 void TableChecks::check_lag(const TableRestore& restore, const TableWrite& write) {
@@ -265,10 +278,13 @@ void TableChecks::check_key(const TableRestore& restore, Key& key, const Restore
     const TableWrite& write = writes_[id];
     const bool is_hidden = write.outcome == aborted || write.outcome == open;
     if (is_hidden && !aborted_.during(write.since()).is_waived("", subject_of(write))) return false;
+    const bool is_earlier = write.offset >= 0 && write.offset <= latest->offset;
+    if (is_earlier && !may_lack_marker(write) && latest->since() >= history_.partition(restore.partition).excused_until())
+      return false;
     if (may_be_lost(write) &&
         latest_.during(latest->transaction_since.value_or(latest->stored_since())).is_waived("", subject_of(write)))
       return true;
-    if (write.offset >= 0 && write.offset <= latest->offset) return false;
+    if (is_earlier) return false;
     const bool may_have_expired = write.is_delete && clocks_->elapsed(write.sent, restore.at) >= rules.delete_retention;
     return may_have_expired || (!reaches_end && (write.offset < 0 || write.offset >= restore.end));
   };
@@ -305,12 +321,12 @@ void TableChecks::restored(const TableRestore& restore) {
   for (const RestoredRecord& record : restore.records) table[record.key] = &record;
   const auto last_record_of = [&](const std::string& key) { return table.contains(key) ? table.at(key) : nullptr; };
   Partition& partition = partitions_.at(restore.partition);
+  find_survivors(restore);
   if (restore.is_final) {
     partition.lost_keys = std::ranges::count_if(
         partition.keys, [&](const auto& key) { return is_lost(restore, key.second, last_record_of(key.first)); });
   }
   clocks_ = &read_clocks_();
-  find_survivors(restore);
   const PartitionHistory& history = history_.partition(restore.partition);
   if (const std::int64_t start = std::max(restore.start, history.highest_log_start());
       start > 0 && partition.rules.has_retention) {

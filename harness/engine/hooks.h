@@ -13,6 +13,7 @@
 #include "base/time.h"
 #include "harness/scenario/language/error.h"
 #include "runtime/events.h"
+#include "runtime/product_event.h"
 #include "runtime/world.h"
 
 namespace squall::scenarios {

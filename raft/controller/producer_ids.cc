@@ -12,7 +12,7 @@ Decision<ProducerIdBlock> decide_producer_id_block(const MetadataImage& image, N
   record.broker_id = broker.value();
   if (const BrokerImage* registration = image.brokers.get(broker)) record.broker_epoch = registration->epoch;
   record.next_producer_id = first + producer_id_block;
-  decision.records.emplace_back(std::move(record));
+  decision.records.emplace_back(record);
   decision.response = {first, producer_id_block};
   return decision;
 }

@@ -172,7 +172,7 @@ Decision<protocol::UnregisterBrokerResponse> decide_unregistration(const Decisio
   protocol::UnregisterBrokerRecord record;
   record.broker_id = request.broker_id;
   record.broker_epoch = known->epoch;
-  decision.records.emplace_back(std::move(record));
+  decision.records.emplace_back(record);
   decision.atomic = false;
   return decision;
 }

@@ -17,7 +17,7 @@ const Endpoints no_endpoints;
 Quorum::Quorum(QuorumConfig config, Random random, Restored restored)
     : config_{std::move(config)},
       random_{random},
-      restored_election_{std::move(restored.election)},
+      restored_election_{restored.election},
       log_{std::move(restored.log)},
       voters_{std::move(restored.voters)},
       committed_before_{restored.committed},

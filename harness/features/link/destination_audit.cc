@@ -184,8 +184,8 @@ void judge_mirrored_offsets(LinkRunState& link, const OffsetsByGroup& mirrored) 
         .expect(offset <= end, "beyond_mirror", partition.subject(),
                 "the destination has offset {} of {} for group \"{}\", but the mirror ends at {}", offset, name.to_string(),
                 group, end);
-    const auto is_its_pipeline = [&key = key](const WorkloadPlan& one) {
-      return one.transactions.is_pipeline() && one.transactions.group.name == key.first;
+    const auto is_its_pipeline = [&group_name = key.first](const WorkloadPlan& one) {
+      return one.transactions.is_pipeline() && one.transactions.group.name == group_name;
     };
     if (std::ranges::any_of(run.plan.workloads, is_its_pipeline)) continue;
     const PartitionId id = link.from.run.model.history.partition_id(name.topic, name.partition.value());

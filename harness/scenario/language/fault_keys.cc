@@ -42,8 +42,9 @@ void parse_where(Section& section, std::string_view owner, std::span<const std::
   const toml::table* where = section.table("where");
   if (where == nullptr) return;
   for (const auto& [key, node] : *where) {
-    const auto report = [&, &key = key, &node = node](std::string message) {
-      section.errors().report(place_of(node), section.path_of("where." + std::string{key.str()}), std::move(message));
+    const auto report = [&, &field_key = key, &field_node = node](std::string message) {
+      section.errors().report(place_of(field_node), section.path_of("where." + std::string{field_key.str()}),
+                              std::move(message));
     };
     if (!owner.empty() && std::ranges::find(fields, key.str()) == fields.end()) {
       report(fmt::format("{} has no such field{}", owner, suggestion(key.str(), fields)));

@@ -62,9 +62,9 @@ ByteBuffer read_log_files(sim::Node& node, const std::string& path, LogCursor& c
   for (auto segment = segments.begin(); segment != segments.end(); ++segment) {
     const auto [file, is_swap] = segment->second;
     if (const auto next = std::next(segment); !is_swap && next != segments.end() && next->first <= cursor.next) continue;
-    const auto has_batch_at = [&, file = file](std::uint64_t at) {
-      file->read(head, at);
-      return header.magic() == protocol::current_magic && at + header.size_bytes() <= file->size();
+    const auto has_batch_at = [&, stored = file](std::uint64_t at) {
+      stored->read(head, at);
+      return header.magic() == protocol::current_magic && at + header.size_bytes() <= stored->size();
     };
     const bool continues =
         segment->first == cursor.segment && has_batch_at(cursor.position) && header.base_offset() == cursor.next;

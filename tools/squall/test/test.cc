@@ -14,6 +14,7 @@
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "harness/features/applications/result/applications_result.h"
 #include "harness/scenario/language/print.h"
 #include "harness/search/shrink/few_runs.h"
 #include "harness/serve/whole_file.h"

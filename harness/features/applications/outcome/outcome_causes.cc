@@ -49,7 +49,7 @@ std::string nearest_fault_clause(std::optional<Instant> time, const ProcessHisto
   if (history.faults.empty()) return "; no fault was injected";
   if (!time) return {};
   const auto& [at, text] =
-      *std::ranges::min_element(history.faults, {}, [at = *time](const auto& one) { return abs(one.first - at); });
+      *std::ranges::min_element(history.faults, {}, [target = *time](const auto& one) { return abs(one.first - target); });
   return fmt::format("; the nearest fault, at {}, is {}", show_time(at), text);
 }
 

@@ -62,9 +62,9 @@ void open_stream_waivers(WaiverLedger& ledger, std::string_view outcome, std::sp
       std::min(stream.late_from, open_record == stream.records.end() ? INT64_MAX : open_record->content.offset);
   open(outcome_late_input_waiver, {late, INT64_MAX}, history.draining_at, "the run began to wait for the last results");
   for (const auto& [application, last] : ended_applications(history)) {
-    const bool consumes = std::ranges::any_of(history.offsets, [&, last = last](const OffsetEvent& event) {
+    const bool consumes = std::ranges::any_of(history.offsets, [&, ended = last](const OffsetEvent& event) {
       const ObservedProcess* const process = history.process_at(event.replica, event.at);
-      return process != nullptr && process->application == last->application;
+      return process != nullptr && process->application == ended->application;
     });
     if (!consumes) continue;
     open(outcome_program_ended_waiver, {highest_commit(stream, history, application).value_or(after_results), INT64_MAX},

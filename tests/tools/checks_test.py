@@ -220,13 +220,14 @@ class Format(CheckTest):
 
 
 class Tidy(CheckTest):
-    def lint(self, source, *options):
+    def lint(self, source, *options, target="log/log.cc"):
         self.write("log/log.cc", source)
         path = self.root / "log" / "log.cc"
         self.write("compile_commands.json", json.dumps([{"directory": str(self.root), "file": str(path),
                                                          "command": f"c++ -std=c++20 -c {path}"}]))
         self.write(".clang-tidy", (CHECKS.parents[1] / ".clang-tidy").read_text())
-        return subprocess.run([sys.executable, str(CHECKS / "tidy.py"), str(self.root), *options, str(path)], capture_output=True, text=True)
+        return subprocess.run([sys.executable, str(CHECKS / "tidy.py"), str(self.root), *options, str(self.root / target)],
+                              capture_output=True, text=True)
 
     def test_accept_plain_code(self):
         run = self.lint("int twice(int x) { return 2 * x; }\n")
@@ -236,6 +237,13 @@ class Tidy(CheckTest):
         run = self.lint("int x;\n", "--seconds", "0")
         self.assertEqual(run.returncode, 1)
         self.assertIn("1 not checked", run.stdout)
+
+    def test_check_every_file_of_a_directory(self):
+        self.assertEqual(self.lint("int x;\n", target="log").returncode, 0)
+        self.write("log/segment/half.cc", "double half(int n) { return 1.0 * (n / 2); }\n")
+        run = self.lint("int x;\n", target="log")
+        self.assertEqual(run.returncode, 1)
+        self.assertRegex(run.stdout, "half.cc.*bugprone-integer-division")
 
     def test_find_a_use_after_a_move(self):
         run = self.lint("#include <string>\n#include <utility>\n"

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs clang-tidy on sources one by one, including those that tools/lint exempts."""
+"""Runs clang-tidy on sources, including those that tools/lint exempts. Each directory is checked as one translation unit."""
 
 import argparse
 import concurrent.futures
@@ -11,6 +11,8 @@ import shutil
 import subprocess
 import sys
 import time
+
+from lint_cpp import clang_tidy
 
 PRODUCT = ("base", "raft", "log", "runtime", "protocol", "client", "sim", "broker", "harness", "tools")
 
@@ -29,6 +31,10 @@ def sources(build):
 
 
 def lint(build, path):
+    if path.is_dir():
+        root = next((folder for folder in path.parents if (folder / ".clang-tidy").exists()), path)
+        files = sorted(one.relative_to(root) for one in path.rglob("*.cc"))
+        return clang_tidy(root, build.resolve(), files) if files else f"{path}: no .cc file"
     run = subprocess.run(["clang-tidy-19", "--quiet", "-p", str(build), str(path)], capture_output=True, text=True)
     return f"{run.stdout}{path}: clang-tidy exited with {run.returncode}" if run.returncode else ""
 
@@ -42,8 +48,7 @@ def main():
     if not shutil.which("clang-tidy-19"):
         print("clang-tidy-19 is not installed")
         return 1
-    given = [path.resolve() for path in options.file] or sources(options.build)
-    paths = [path for one in given for path in (sorted(one.rglob("*.cc")) if one.is_dir() else [one])]
+    paths = [path.resolve() for path in options.file] or sources(options.build)
     begun = time.monotonic()
 
     def one(path):
@@ -54,7 +59,7 @@ def main():
     for text in filter(None, said):
         print(text)
     bad, left_out = sum(1 for text in said if text), sum(1 for text in said if text is None)
-    print(f"clang-tidy: {len(paths)} files, {bad} failed{f', {left_out} not checked within --seconds' if left_out else ''}")
+    print(f"clang-tidy: {len(paths)} files or directories, {bad} failed{f', {left_out} not checked within --seconds' if left_out else ''}")
     return 1 if bad or left_out or not paths else 0
 
 

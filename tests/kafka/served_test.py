@@ -49,7 +49,7 @@ class Served(ServeCase):
         self.reader.assign([confluent_kafka.TopicPartition("output", partition, 0) for partition in range(2)])
         self.written, self.seen, self.running = [], [], []
 
-    def write(self):
+    def produce(self):
         for partition in range(2):
             key, value = b"%d" % len(self.written), b"word-%d" % (len(self.written) % 7)
             self.written.append((key, value))
@@ -61,7 +61,7 @@ class Served(ServeCase):
             for application in self.running:
                 application.keep_running()
             if writing:
-                self.write()
+                self.produce()
             self.seen += [(one.key(), one.value()) for one in self.reader.consume(1000, 0.2) if not one.error()]
             if time.monotonic() > deadline:
                 self.fail(f"{len(self.seen)} of {len(self.written)} records\n{self.running[0].output()[-4000:]}")
@@ -73,7 +73,7 @@ class Served(ServeCase):
     def launch(self, application):
         self.running.append(self.enterContext(application))
         for _ in range(7):
-            self.write()
+            self.produce()
         self.follow(lambda: self.seen)
 
     def end(self, code):
@@ -167,7 +167,7 @@ class Served(ServeCase):
         # With one record per fetch, the next fetch starts at the committed offset, as it would after a seek.
         for _ in range(10):
             for _ in range(3):
-                self.write()
+                self.produce()
             self.follow(lambda: set(self.seen) == set(self.written))
         self.assertEqual(set(self.end(1)[1]) - REDELIVERY, {"commit_past_fetched"})
 

@@ -42,12 +42,8 @@ def timed_start(broker, program):
 
 @contextlib.contextmanager
 def new_broker(program):
-    with tempfile.TemporaryDirectory(prefix="squall-release-") as directory:
-        broker = Broker(pathlib.Path(directory))
-        try:
-            yield broker.start(program=program)
-        finally:
-            broker.kill()
+    with tempfile.TemporaryDirectory(prefix="squall-release-") as directory, Broker(directory) as broker:
+        yield broker.start(program=program)
 
 
 def throughput(program):

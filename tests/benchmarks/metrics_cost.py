@@ -45,8 +45,7 @@ def create_topic(client, name, partitions):
 def measure_scrape(directory, program, partitions):
     """One broker leads all partitions, in topics of 100, and coordinates a group with an offset in each."""
     port = free_port()
-    broker = Broker(directory, squall_metrics_port=port, offsets_topic_num_partitions=1)
-    try:
+    with Broker(directory, squall_metrics_port=port, offsets_topic_num_partitions=1) as broker:
         broker.start(program=program)
         names = [f"application.events.{index}" for index in range(partitions // 100)]
         with contextlib.closing(Client(broker.port, MESSAGES)) as client:
@@ -64,8 +63,6 @@ def measure_scrape(directory, program, partitions):
             began = time.perf_counter()
             page = scrape(port)
             times.append(time.perf_counter() - began)
-    finally:
-        broker.kill()
     if page.count(b"\nsquall_group_lag_seconds{") != len(names) * 100:
         sys.exit("the page lacks partitions, so its time proves nothing")
     median = statistics.median(times)
@@ -74,10 +71,10 @@ def measure_scrape(directory, program, partitions):
     return median < SCRAPE_GOAL_S
 
 
-class Node:
-    def __init__(self, directory, program, metrics_port):
-        self.program, self.metrics_port = program, metrics_port
-        self.broker = Broker(tempfile.mkdtemp(dir=directory), squall_metrics_port=metrics_port, log_segment_delete_delay_ms=0)
+class Node(Broker):
+    def __init__(self, directory, metrics_port):
+        super().__init__(tempfile.mkdtemp(dir=directory), squall_metrics_port=metrics_port, log_segment_delete_delay_ms=0)
+        self.metrics_port = metrics_port
 
     def keep_scraping(self, done):
         while self.metrics_port:
@@ -88,21 +85,21 @@ class Node:
     def measure(self, generator, load):
         """Records per second. The broker is frozen afterwards."""
         records, size, settings = load
-        self.broker.resume()
-        with contextlib.closing(Client(self.broker.port, MESSAGES)) as client:
+        self.resume()
+        with contextlib.closing(Client(self.port, MESSAGES)) as client:
             create_topic(client, "measured", 1)
             done = threading.Event()
             scraper = threading.Thread(target=self.keep_scraping, args=(done,), daemon=True)
             scraper.start()
-            rate = generator.run(rf" {records} delivered \(offset \d+, 0 failed\) in \d+ms: (\d+) msgs/s", "-P", "-b", self.broker.address,
+            rate = generator.run(rf" {records} delivered \(offset \d+, 0 failed\) in \d+ms: (\d+) msgs/s", "-P", "-b", self.address,
                                  "-t", "measured", "-p", 0, "-c", records, "-s", size, "-a", 1,
                                  *(word for setting in settings for word in ("-X", setting)))
             done.set()
             scraper.join()
             client.call("DeleteTopics", 5, topic_names=["measured"], timeout_ms=30_000)
-        while any(self.broker.log_dir.glob("measured-*")):
+        while any(self.log_dir.glob("measured-*")):
             time.sleep(0.01)
-        self.broker.pause()
+        self.pause()
         return rate
 
 
@@ -132,14 +129,9 @@ def main():
         met = [measure_scrape(directory, options.program.resolve(), options.partitions)]
         if options.seconds > 0:
             generator = Generator(pathlib.Path(directory))
-            nodes = [Node(directory, options.program, free_port()), Node(directory, options.baseline or options.program, 0)]
-            try:
-                for node in nodes:
-                    node.broker.start(program=node.program.resolve())
+            with Node(directory, free_port()) as scraped, Node(directory, 0) as plain:
+                nodes = [scraped.start(program=options.program.resolve()), plain.start(program=(options.baseline or options.program).resolve())]
                 met += [measure_ratio(generator, nodes, name, options.seconds) for name in LOADS]
-            finally:
-                for node in nodes:
-                    node.broker.kill()
     return int(not all(met))
 
 

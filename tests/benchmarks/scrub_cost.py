@@ -29,19 +29,16 @@ RECORDS = 100_000  # in each measurement
 STORED_RECORDS = 150_000
 
 
-class Node:
+class Node(Broker):
     def __init__(self, directory, program):
-        directory.mkdir()
         self.program = program
         self.metrics_port = free_port()
-        self.broker = Broker(directory, squall_metrics_port=self.metrics_port, log_segment_bytes=32 << 20, log_segment_delete_delay_ms=0,
-                             squall_log_scrub_interval_ms=1, replica_high_watermark_checkpoint_interval_ms=200)
+        super().__init__(directory, squall_metrics_port=self.metrics_port, log_segment_bytes=32 << 20, log_segment_delete_delay_ms=0,
+                         squall_log_scrub_interval_ms=1, replica_high_watermark_checkpoint_interval_ms=200)
 
-    def start(self, scrubs):
-        self.broker.properties.pop("squall.log.scrub.bytes.per.second", None)
-        if not scrubs:
-            self.broker.properties["squall.log.scrub.bytes.per.second"] = "0"
-        self.broker.start(program=self.program)
+    def start_with(self, scrubs):
+        self.properties["squall.log.scrub.bytes.per.second"] = None if scrubs else 0
+        self.start(program=self.program)
 
     def scrubbed_bytes(self):
         with urllib.request.urlopen(f"http://127.0.0.1:{self.metrics_port}/metrics", timeout=10) as response:
@@ -50,24 +47,24 @@ class Node:
 
     def measure(self, generator):
         """Records per second, and bytes per second that the scrubber read meanwhile."""
-        self.broker.resume()
-        with contextlib.closing(Client(self.broker.port, MESSAGES)) as client:
+        self.resume()
+        with contextlib.closing(Client(self.port, MESSAGES)) as client:
             client.call("CreateTopics", 7, topics=[{"name": "measured", "num_partitions": 1, "replication_factor": 1,
                                                     "configs": [{"name": "segment.bytes", "value": str(1 << 30)}]}])
             before, begun = self.scrubbed_bytes(), time.monotonic()
-            rate = generator.produce(self.broker.address, "measured", RECORDS, RECORD_BYTES, partition=0)
+            rate = generator.produce(self.address, "measured", RECORDS, RECORD_BYTES, partition=0)
             scrub_rate = (self.scrubbed_bytes() - before) / (time.monotonic() - begun)
             client.call("DeleteTopics", 5, topic_names=["measured"], timeout_ms=30_000)
-        while any(self.broker.log_dir.glob("measured-*")):
+        while any(self.log_dir.glob("measured-*")):
             time.sleep(0.01)
-        self.broker.pause()
+        self.pause()
         return rate, scrub_rate
 
 
 def measure_pairs(generator, scrubbing, idle, seconds):
     """(rate with the scrubber, rate without it, bytes scrubbed per second) of each pair."""
     for node in (scrubbing, idle):
-        node.start(scrubs=node is scrubbing)
+        node.start_with(scrubs=node is scrubbing)
     while scrubbing.scrubbed_bytes() == 0:
         time.sleep(0.05)
     for node in (scrubbing, idle):
@@ -79,8 +76,8 @@ def measure_pairs(generator, scrubbing, idle, seconds):
         rates = {node: node.measure(generator) for node in order}
         pairs.append((rates[scrubbing][0], rates[idle][0], rates[scrubbing][1]))
     for node in (scrubbing, idle):
-        node.broker.resume()
-        node.broker.stop()
+        node.resume()
+        node.stop()
     return pairs
 
 
@@ -92,15 +89,12 @@ def main():
     with tempfile.TemporaryDirectory(prefix="squall-scrub-") as directory:
         generator = Generator(pathlib.Path(directory))
         nodes = [Node(pathlib.Path(directory, name), options.program.resolve()) for name in ("one", "two")]
-        try:
+        with nodes[0], nodes[1]:
             for node in nodes:
-                node.start(scrubs=False)
-                generator.produce(node.broker.address, "stored", STORED_RECORDS, RECORD_BYTES, partition=0)
-                node.broker.stop()
+                node.start_with(scrubs=False)
+                generator.produce(node.address, "stored", STORED_RECORDS, RECORD_BYTES, partition=0)
+                node.stop()
             pairs = [pair for roles in (nodes, nodes[::-1]) for pair in measure_pairs(generator, *roles, options.seconds / 2)]
-        finally:
-            for node in nodes:
-                node.broker.kill()
     scrubbing, idle, scrub_rate = (statistics.median(values) for values in zip(*pairs, strict=True))
     ratios = sorted(one / other for one, other, _ in pairs)
     ratio = statistics.median(ratios)

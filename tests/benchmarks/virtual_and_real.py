@@ -48,18 +48,6 @@ class DefaultCluster(Cluster):
         for node in self.controllers:
             node.options = ["--events", "debug"]
 
-    def properties_of(self, node):
-        if self.connect is None:
-            return super().properties_of(node)
-        return {"broker.id": node.id, "zookeeper.connect": self.connect, "listeners": f"PLAINTEXT://{HOST}:{node.broker_port}",
-                "log.dirs": node.data, **self.config}
-
-    def launch(self):
-        for node in self.nodes:
-            if self.connect is None and node.format().returncode:
-                raise SystemExit(f"node {node.id} cannot be formatted")
-            node.start()
-
     def leaders(self):
         """By partition, if all are led by their first replica, and all replicas are in sync; else None."""
         first = self.brokers[0]
@@ -212,6 +200,7 @@ def real(plane, partitions, options):
             servers = ensemble_in(directory, RealServer if options.ensemble == "debian" else OurServer)
             start(servers)
         cluster = DefaultCluster(directory, options.brokers, ",".join(server.address for server in servers) or None)
+        cluster.format()
         cluster.launch()
         if not until(lambda: cluster.leaders() is not None, 60):
             raise SystemExit(f"the cluster does not start\n{cluster.last_words()}")

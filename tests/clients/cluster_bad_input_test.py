@@ -10,8 +10,8 @@ import tempfile
 import time
 import unittest
 
-from cluster_harness import HOST, Cluster, Node, free_ports, kafka_frames, random_id, until
-from harness import copy_while_frozen
+from cluster_harness import HOST, Cluster, Node, kafka_frames, random_id, until
+from harness import copy_while_frozen, free_port
 
 BAD_USAGE, STORAGE_FAILED, CORRUPT_METADATA, NOT_ADMITTED = 2, 4, 5, 6
 BROKER, CONTROLLER = 3, 103
@@ -141,12 +141,10 @@ class BadNodes(unittest.TestCase):
 
     def stranger(self, node_id, cluster_id=None, voters=None):
         """A broker that the cluster does not have, formatted, in a directory of its own."""
-        node = Node(self.cluster, node_id, ["broker"], free_ports(1)[0], None)
-        node.directory = pathlib.Path(tempfile.mkdtemp(dir=self.directory))
-        node.data, node.log = node.directory / "data", node.directory / "log"
+        node = Node(tempfile.mkdtemp(dir=self.directory), node_id, ["broker"], self.cluster)
         if voters:
             node.properties["controller.quorum.voters"] = voters
-        self.assertEqual(node.format(cluster_id).returncode, 0)
+        self.assertEqual(node.format(cluster_id=cluster_id).returncode, 0)
         self.addCleanup(node.kill)
         return node
 
@@ -180,9 +178,8 @@ class BadNodes(unittest.TestCase):
 
     def test_a_second_process_on_one_directory_is_refused(self):
         node = self.cluster.node(BROKER)
-        second = Node(self.cluster, BROKER, ["broker"], free_ports(1)[0], None)
-        second.directory = pathlib.Path(tempfile.mkdtemp(dir=self.directory))
-        second.data, second.log = node.data, second.directory / "log"
+        second = Node(tempfile.mkdtemp(dir=self.directory), BROKER, ["broker"], self.cluster)
+        second.data = node.data
         self.addCleanup(second.kill)
         second.start()
         self.assertEqual(second.wait(), STORAGE_FAILED, second.output())
@@ -220,8 +217,7 @@ class BadNodes(unittest.TestCase):
         self.addCleanup(cluster.kill)
         alone, *others = cluster.nodes
         alone.properties["controller.quorum.voters"] = next(one for one in cluster.voters.split(",") if one.startswith(f"{alone.id}@"))
-        for node in cluster.nodes:
-            self.assertEqual(node.format().returncode, 0)
+        cluster.format()
         alone.start()
         self.assertTrue(until(lambda: "event=controller-elected" in alone.output(), 20), alone.output())
         for node in others:
@@ -231,7 +227,7 @@ class BadNodes(unittest.TestCase):
             self.assertRegex(node.output(), rf"squall-broker: the leader of epoch \d+ was elected by the voters {alone.id}, but")
 
     def test_a_broker_without_a_quorum_says_so_and_stops_when_it_is_told_to(self):
-        port = free_ports(1)[0]
+        port = free_port()
         lonely = self.stranger(9, voters=f"101@{HOST}:{port}")
         lonely.properties["initial.broker.registration.timeout.ms"] = 60_000
         lonely.start()
@@ -242,7 +238,7 @@ class BadNodes(unittest.TestCase):
         self.assertLess(time.monotonic() - begun, 2)
 
     def test_a_broker_that_never_finds_its_quorum_ends(self):
-        lonely = self.stranger(9, voters=f"101@{HOST}:{free_ports(1)[0]}")
+        lonely = self.stranger(9, voters=f"101@{HOST}:{free_port()}")
         lonely.start()
         self.assertEqual(lonely.wait(20), NOT_ADMITTED, lonely.output())
         self.assertRegex(lonely.output(), r"squall-broker: node 9 could not register .*no active controller was found")
@@ -287,13 +283,13 @@ class Format(unittest.TestCase):
         again = self.node.format()
         self.assertEqual(again.returncode, BAD_USAGE)
         self.assertIn("--ignore-formatted", again.stderr)
-        self.assertEqual(self.node.format(None, "--ignore-formatted").returncode, 0)
-        other = self.node.format(random_id(), "--ignore-formatted")
+        self.assertEqual(self.node.format("--ignore-formatted").returncode, 0)
+        other = self.node.format("--ignore-formatted", cluster_id=random_id())
         self.assertEqual(other.returncode, BAD_USAGE)
         self.assertIn(f"belongs to node 1 of cluster {self.cluster.cluster_id}", other.stderr)
 
     def test_a_bad_cluster_id_is_refused(self):
-        bad = self.node.format("not an id")
+        bad = self.node.format(cluster_id="not an id")
         self.assertEqual(bad.returncode, BAD_USAGE)
         self.assertIn("squall-broker random-uuid", bad.stderr)
         self.assertFalse((self.node.data / "meta.properties").exists())

@@ -1,15 +1,17 @@
-"""A cluster of squall-broker processes for the tests, each a child of the test with a directory and ports of its own.
+"""The cluster fixture for tests and benchmarks. Each node is a child of the test with a directory and ports of its own.
 
 Nothing is waited for by a fixed time: there is a condition and a deadline. Only processes started here are ended, by their own handles.
 """
 
+import concurrent.futures
+import contextlib
 import pathlib
 import subprocess
 import sys
 import time
 
 from harness import PROGRAM, free_port
-from server_process import ServerProcess
+from server_process import CLUSTER_ID, ServerProcess
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP / "tools" / "lib"))
@@ -27,73 +29,103 @@ FAST = {
     "log.segment.bytes": 1 << 20,
 }
 PAUSE_S = 2.6
-
-
-def free_ports(count):
-    return [free_port() for _ in range(count)]
+COMBINED = ("broker", "controller")
 
 
 def random_id():
     return subprocess.run([str(PROGRAM), "random-uuid"], capture_output=True, text=True, check=True, timeout=10).stdout.strip()
 
 
+def quorum_voters(nodes):
+    return ",".join(f"{node.id}@{node.controller_address}" for node in nodes)
+
+
 class Node(ServerProcess):
-    """Its `properties` override those of its cluster."""
+    """Its `properties` override those of its cluster, if it has one."""
 
     keeps_earlier_output = True
 
-    def __init__(self, cluster, node_id, roles, broker_port, controller_port):
-        super().__init__(cluster.directory / f"node-{node_id}")
-        self.cluster, self.id, self.roles = cluster, node_id, roles
-        self.host, self.broker_port, self.controller_port = HOST, broker_port, controller_port
+    def __init__(self, directory, node_id, roles, cluster=None):
+        super().__init__(directory)
+        self.cluster, self.id, self.roles, self.host = cluster, node_id, roles, HOST
+        self.broker_port = free_port() if self.is_broker else None
+        self.controller_port = free_port() if self.is_controller else None
 
+    port = property(lambda self: self.broker_port)
+    address = property(lambda self: f"{self.host}:{self.broker_port}")
+    controller_address = property(lambda self: f"{self.host}:{self.controller_port}")
+    cluster_id = property(lambda self: self.cluster.cluster_id if self.cluster else CLUSTER_ID)
     is_broker = property(lambda self: "broker" in self.roles)
     is_controller = property(lambda self: "controller" in self.roles)
     start = ServerProcess.launch
 
+    def kraft_properties(self, voters):
+        listeners = {"broker": f"PLAINTEXT://{self.address}", "controller": f"CONTROLLER://{self.controller_address}"}
+        return {"process.roles": ",".join(self.roles), "node.id": self.id, "listeners": ",".join(listeners[role] for role in self.roles),
+                "controller.listener.names": "CONTROLLER", "controller.quorum.voters": quorum_voters(voters), "log.dirs": self.data}
+
+    def zookeeper_properties(self, connect):
+        return {"broker.id": self.id, "zookeeper.connect": connect, "listeners": f"PLAINTEXT://{self.address}", "log.dirs": self.data}
+
     def all_properties(self):
-        return {**self.cluster.properties_of(self), **self.properties}
+        return {**(self.cluster.properties_of(self) if self.cluster else {}), **self.properties}
 
-    def format(self, cluster_id=None, *more):
-        return self.format_squall(*more, cluster_id=cluster_id or self.cluster.cluster_id, check=False)
+    def format(self, *options, cluster_id=None):
+        return self.format_squall(*options, cluster_id=cluster_id or self.cluster_id, check=False)
 
 
-class Cluster:
+class Cluster(contextlib.ExitStack):
+    """As a context manager, it kills its nodes on exit, after it has closed the contexts that were added to it."""
+
+    node_class = Node
+    cluster_id = None  # random
+    connect = None  # zookeeper.connect, for ZooKeeper mode
     format_options = ()
     start_seconds = 30
 
     def __init__(self, directory, controllers=3, brokers=3, combined=0, **config):
+        super().__init__()
         self.directory = pathlib.Path(directory)
-        self.cluster_id = random_id()
+        self.cluster_id = self.cluster_id or random_id()
         self.config = {**FAST, "default.replication.factor": 3, "min.insync.replicas": 2,
                        **{key.replace("_", "."): value for key, value in config.items()}}
-        ports = free_ports(2 * max(combined, brokers) + controllers)
-        take = iter(ports)
         if combined:
-            self.nodes = [Node(self, n + 1, ["broker", "controller"], next(take), next(take)) for n in range(combined)]
+            roles = {1 + n: COMBINED for n in range(combined)}
         else:
-            self.nodes = [Node(self, 101 + n, ["controller"], None, next(take)) for n in range(controllers)]
-            self.nodes += [Node(self, 1 + n, ["broker"], next(take), None) for n in range(brokers)]
+            roles = {101 + n: ["controller"] for n in range(controllers)} | {1 + n: ["broker"] for n in range(brokers)}
+        self.nodes = [self.node_class(self.directory / f"node-{n}", node_id=n, roles=roles[n], cluster=self) for n in roles]
+        self.callback(self.kill)
 
     controllers = property(lambda self: [node for node in self.nodes if node.is_controller])
     brokers = property(lambda self: [node for node in self.nodes if node.is_broker])
-    voters = property(lambda self: ",".join(f"{node.id}@{node.host}:{node.controller_port}" for node in self.controllers))
-    bootstrap = property(lambda self: ",".join(f"{node.host}:{node.broker_port}" for node in self.brokers))
+    voters = property(lambda self: quorum_voters(self.controllers))
+    bootstrap = property(lambda self: ",".join(node.address for node in self.brokers))
 
     def node(self, node_id):
         return next(node for node in self.nodes if node.id == node_id)
 
     def properties_of(self, node):
-        listeners = ([f"PLAINTEXT://{node.host}:{node.broker_port}"] if node.is_broker else []) + \
-                    ([f"CONTROLLER://{node.host}:{node.controller_port}"] if node.is_controller else [])
-        return {"process.roles": ",".join(node.roles), "node.id": node.id, "listeners": ",".join(listeners),
-                "controller.listener.names": "CONTROLLER", "controller.quorum.voters": self.voters, "log.dirs": node.data, **self.config}
+        return (node.zookeeper_properties(self.connect) if self.connect else node.kraft_properties(self.controllers)) | self.config
+
+    def format_node(self, node):
+        node.format_squall(*self.format_options, cluster_id=self.cluster_id)
+
+    def start_node(self, node):
+        node.start()
+
+    def format(self):
+        if self.controllers:
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                list(pool.map(self.format_node, self.nodes))
+
+    def launch(self):
+        """Starts the nodes, without waiting for them to form a cluster."""
+        for node in self.nodes:
+            self.start_node(node)
 
     def start(self, seconds=None):
-        for node in self.nodes:
-            if self.controllers:
-                node.format_squall(*self.format_options, cluster_id=self.cluster_id)
-            node.start()
+        self.format()
+        self.launch()
         self.wait_whole(seconds or self.start_seconds)
         return self
 
@@ -121,6 +153,9 @@ class Cluster:
                     pass
         return None
 
+    def has_all_brokers(self, metadata):
+        return all(node.id in metadata.brokers for node in self.brokers)
+
     def is_whole(self, topic=None, partitions=0):
         """All brokers say: every broker is there, every partition is led, every replica in sync; and there is an active controller.
         With a topic: it has so many partitions."""
@@ -129,7 +164,7 @@ class Cluster:
                 known = kafka_frames.metadata((node.host, node.broker_port))
             except kafka_frames.NoAnswer:
                 return False
-            if not all(other.id in known.brokers for other in self.brokers):
+            if not self.has_all_brokers(known):
                 return False
             if topic is not None and sum(one.topic == topic for one in known.partitions) != partitions:
                 return False
@@ -144,7 +179,7 @@ class Cluster:
                 pass
             except kafka_frames.NoAnswer:
                 return False
-        return leads > 0
+        return leads > 0 or not self.controllers
 
     def wait_whole(self, seconds=30, topic=None, partitions=0):
         """A topic that is told to be created is known to the controller first, and to the brokers a moment later."""

@@ -105,7 +105,7 @@ class ControlRequests(BrokerTest):
         self.addCleanup(cluster.kill)
         (node,) = cluster.nodes
         node.properties = {"controller.quorum.voters": "", "controller.quorum.bootstrap.servers": f"{HOST}:{node.controller_port}"}
-        self.assertEqual(node.format(None, "--standalone").returncode, 0)
+        self.assertEqual(node.format("--standalone").returncode, 0)
         node.start()
         cluster.wait_whole()
         return cluster, node, self.client(node.controller_port)

@@ -319,7 +319,6 @@ class CoordinatorTest(TwoClusters):
         self.assertEqual([(one["topic"], one["state"], one["partitions"]) for one in promoted["mirrors"]],
                          [("orders", "promoted", 1), ("payments", "promoted", 3)])
         survivor = west.node(promoted["coordinator"])
-        survivor.address = f"{survivor.host}:{survivor.broker_port}"
         self.assertEqual((len(consume(survivor, "orders")), len(consume(survivor, "payments"))), (4, 2))
 
 

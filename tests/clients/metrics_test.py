@@ -14,11 +14,13 @@ import threading
 import time
 import unittest
 
-from harness import PROGRAM, Broker, BrokerTest, connect, frame, read_frame, request
+from cluster_harness import Cluster
+from harness import PROGRAM, BrokerTest, connect, frame, read_frame, request
 from ports import free_port
 from prometheus_client.parser import text_string_to_metric_families
 from wire_batches import batch, record
 from wire_codec import Client, squall_messages
+from zookeeper_servers import OurServer
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 MESSAGES = squall_messages()
@@ -215,14 +217,13 @@ class MetricsTest(BrokerTest):
         self.assertEqual(values("client_cold_read_bytes_total", client="test")[0] > 0, is_evicted)
 
     def test_readiness_and_the_lag_of_a_partition_on_another_broker(self):
-        controller, endpoints, nodes = f"127.0.0.1:{free_port()}", [Endpoint(), Endpoint()], []
-        for node_id, roles in ((1, "broker,controller"), (2, "broker")):
-            (self.directory / str(node_id)).mkdir()
-            node = Broker(self.directory / str(node_id), node_id=node_id, process_roles=roles, controller_listener_names="CONTROLLER",
-                          controller_quorum_voters=f"1@{controller}", squall_metrics_port=endpoints[node_id - 1].port)
-            node.properties["listeners"] += f",CONTROLLER://{controller}" if node_id == 1 else ""
-            node.format_squall(cluster_id="c3F1YWxsLXdpcmUtdGVzdA")
-            nodes.append(node)
+        cluster = Cluster(self.directory, combined=2)
+        cluster.config = {"num.partitions": 1}
+        cluster.node(2).roles = ["broker"]
+        nodes, endpoints = cluster.nodes, [Endpoint(), Endpoint()]
+        for node, endpoint in zip(nodes, endpoints, strict=True):
+            node.properties["squall.metrics.port"] = endpoint.port
+        cluster.format()
         self.brokers += nodes
         nodes[1].launch()
         self.wait_for(lambda: endpoints[1].get("/readyz"), (503, "starting\n"))
@@ -244,14 +245,13 @@ class MetricsTest(BrokerTest):
             self.assertEqual(node.stop(), 0)
 
     def test_a_zookeeper_server_and_its_broker(self):
-        ensemble, endpoint, port = Endpoint(), Endpoint(), free_port()
-        config = self.directory / "zoo.cfg"
-        config.write_text(f"dataDir={self.directory}/zk\nclientPort={port}\nclientPortAddress=127.0.0.1\nsquall.metrics.port={ensemble.port}\n")
-        server = self.enterContext(subprocess.Popen([PROGRAM, "zookeeper", "--config", config], stderr=subprocess.DEVNULL))
-        self.addCleanup(server.kill)
+        ensemble, endpoint = Endpoint(), Endpoint()
+        server = self.enterContext(OurServer(self.directory / "zookeeper"))
+        server.config.write_text(f"dataDir={server.data}\nclientPort={server.port}\nclientPortAddress=127.0.0.1\nsquall.metrics.port={ensemble.port}\n")
+        server.launch()
         self.wait_for(lambda: ensemble.get("/readyz")[0], 200)
         self.assertEqual(ensemble.values("zookeeper_is_leader") + ensemble.values("zookeeper_sessions"), [1, 0])
-        node = self.make(zookeeper_connect=f"127.0.0.1:{port}", squall_metrics_port=endpoint.port)
+        node = self.make(zookeeper_connect=server.address, squall_metrics_port=endpoint.port)
         del node.properties["process.roles"]
         node.start()
         self.wait_for(lambda: endpoint.get("/readyz")[0], 200)

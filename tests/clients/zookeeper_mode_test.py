@@ -64,23 +64,11 @@ class ZnodeCluster(Cluster):
     def __init__(self, directory, servers, chroot="", brokers=3):
         super().__init__(directory, controllers=0, brokers=brokers)
         self.connect = ",".join(server.address for server in servers) + chroot
+        self.config = {key: value for key, value in self.config.items() if not key.startswith("controller.")}
+        self.config["zookeeper.session.timeout.ms"] = SESSION_MS
 
-    def properties_of(self, node):
-        config = {key: value for key, value in self.config.items() if not key.startswith("controller.")}
-        return {"broker.id": node.id, "zookeeper.connect": self.connect, "zookeeper.session.timeout.ms": SESSION_MS,
-                "listeners": f"PLAINTEXT://{HOST}:{node.broker_port}", "log.dirs": node.data, **config}
-
-    def is_whole(self, topic=None, partitions=0):
-        for node in self.nodes:
-            try:
-                known = kafka_frames.metadata((node.host, node.broker_port))
-            except kafka_frames.NoAnswer:
-                return False
-            if len(known.brokers) != len(self.nodes) or any(len(one.in_sync) != len(one.replicas) or one.leader < 0 for one in known.partitions):
-                return False
-            if topic is not None and sum(one.topic == topic for one in known.partitions) != partitions:
-                return False
-        return True
+    def has_all_brokers(self, metadata):
+        return set(metadata.brokers) == {node.id for node in self.nodes}
 
 
 class ZooKeeperMode(unittest.TestCase):

@@ -7,7 +7,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "clients"))
 
-from cluster_harness import HOST, Cluster, kafka_frames, until  # noqa: E402
+from cluster_harness import HOST, Cluster, until  # noqa: E402
 from zookeeper_servers import OurServer  # noqa: E402
 
 # Broker addresses are part of the stored metadata, so the ports are fixed. They are below the ephemeral range.
@@ -33,25 +33,20 @@ class Deployment(Cluster):
         if kind == "zookeeper":
             self.zookeeper = OurServer(directory / "zookeeper")
             self.zookeeper.config.write_text(self.zookeeper.config.read_text() + "snapCount=30\n")
+            self.connect = self.zookeeper.address
 
     def properties_of(self, node):
-        if self.kind == "kraft":
+        if self.controllers or self.zookeeper:
             return super().properties_of(node)
-        common = {**SETTINGS, "listeners": f"PLAINTEXT://{HOST}:{node.broker_port}", "log.dirs": node.data}
-        if self.zookeeper:
-            return {**common, "broker.id": node.id, "zookeeper.connect": self.zookeeper.address}
-        return {**common, "node.id": node.id, "process.roles": "broker,controller"}
+        return {**super().properties_of(node), "process.roles": "broker,controller", "controller.listener.names": None,
+                "controller.quorum.voters": None}
+
+    def has_all_brokers(self, metadata):
+        return len(metadata.brokers) == (3 if self.kind == "kraft" else 1)
 
     def is_whole(self, topic=None, partitions=0):
         assert all(node.alive for node in self.nodes), self.last_words()
-        try:
-            views = [kafka_frames.metadata((HOST, node.broker_port)) for node in self.brokers]
-        except kafka_frames.NoAnswer:
-            return False
-        return all(len(view.brokers) == (3 if self.kind == "kraft" else 1)
-                   and sum(partition.topic == topic for partition in view.partitions) == partitions
-                   and all(partition.leader >= 0 and len(partition.in_sync) == len(partition.replicas) for partition in view.partitions)
-                   for view in views)
+        return super().is_whole(topic, partitions)
 
     def shut_down(self):
         if self.kind == "single-killed":
@@ -76,7 +71,6 @@ class Deployment(Cluster):
                 stack.callback(self.zookeeper.kill)
                 self.zookeeper.start()
             stack.callback(self.kill)
-            for node in self.nodes:
-                node.start()
+            self.launch()
             self.wait_whole(60)
             yield self

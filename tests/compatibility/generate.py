@@ -45,9 +45,7 @@ def write_archive(directory, members, target):
 
 def generate_data(kind, directory, output):
     deployment = Deployment(kind, directory)
-    if kind == "kraft":
-        for node in deployment.nodes:
-            node.format().check_returncode()
+    deployment.format()
     with deployment.running():
         contents.populate(deployment)
         (directory / "metadata.json").write_text(json.dumps(contents.read_metadata(deployment)))

@@ -11,9 +11,10 @@ import sys
 TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(TOP / "tests" / "clients"), str(TOP / "tools" / "lib")]
 
+import cluster_harness  # noqa: E402
 from harness import BUILD, PROGRAM, needs  # noqa: E402
-from ports import free_port  # noqa: E402
-from server_process import CLUSTER_ID, ServerProcess  # noqa: E402
+from ports import free_port  # noqa: E402, F401
+from server_process import CLUSTER_ID  # noqa: E402
 
 LATEST = "4.4.0"
 LAST_WITH_ZOOKEEPER = "3.9.1"
@@ -50,43 +51,37 @@ def run_tool(main_class, *arguments, version=LATEST, check=True, seconds=180):
     return result
 
 
-class Node(ServerProcess):
+class Node(cluster_harness.Node):
     """A KRaft node with a directory and ports of its own. Either Apache Kafka or Squall can run on it, with the same properties.
 
     By default it is a single-node cluster with a static quorum.
     """
 
+    keeps_earlier_output = False
     stop_seconds = 120
 
-    def __init__(self, directory, properties=None, version=LATEST, node_id=1):
-        super().__init__(directory)
+    def __init__(self, directory, properties=None, version=LATEST, node_id=1, roles=cluster_harness.COMBINED, cluster=None):
+        super().__init__(directory, node_id, roles, cluster)
         # setpriv ends the server when the thread that started it exits, and leaves it the same process id.
         self.prefix = ["setpriv", "--pdeathsig", "KILL"]
-        self.version, self.id = version, node_id
-        self.port, self.controller_port = free_port(), free_port()
-        self.address, self.controller_address = f"127.0.0.1:{self.port}", f"127.0.0.1:{self.controller_port}"
-        self.ready_line = ""
-        self.properties = {
-            "process.roles": "broker,controller", "node.id": node_id, "log.dirs": self.data,
-            "listeners": f"PLAINTEXT://{self.address},CONTROLLER://{self.controller_address}", "controller.listener.names": "CONTROLLER",
-            "controller.quorum.voters": f"{node_id}@{self.controller_address}", **SINGLE_NODE, **(properties or {})}
+        self.version, self.ready_line = version, ""
+        self.properties = ({} if cluster else self.kraft_properties([self]) | SINGLE_NODE) | (properties or {})
 
-    def join(self, voters, is_broker=True):
-        """Configures the node for the cluster of these voters. It is a controller if it is one of them."""
-        self.properties["controller.quorum.voters"] = ",".join(f"{voter.id}@{voter.controller_address}" for voter in voters)
+    def join(self, voters):
+        """Configures the node for the cluster of these voters. It stays a controller only if it is one of them."""
+        self.properties["controller.quorum.voters"] = cluster_harness.quorum_voters(voters)
         if self not in voters:
+            self.roles = ["broker"]
             self.properties |= {"process.roles": "broker", "listeners": f"PLAINTEXT://{self.address}"}
-        elif not is_broker:
-            self.properties |= {"process.roles": "controller", "listeners": f"CONTROLLER://{self.controller_address}"}
 
     def format(self, *options, check=True):
         """Formats the directory with Kafka's storage tool."""
-        return run_tool("kafka.tools.StorageTool", "format", "--config", self.write_properties(), "--cluster-id", CLUSTER_ID, *options,
+        return run_tool("kafka.tools.StorageTool", "format", "--config", self.write_properties(), "--cluster-id", self.cluster_id, *options,
                         version=self.version, check=check)
 
     def start_kafka(self, wait=True, options=QUICK_START):
         command = java_command("kafka.Kafka", self.write_properties(), version=self.version, log_level="info", options=options)
-        in_zookeeper_mode = self.properties["process.roles"] is None
+        in_zookeeper_mode = self.all_properties().get("process.roles") is None
         return self._start(command, f"[KafkaServer id={self.id}] started" if in_zookeeper_mode else "Kafka Server started", wait)
 
     def start_squall(self, wait=True, program=PROGRAM):
@@ -100,3 +95,33 @@ class Node(ServerProcess):
 
     def wait_until_ready(self, seconds=180):
         return self.wait_for_output(self.ready_line, seconds)
+
+
+class KafkaCluster(cluster_harness.Cluster):
+    """The cluster fixture with Kafka's default timeouts. It starts Apache Kafka, or Squall if `program` is its path."""
+
+    node_class = Node
+    cluster_id = CLUSTER_ID
+    start_seconds = 180
+    java_options = QUICK_START
+
+    def __init__(self, directory, properties, program=None, **node_counts):
+        super().__init__(directory, **node_counts)
+        self.config, self.program = SINGLE_NODE | properties, program
+
+    def format_node(self, node):
+        if self.program:
+            node.format_squall(*self.format_options, cluster_id=self.cluster_id, program=self.program)
+        else:
+            node.format(*self.format_options)
+
+    def start_node(self, node):
+        if self.program:
+            node.start_squall(wait=False, program=self.program)
+        else:
+            node.start_kafka(wait=False, options=self.java_options)
+
+    def wait_whole(self, seconds=30, topic=None, partitions=0):
+        for node in self.nodes:
+            node.wait_until_ready(seconds)
+        super().wait_whole(seconds, topic, partitions)

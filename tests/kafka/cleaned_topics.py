@@ -109,8 +109,7 @@ class CleanedTopicsTest(unittest.TestCase):
                       "replica.fetch.wait.max.ms": 50, "broker.heartbeat.interval.ms": 200, "squall.metrics.port": free_port()}
         node = self.enterContext(Node(self.directory / str(node_id), properties, node_id=node_id))
         if node_id > 1:
-            node.properties |= {"process.roles": "broker", "listeners": f"PLAINTEXT://{node.address}",
-                                "controller.quorum.voters": self.first.properties["controller.quorum.voters"]}
+            node.join([self.first])
         node.format_squall()
         return node
 

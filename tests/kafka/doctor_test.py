@@ -9,7 +9,7 @@ from apache_kafka import BUILD, QUICK_START, TOP, needs
 
 sys.path.append(str(TOP / "tests" / "doctor" / "sources"))
 
-from real_cluster import Cluster, Incidents, until  # noqa: E402
+from real_cluster import Incidents, running_cluster, until  # noqa: E402
 from real_squall_test import start_squall  # noqa: E402
 from run_doctor import blind_spots, report  # noqa: E402
 
@@ -50,9 +50,9 @@ class RealKafka(Incidents, unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(start_kafka))
+        cls.cluster = cls.enterClassContext(running_cluster(start_kafka))
         cls.report_when_empty = report("--bootstrap-server", cls.cluster.bootstrap, "--duration", "2s", "--timeout", "30s")
-        cls.topics_after_the_doctor = set(cls.cluster.metadata().topics)
+        cls.topics_after_the_doctor = set(cls.cluster.list_topics().topics)
         cls.cluster.start_traffic()
 
     def test_1_the_doctor_creates_no_topic(self):
@@ -108,7 +108,7 @@ class SlowIncidentsOnSquall(Incidents, unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(start_squall))
+        cls.cluster = cls.enterClassContext(running_cluster(start_squall))
         cls.cluster.start_traffic()
 
     def test_hanging_transaction(self):

@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 import clients
-from apache_kafka import LAST_WITH_ZOOKEEPER, LATEST, Node, run_tool
+from apache_kafka import LAST_WITH_ZOOKEEPER, LATEST, SINGLE_NODE, Node, run_tool
 from clients import TIMEOUT, admin, results, until
 from wire_codec import Client, squall_messages
 from zookeeper_servers import OurServer
@@ -34,8 +34,7 @@ class Reassignment(unittest.TestCase):
         properties = {"log.dirs": f"{directory / 'first'},{directory / 'second'}", "log.segment.delete.delay.ms": 0, "log.initial.task.delay.ms": 0}
         node = self.enterContext(Node(directory, properties, version, node_id))
         if self.zookeeper:
-            node.properties |= dict.fromkeys(("process.roles", "node.id", "controller.listener.names", "controller.quorum.voters"))
-            node.properties |= {"broker.id": node_id, "zookeeper.connect": self.zookeeper.address, "listeners": f"PLAINTEXT://{node.address}"}
+            node.properties = node.zookeeper_properties(self.zookeeper.address) | SINGLE_NODE | properties
         return node
 
     def start_zookeeper(self):
@@ -81,8 +80,7 @@ class Reassignment(unittest.TestCase):
 
     def test_the_tool_moves_replicas_under_kraft(self):
         one, two = self.create_node(1), self.create_node(2)
-        two.properties |= {"process.roles": "broker", "listeners": f"PLAINTEXT://{two.address}",
-                           "controller.quorum.voters": one.properties["controller.quorum.voters"]}
+        two.join([one])
         for node in (one, two):
             node.format_squall()
             node.start_squall()

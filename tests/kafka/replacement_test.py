@@ -11,7 +11,7 @@ import unittest
 
 import applications
 import clients
-from apache_kafka import LATEST, Node
+from apache_kafka import KafkaCluster
 from clients import TIMEOUT, admin, confluent_kafka, results, until
 from harness import connect, frame, read_frame, request, text
 
@@ -62,22 +62,15 @@ class Load(threading.Thread):
 
 class Replacement(unittest.TestCase):
     def start_kafka_cluster(self, dynamic):
-        self.directory = directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="squall-test-")))
-        self.nodes = [self.enterContext(Node(directory / str(node_id), PROPERTIES, LATEST, node_id)) for node_id in (1, 2, 3)]
-        self.bootstrap = ",".join(node.address for node in self.nodes)
-        voters = [f"{voter.id}@{voter.controller_address}" for voter in self.nodes]
-        for node in self.nodes:
-            if dynamic:
-                node.properties |= {"controller.quorum.voters": None,
-                                    "controller.quorum.bootstrap.servers": ",".join(voter.controller_address for voter in self.nodes)}
-                node.format("--initial-controllers", ",".join(f"{voter}:directory-of-voter-{voter[0]}AA" for voter in voters))
-            else:
-                node.properties["controller.quorum.voters"] = ",".join(voters)
-                node.format()
-        for node in self.nodes:
-            node.start_kafka(wait=False)
-        for node in self.nodes:
-            node.wait_until_ready()
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="squall-test-")))
+        cluster = self.enterContext(KafkaCluster(self.directory, PROPERTIES, combined=3))
+        self.nodes, self.bootstrap = cluster.nodes, cluster.bootstrap
+        if dynamic:
+            cluster.config |= {"controller.quorum.voters": None,
+                               "controller.quorum.bootstrap.servers": ",".join(node.controller_address for node in self.nodes)}
+            voters = [f"{node.id}@{node.controller_address}:directory-of-voter-{node.id}AA" for node in self.nodes]
+            cluster.format_options = ("--initial-controllers", ",".join(voters))
+        cluster.start()
         self.admin = clients.admin_client(self.bootstrap)
 
     def all_in_sync(self):

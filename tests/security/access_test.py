@@ -288,7 +288,7 @@ class OAuth(AccessTest):
                     "sasl.login.callback.handler.class": TOKEN_LOGIN, "sasl.oauthbearer.token.endpoint.url": provider.url + "/token",
                     "sasl.login.read.timeout.ms": 3600000, "controlled.shutdown.enable": "false", "squall.log.reserve.bytes": 0}
         controller, broker = (self.enterContext(Node(self.directory / str(number), settings, node_id=number)) for number in (1, 2))
-        broker.properties |= {"process.roles": "broker", "listeners": f"PLAINTEXT://{broker.address}", "controller.quorum.voters": f"1@{controller.controller_address}"}
+        broker.join([controller])
         for node in (controller, broker):
             node.format_squall()
             node.start_squall()

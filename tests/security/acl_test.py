@@ -138,7 +138,8 @@ class ClusterTest(unittest.TestCase):
     def test_a_broker_with_only_cluster_action_replicates_and_forwards_for_its_clients(self):
         first = format_directory(self.node()).start_squall()
         controller = self.clients_of(first)
-        second = self.node(2, {"process.roles": "broker", "controller.quorum.voters": first.properties["controller.quorum.voters"]}, node_user="broker")
+        second = self.node(2, node_user="broker")
+        second.join([first])
         second.properties["listeners"] = f"CLIENT://{second.address}"
         format_directory(second).start_squall(wait=False)
         wait_for(lambda: "principal=User:broker" in first.output())
@@ -160,7 +161,7 @@ class ClusterTest(unittest.TestCase):
         nodes = [self.node(one, {"allow.everyone.if.no.acl.found": "true"}) for one in (1, 2)]
         nodes[1].properties["early.start.listeners"] = "CLIENT"
         for node in nodes:
-            node.properties["controller.quorum.voters"] = ",".join(f"{one.id}@{one.controller_address}" for one in nodes)
+            node.join(nodes)
             format_directory(node)
 
         def answers_without_a_quorum(node):

@@ -234,8 +234,8 @@ class ThreeNodes(unittest.TestCase):
             node.properties = {"listeners": cls.cluster.properties_of(node)["listeners"].replace("PLAINTEXT", "SSL"),
                                "listener.security.protocol.map": "SSL:SSL,CONTROLLER:SSL", "security.inter.broker.protocol": "SSL",
                                "ssl.client.auth": "required", **cls.ca.issue(f"CN=node-{node.id}").properties()}
-            assert node.format().returncode == 0
-            node.start()
+        cls.cluster.format()
+        cls.cluster.launch()
         cls.address = cls.cluster.bootstrap
         assert until(lambda: all("node-started" in node.output() for node in cls.cluster.nodes), 120, 0.05), cls.cluster.last_words()
 
@@ -271,8 +271,8 @@ class ThreeNodes(unittest.TestCase):
         for node in cluster.nodes:
             node.properties = {"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL",
                                **self.ca.issue("CN=node", hosts=["elsewhere"]).properties()}
-            self.assertEqual(node.format().returncode, 0)
-            node.start()
+        cluster.format()
+        cluster.launch()
         self.assertTrue(until(lambda: "is not for the host '127.0.0.1'" in broker.output(), 60, 0.05), cluster.last_words())
         self.assertNotIn("node-started", broker.output())
         broker.kill()

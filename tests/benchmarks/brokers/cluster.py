@@ -12,7 +12,7 @@ import time
 
 sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / folder) for folder in ("clients", "kafka", "security")]
 
-from apache_kafka import SINGLE_NODE, Node  # noqa: E402
+from apache_kafka import SINGLE_NODE, KafkaCluster  # noqa: E402
 from certificates import Identity  # noqa: E402
 from kafka_comparison import KAFKA_OPTIONS  # noqa: E402
 from ports import free_port  # noqa: E402
@@ -39,13 +39,14 @@ class BenchmarkError(Exception):
     """A load could not run, or the cluster answered wrongly."""
 
 
-class Cluster:
+class Cluster(KafkaCluster):
     """Squall if `program` is its path, and otherwise Kafka. As a context manager, it starts, and is killed and deleted on exit."""
 
+    java_options = KAFKA_OPTIONS
+
     def __init__(self, directory, size, program, tls=False, properties=None):
-        self.directory, self.program, self.tls = directory, program, tls
-        self.properties = {**PROPERTIES, "min.insync.replicas": min(size, 2), **(properties or {})}
-        self.nodes = [Node(directory / f"node-{number}", node_id=number) for number in range(1, size + 1)]
+        super().__init__(directory, {**PROPERTIES, "min.insync.replicas": min(size, 2), **(properties or {})}, program, combined=size)
+        self.tls = tls
         self.tls_ports = [free_port() for _ in self.nodes]
         self.certificate = None
         messages = squall_messages()
@@ -54,48 +55,29 @@ class Cluster:
 
     def __enter__(self):
         try:
-            self._configure()
-            with concurrent.futures.ThreadPoolExecutor() as pool:
-                list(pool.map(self._format, self.nodes))
-            for node in self.nodes:
-                node.start_squall(False, self.program) if self.program else node.start_kafka(False, KAFKA_OPTIONS)
-            for node in self.nodes:
-                node.wait_until_ready()
-            self.wait_for("all brokers", lambda: all(len(one["brokers"]) == len(self.nodes) for one in self._metadata([])))
+            self.directory.mkdir()
+            if self.tls:
+                self._add_tls_listeners()
+            return self.start()
         except BaseException:
-            self.__exit__()
+            self.close()
             raise
-        return self
 
-    def __exit__(self, *_):
-        for client, node in zip(self.clients, self.nodes, strict=True):
+    def __exit__(self, *exception):
+        for client in self.clients:
             client.close()
-            node.kill()
+        super().__exit__(*exception)
         # Removing a directory may wait for the disk, and there can be thousands.
         with concurrent.futures.ThreadPoolExecutor(16) as pool:
             list(pool.map(shutil.rmtree, self.directory.glob("node-*/data/load-*")))
         shutil.rmtree(self.directory)
 
-    def _configure(self):
-        self.directory.mkdir()
-        if self.tls:
-            identity = Identity(self.directory).issue("CN=broker")
-            self.certificate = identity.trust_store
-            self.properties |= identity.properties()
-        for node, tls_port in zip(self.nodes, self.tls_ports, strict=True):
-            node.properties |= self.properties
-            node.join(self.nodes)
-            if self.tls:
-                node.properties["listeners"] += f",SSL://127.0.0.1:{tls_port}"
-                node.properties["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT"
-
-    def _format(self, node):
-        if not self.program:
-            node.format()
-            return
-        result = node.format_squall(program=self.program, check=False)
-        if result.returncode:
-            raise BenchmarkError(f"cannot format node {node.id}: {result.stderr}")
+    def _add_tls_listeners(self):
+        identity = Identity(self.directory).issue("CN=broker")
+        self.certificate = identity.trust_store
+        self.config |= {**identity.properties(), "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT"}
+        for node, port in zip(self.nodes, self.tls_ports, strict=True):
+            node.properties["listeners"] = self.properties_of(node)["listeners"] + f",SSL://127.0.0.1:{port}"
 
     def wait_for(self, what, condition, seconds=180):
         deadline = time.monotonic() + seconds

@@ -4,7 +4,6 @@ import contextlib
 import itertools
 import json
 import logging
-import pathlib
 import tempfile
 import threading
 import time
@@ -13,7 +12,7 @@ from run_doctor import blind_spots, findings, report
 
 # isort: split
 import confluent_kafka
-from apache_kafka import CLUSTER_ID, Node
+from apache_kafka import CLUSTER_ID, PROGRAM, KafkaCluster
 from confluent_kafka import admin
 from ports import free_port
 from wire_codec import Client, squall_messages
@@ -21,6 +20,13 @@ from wire_codec import Client, squall_messages
 TIMEOUT = 120
 PARTITIONS = 6
 BACKLOG = 1500  # records in each partition before the tests start
+PROPERTIES = {
+    "min.insync.replicas": 2, "offsets.topic.replication.factor": 3, "transaction.state.log.replication.factor": 3,
+    "transaction.state.log.min.isr": 2, "broker.heartbeat.interval.ms": 500, "log.index.size.max.bytes": 65536,
+    "auto.create.topics.enable": "true",
+    # A stall of the test machine must not move the leaders, on which later tests rely.
+    "broker.session.timeout.ms": 300000, "replica.lag.time.max.ms": 300000,
+}
 QUIET = logging.Logger("librdkafka")
 QUIET.addHandler(logging.NullHandler())
 
@@ -56,46 +62,34 @@ def repeating(action, pause):
         raise errors[0]
 
 
-class Cluster(contextlib.ExitStack):
-    """Node 1 is also the controller. `start(node)` starts a process that serves metrics at `node.metrics_port`."""
+@contextlib.contextmanager
+def running_cluster(start_node):
+    # Memory, because the disk of a busy test machine really is slow.
+    with tempfile.TemporaryDirectory(prefix="squall-test-", dir="/dev/shm") as directory, Cluster(directory, start_node) as cluster:
+        yield cluster.start()
 
-    def __init__(self, start):
-        super().__init__()
-        self.start = start
 
-    def __enter__(self):
-        try:
-            # Memory, because the disk of a busy test machine really is slow.
-            self.directory = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="squall-test-", dir="/dev/shm")))
-            self.nodes = [self.enter_context(Node(self.directory / str(number), node_id=number)) for number in (1, 2, 3)]
-            for node in self.nodes:
-                self.launch(node)
-            for node in self.nodes:
-                node.wait_until_ready()
-            self.bootstrap = ",".join(node.address for node in self.nodes)
-            self.endpoints = [f"127.0.0.1:{node.metrics_port}" for node in self.nodes]
-            self.admin = admin.AdminClient(self.settings({}))
-            until("three brokers", lambda: len(self.metadata().brokers) == 3)
-        except BaseException:
-            self.close()
-            raise
+class Cluster(KafkaCluster):
+    """Node 1 is also the controller. `start_node(node)` starts a process that serves metrics at `node.metrics_port`."""
+
+    def __init__(self, directory, start_node):
+        super().__init__(directory, PROPERTIES, PROGRAM, combined=3)  # Squall formats faster, also for Kafka
+        self.start_node = start_node
+        for node in self.nodes[1:]:
+            node.roles = ["broker"]
+        for node in self.nodes:
+            node.metrics_port = free_port()
+        self.endpoints = [f"127.0.0.1:{node.metrics_port}" for node in self.nodes]
+
+    def start(self, seconds=None):
+        super().start(seconds)
+        self.admin = admin.AdminClient(self.settings({}))
         return self
-
-    def launch(self, node):
-        node.metrics_port = free_port()
-        node.properties |= {"min.insync.replicas": 2, "offsets.topic.replication.factor": 3, "transaction.state.log.replication.factor": 3,
-                            "transaction.state.log.min.isr": 2, "broker.heartbeat.interval.ms": 500,
-                            "log.index.size.max.bytes": 65536, "auto.create.topics.enable": "true"}
-        # A stall of the test machine must not move the leaders, on which later tests rely.
-        node.properties |= {"broker.session.timeout.ms": 300000, "replica.lag.time.max.ms": 300000}
-        node.join(self.nodes[:1])
-        node.format_squall()
-        self.start(node)
 
     def settings(self, more):
         return {"bootstrap.servers": self.bootstrap, "logger": QUIET, **more}
 
-    def metadata(self):
+    def list_topics(self):
         return self.admin.list_topics(timeout=TIMEOUT)
 
     def create_topic(self, name, assignment, config=None):
@@ -249,7 +243,7 @@ class Incidents:
     def check_broker_down(self, seconds):
         """The broker stays down."""
         self.cluster.nodes[2].stop()
-        until("the fencing", lambda: len(self.cluster.metadata().brokers) == 2)
+        until("the fencing", lambda: len(self.cluster.list_topics().brokers) == 2)
         result = self.assert_first_finding("broker-down", "broker:3", seconds)
         self.assertIn(f"metrics of {self.cluster.endpoints[2]}: cannot connect", blind_spots(result))
         self.assert_first_finding("broker-down", "broker:3", 0, ["--bootstrap-server", self.cluster.bootstrap])

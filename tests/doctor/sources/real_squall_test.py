@@ -8,7 +8,7 @@ import time
 import unittest
 import urllib.request
 
-from real_cluster import Cluster, Incidents, repeating, until
+from real_cluster import Incidents, repeating, running_cluster, until
 from run_doctor import blind_spots, findings, rejection, report
 
 # isort: split
@@ -32,9 +32,9 @@ def has_rates(result):
 class RealSquall(Incidents, unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(Cluster(start_squall))
+        cls.cluster = cls.enterClassContext(running_cluster(start_squall))
         cls.report_when_empty = report(*cls.cluster.sources(), "--duration", "0s")
-        cls.topics_after_the_doctor = set(cls.cluster.metadata().topics)
+        cls.topics_after_the_doctor = set(cls.cluster.list_topics().topics)
         cls.cluster.start_traffic()
 
     def scraped_lines(self):

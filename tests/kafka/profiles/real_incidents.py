@@ -50,25 +50,15 @@ def wait_for(condition, what):
         time.sleep(0.2)
 
 
-class Cluster(contextlib.ExitStack):
-    """One controller and three brokers."""
-
+class Cluster(apache_kafka.KafkaCluster):
     def __init__(self, directory, settings):
-        super().__init__()
-        self.directory, self.runs = directory, 0
-        self.controller = self.enter_context(apache_kafka.Node(directory / "controller", settings, node_id=101))
-        self.controller.join([self.controller], is_broker=False)
-        self.brokers = {n: self.enter_context(apache_kafka.Node(directory / f"broker-{n}", settings, node_id=n)) for n in (1, 2, 3)}
-        for broker in self.brokers.values():
-            broker.join([self.controller])
-        self.bootstrap = ",".join(broker.address for broker in self.brokers.values())
+        super().__init__(directory, settings, controllers=1, brokers=3)
+        self.runs = 0
 
-    def start(self):
+    def start(self, seconds=None):
         jars = apache_kafka.BUILD / "kafka" / apache_kafka.LATEST
         subprocess.run(["javac", "-proc:none", "-cp", f"{jars}/*", "-d", self.directory, HERE / "Load.java"], check=True)
-        for node in (self.controller, *self.brokers.values()):
-            node.format()
-            node.start_kafka()
+        return super().start(seconds)
 
     def admin(self):
         return admin.AdminClient({"bootstrap.servers": self.bootstrap, "log_level": 0})
@@ -99,7 +89,7 @@ class Cluster(contextlib.ExitStack):
             time.sleep(incident.fault_s)
             broker.resume()
         elif incident.fault == "rolling_restart":
-            for one in self.brokers.values():
+            for one in self.brokers:
                 one.stop()
                 one.start_kafka()
                 self.wait_for_full_isr()
@@ -120,7 +110,7 @@ class Cluster(contextlib.ExitStack):
             outputs = {client: self.start_load(client, topic, incident, stack) for client, topic in topics.items()}
             wait_for(lambda: all("read" in output.read_text() for output in outputs.values()), "the first records")
             time.sleep(WARM_UP_S)
-            coordinator = self.brokers[self.topics()["__consumer_offsets"].partitions[0].leader]
+            coordinator = self.node(self.topics()["__consumer_offsets"].partitions[0].leader)
             start = time.time()
             self.inject(incident, coordinator)
             fault_s = time.time() - start

@@ -79,27 +79,30 @@ Duration operation_cost(const Cluster& cluster, const WorkloadPlan& workload, co
          (may_be_disk_bound || is_disk_bound(cluster.plan, workload) ? 2 * costs.disk_sync : Duration{});
 }
 
-// Whether the workloads and the servers' own periodic writes need less than half of the busiest node.
-bool is_light(const Cluster& cluster, const HardwareCosts& costs, bool may_be_disk_bound) {
+// The workloads and the servers' own periodic writes may use half of the busiest node.
+void set_load_budget(Allowances& bounds, const Cluster& cluster, const HardwareCosts& costs, bool may_be_disk_bound) {
   constexpr std::int64_t whole = 1'000'000;
   std::int64_t used = 0;
   const auto add = [&](Duration cost, Duration interval) {
     used += cost >= interval ? whole : cost.count() * 1'000 / std::max<std::int64_t>(1, interval.count() / 1'000);
   };
-  for (const WorkloadPlan& workload : cluster.plan.workloads) {
-    // Each record of a transaction may need a state record and a marker too.
-    const std::int64_t writes = workload.kind == WorkloadKind::transactions
-                                    ? 3 * std::min<std::int64_t>(workload.transactions.size.greatest(), 100'000) + 4
-                                    : 1;
-    if (workload.kind != WorkloadKind::consume && has_started(cluster, workload))
-      add(writes * operation_cost(cluster, workload, costs, may_be_disk_bound), shortest_interval(cluster, workload));
-  }
   for (const std::string_view key :
        {"metadata.max.idle.interval.ms", "replica.high.watermark.checkpoint.interval.ms",
         "log.flush.offset.checkpoint.interval.ms", "log.flush.start.offset.checkpoint.interval.ms"}) {
     if (const Duration period = shortest_setting(cluster, key); period > Duration{}) add(3 * costs.disk_sync, period);
   }
-  return used < whole / 2 && partitions_in(cluster) <= partitions_judged_max;
+  bounds.spare_permille = (whole / 2 - used) / 1'000;
+  for (const WorkloadPlan& workload : cluster.plan.workloads) {
+    // Each record of a transaction may need a state record and a marker too.
+    const std::int64_t writes = workload.kind == WorkloadKind::transactions
+                                    ? 3 * std::min<std::int64_t>(workload.transactions.size.greatest(), 100'000) + 4
+                                    : 1;
+    Duration& cost = bounds.operation_costs.emplace_back();
+    if (workload.kind == WorkloadKind::consume) continue;
+    cost = writes * operation_cost(cluster, workload, costs, may_be_disk_bound);
+    if (has_started(cluster, workload)) add(cost, shortest_interval(cluster, workload));
+  }
+  if (used < whole / 2) bounds.operation_costs.clear();
 }
 
 // A timeout that may expire in a healthy cluster. Empty if there is none.
@@ -184,7 +187,9 @@ Allowances allowances_of(const Cluster& cluster, const HardwareCosts& costs, boo
   bounds.aftermath_max = 2 * (bounds.settle + election + setting("broker.session.timeout.ms") + ensemble.init_limit +
                               setting("replica.lag.time.max.ms") + setting("squall.shutdown.grace.ms"));
   bounds.tight_timeout = tight_timeout_of(cluster, bounds, ensemble);
-  bounds.has_room = is_light(cluster, costs, may_be_disk_bound) && bounds.tight_timeout.empty();
+  set_load_budget(bounds, cluster, costs, may_be_disk_bound);
+  bounds.has_room =
+      bounds.spare_permille > 0 && partitions_in(cluster) <= partitions_judged_max && bounds.tight_timeout.empty();
   return bounds;
 }
 

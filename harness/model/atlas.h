@@ -69,6 +69,9 @@ class Atlas : public MetadataAtlas, public DamageAtlas {
   void damaged(NodeId server);
   // One batch or file of the server is damaged. `committed` is the high watermark of its log.
   void damaged_at(NodeId server, StoredDamage damage, Offset committed, Instant now);
+  // Limits each loss by damage that has taken effect to the offsets below the log end. Called often.
+  using ReplicaProbe = std::function<std::optional<ReplicaProgress>(const PartitionHistory&, NodeId)>;
+  void bound_losses(const ReplicaProbe& probe, Instant now);
   // A new process of the server starts.
   void launched(NodeId server);
   // The final read is over, so a damaged replica that the shutdown elects serves no client.
@@ -111,7 +114,8 @@ class Atlas : public MetadataAtlas, public DamageAtlas {
   void end_unreadable(DamagedLog& log, Instant now);
   void give_up_repair(const DamagedLog& log, const WaiverRule& rule, Instant now);
   void waive_replicas(const std::string& log, const WaiverCause& why);
-  void lose_for_good(PartitionId id, std::int64_t floor, const WaiverRule& rule, WaiverCause why);
+  void lose_for_good(PartitionId id, std::int64_t floor, const WaiverRule& rule, WaiverCause why, bool may_stay_hidden = true);
+  [[nodiscard]] bool has_taken_effect(PartitionId id, PendingLoss& loss, const ReplicaProbe& probe);
   void lose_topics(NodeId server);
   // `what` follows the server's name.
   [[nodiscard]] WaiverCause cause(NodeId server, std::string_view what, Instant at) const;

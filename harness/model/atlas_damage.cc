@@ -8,6 +8,7 @@
 
 #include "harness/model/atlas.h"
 #include "harness/model/atlas_waivers.h"
+#include "protocol/internal_topics.h"
 #include "raft/metadata/metadata_topic.h"
 
 namespace squall::scenarios {
@@ -97,15 +98,61 @@ void Atlas::give_up_repair(const DamagedLog& log, const WaiverRule& rule, Instan
   if (!beyond_repair_.contains(log.damage.log)) waive_replicas(log.damage.log, {now, log.fault});
   if (have_reads_ended_) return;
   lost_partitions_.insert(id);
-  lose_for_good(id, floor, rule, {now, log.fault});
+  const bool is_evident = log.damage.kind == StoredDamage::Kind::detectable || log.damage.kind == StoredDamage::Kind::removed;
+  // A coordinator keeps the lost records in memory until it loads the partition again.
+  lose_for_good(id, floor, rule, {now, log.fault}, !is_evident || protocol::is_internal_topic(history_.partition(id).topic()));
 }
 
-void Atlas::lose_for_good(PartitionId id, std::int64_t floor, const WaiverRule& rule, WaiverCause why) {
+void Atlas::lose_for_good(PartitionId id, std::int64_t floor, const WaiverRule& rule, WaiverCause why, bool may_stay_hidden) {
+  PendingLoss& loss = pending_losses_[id];
+  loss.may_stay_hidden = loss.may_stay_hidden || may_stay_hidden;
   std::int64_t& lowest = damaged_.try_emplace(id, INT64_MAX).first->second;
   if (floor >= lowest) return;
   lowest = floor;
+  loss.rule = &rule;
+  loss.cause = why;
   history_.partition(id).excuse_deletions(0);
   excuse(id, floor, rule, std::move(why));
+}
+
+// Whether the damage has left every disk, and all replicas have since committed a new record in one leader epoch.
+bool Atlas::has_taken_effect(PartitionId id, PendingLoss& loss, const ReplicaProbe& probe) {
+  const PartitionView* const partition = loss.may_stay_hidden ? nullptr : seen(id);
+  if (partition == nullptr) return false;
+  ReplicaProgress all{.epoch = partition->leader_epoch, .high_watermark = Offset{INT64_MAX}};
+  bool is_whole = partition->leader != no_node;
+  for (const NodeId server : partition->replicas) {
+    const std::optional<ReplicaProgress> replica = probe(history_.partition(id), server);
+    is_whole = is_whole && replica && replica->epoch == all.epoch && lists_node(partition->in_sync, server) &&
+               !unlocated_damage_.contains(server);
+    if (!replica) continue;
+    all.high_watermark = std::min(all.high_watermark, replica->high_watermark);
+    all.log_end = std::max(all.log_end, replica->log_end);
+  }
+  loss.end = all.log_end.value();
+  const auto remains = [id](const DamagedLog& log) { return log.partition == id && log.is_on_disk(); };
+  if (!is_whole || std::ranges::any_of(damaged_logs_, remains) || may_serve_lost_records(id)) {
+    loss.undamaged_at.reset();
+    return false;
+  }
+  if (!loss.undamaged_at || loss.undamaged_at->epoch != all.epoch) loss.undamaged_at = all;
+  return all.high_watermark > loss.undamaged_at->log_end;
+}
+
+void Atlas::bound_losses(const ReplicaProbe& probe, Instant now) {
+  for (auto& [id, loss] : pending_losses_) {
+    if (have_reads_ended_ || !has_taken_effect(id, loss, probe)) continue;
+    // The log may keep gaps in this range, so its waiver stays open.
+    if (const std::int64_t floor = damaged_.at(id); floor < loss.end)
+      history_.permit_loss(checks_.waivers(), *loss.rule, id, {floor, loss.end}, loss.cause);
+    history_.end_loss(id, now);
+    for (DamagedLog& log : damaged_logs_) {
+      if (log.partition == id) end_unreadable(log, now);
+    }
+    std::erase_if(damaged_logs_, [bounded = id](const DamagedLog& log) { return log.partition == bounded; });
+    damaged_.erase(id);
+  }
+  std::erase_if(pending_losses_, [this](const auto& one) { return !damaged_.contains(one.first); });
 }
 
 // A replica that has left the ISR still has the batch. The broker waits for it, unless it may accept the loss by itself.

@@ -14,6 +14,13 @@
 
 namespace squall::scenarios {
 
+// A running replica that does not await a repair.
+struct ReplicaProgress {
+  LeaderEpoch epoch = no_epoch;
+  Offset high_watermark{0};
+  Offset log_end{0};
+};
+
 class DamageAtlas {
  public:
   explicit DamageAtlas(History& history) : history_{history} {}
@@ -66,6 +73,15 @@ class DamageAtlas {
     [[nodiscard]] bool is_on_disk() const { return damage.is_on_disk ? damage.is_on_disk() : !was_restarted; }
   };
 
+  // A permitted loss that may not have taken effect yet.
+  struct PendingLoss {
+    const WaiverRule* rule = nullptr;
+    WaiverCause cause{};
+    bool may_stay_hidden = false;                   // the damage may pass for valid data
+    std::int64_t end = 0;                           // the highest log end among the replicas
+    std::optional<ReplicaProgress> undamaged_at{};  // where the log stood when its last damage had gone
+  };
+
   [[nodiscard]] bool is_damaged(PartitionId id, NodeId server) const;
   [[nodiscard]] bool is_wholly_lost(PartitionId id) const { return damaged_.contains(id) && damaged_.at(id) == 0; }
   [[nodiscard]] bool is_compacted(const DamagedLog& log) const;
@@ -78,7 +94,8 @@ class DamageAtlas {
   std::map<std::string, Offset> compacted_ends_;
   std::set<PartitionId> lost_partitions_;
   std::set<std::string, std::less<>> beyond_repair_;
-  std::map<PartitionId, std::int64_t> damaged_;  // the offset from which loss is permitted for good
+  std::map<PartitionId, std::int64_t> damaged_;        // the offset from which any record may be lost
+  std::map<PartitionId, PendingLoss> pending_losses_;  // of the same partitions
   std::set<PartitionId> was_damaged_;
 };
 

@@ -77,10 +77,11 @@ std::int64_t PartitionHistory::lost_from(Instant begun) const {
   return floor;
 }
 
-std::int64_t PartitionHistory::first_readable(std::int64_t offset) const {
+std::int64_t PartitionHistory::first_readable(std::int64_t offset, const WaiverRule* only) const {
   for (const WaiverRecord* loss : losses_) {
+    if (only != nullptr && loss->rule != only) continue;
     const auto [from, to] = loss->scope.offsets;
-    if (to != INT64_MAX && loss->until == end_of_time && from <= offset && offset < to) return first_readable(to);
+    if (to != INT64_MAX && loss->until == end_of_time && from <= offset && offset < to) return first_readable(to, only);
   }
   return offset;
 }

@@ -171,8 +171,8 @@ class PartitionHistory {
       return begun < loss->until && loss->scope.offsets.from <= offset && offset < loss->scope.offsets.to;
     });
   }
-  // The first offset at or after `offset` that no open waiver of a bounded range covers.
-  [[nodiscard]] std::int64_t first_readable(std::int64_t offset) const;
+  // The first offset at or after `offset` that no open waiver of a bounded range covers, optionally by one rule.
+  [[nodiscard]] std::int64_t first_readable(std::int64_t offset, const WaiverRule* only = nullptr) const;
   // A DeleteRecords that reached above `floor` may be undone, even if the records there survive.
   void excuse_deletions(std::int64_t floor) { deletion_floor_ = std::min(deletion_floor_, floor); }
   // The lowest offset that a fault was ever excused for.

@@ -8,12 +8,30 @@ namespace {
 // TCP doubles its wait after each lost attempt, starting at a second for a connect. No client waits longer than this for one.
 constexpr Duration first_connect_retry = std::chrono::seconds{1};
 constexpr Duration connect_timeout_max = std::chrono::seconds{10};
+constexpr Duration load_backlog_max = std::chrono::milliseconds{25};  // half of the shortest `Allowances::response`
 
 }  // namespace
 
 std::optional<Instant> QuietPeriods::since() const { return since_ && !(probe_ && probe_()) ? since_ : std::nullopt; }
 
 bool QuietPeriods::covers(Instant from) const { return since_ && *since_ <= from && since().has_value(); }
+
+void QuietPeriods::set_allowances(const Allowances& allowances) {
+  allowances_ = allowances;
+  if (allowances.operation_costs.empty()) overloaded_by_.reset();
+  if (overloaded_by_) allowances_.has_room = false;
+  if (!allowances_.has_room) since_.reset();
+}
+
+// An overload outlasts its operations: consumers, cleaners and uploads may process their records at any later time.
+void QuietPeriods::add_load(std::size_t workload, Instant now) {
+  const Duration covered = (now - std::exchange(backlog_at_, now)) / 1'000 * allowances_.spare_permille;
+  backlog_ = std::max(backlog_ - covered, Duration{}) + allowances_.operation_costs[workload];
+  if (backlog_ <= load_backlog_max) return;
+  overloaded_by_ = workload;
+  allowances_.has_room = false;
+  since_.reset();
+}
 
 void QuietPeriods::extend(Instant now, Instant until, bool delays) {
   if (since_) interrupted_at_ = now;

@@ -15,6 +15,7 @@
 #include <set>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/time.h"
 #include "harness/scenario/language/vocabulary.h"
@@ -30,6 +31,9 @@ struct Allowances {
   Duration settle{};         // from a healthy look of the cluster until no retry or timer from before is pending
   Duration aftermath_max{};  // from the end of a disturbance until every timeout has expired
   std::string_view tight_timeout{};  // the setting that leaves no room, if any
+  // The busiest node's time for one operation of each workload. Empty if their rates cannot use up `spare_permille`.
+  std::vector<Duration> operation_costs{};
+  std::int64_t spare_permille = 0;  // half of that node, less the servers' periodic writes
 };
 
 class QuietPeriods {
@@ -65,12 +69,17 @@ class QuietPeriods {
     return injected_errors_.contains({client, code});
   }
   [[nodiscard]] const Allowances& allowances() const { return allowances_; }
+  // The workload whose operation used up the headroom, if one has.
+  [[nodiscard]] std::optional<std::size_t> overloaded_by() const { return overloaded_by_; }
 
   // ---- inputs ----
-  void set_allowances(const Allowances& allowances) {
-    allowances_ = allowances;
-    if (!allowances.has_room) since_.reset();
+  void set_allowances(const Allowances& allowances);
+  // A client of the workload issues a record, a transaction, or an admin or znode operation.
+  void operation_issued(std::size_t workload, Instant now) {
+    if (operation_observer_) operation_observer_(workload, now);
+    if (allowances_.has_room && workload < allowances_.operation_costs.size()) add_load(workload, now);
   }
+  void on_operation(std::function<void(std::size_t, Instant)> observer) { operation_observer_ = std::move(observer); }
   // `probe` returns whether a disturbance has begun that was not reported yet. Each query about a quiet period calls it.
   void set_probe(std::function<bool()> probe) { probe_ = std::move(probe); }
   // A fault is injected. With `lasts` zero it lasts until the heal, unless its kind is instantaneous.
@@ -92,11 +101,16 @@ class QuietPeriods {
   void sample(Instant now, bool healthy, bool drained);
 
  private:
+  void add_load(std::size_t workload, Instant now);
   void extend(Instant now, Instant until, bool delays);
   [[nodiscard]] Duration retransmission_wait() const;
 
   Allowances allowances_;
   std::function<bool()> probe_;
+  std::function<void(std::size_t, Instant)> operation_observer_;
+  std::optional<std::size_t> overloaded_by_;
+  Duration backlog_{};  // the cost of the issued operations that the spare capacity had not covered by `backlog_at_`
+  Instant backlog_at_{};
   std::optional<Instant> since_;
   std::optional<Instant> interrupted_at_;
   std::optional<Instant> healthy_since_;

@@ -48,6 +48,7 @@ struct ReplicaStatus {
   Offset log_end = no_offset;
   std::string path;                // the log's directory
   Offset local_start = no_offset;  // the records from `log_start` up to it are only in the object store
+  bool awaits_repair = false;
 };
 
 struct LogExtent {

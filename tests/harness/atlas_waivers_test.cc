@@ -34,6 +34,19 @@ struct AtlasInsideWaiver : testing::Test {
   void corrupt(NodeId broker, StoredDamage::Kind kind = detectable, int committed = 10) {
     atlas.damaged_at(broker, {"orders-0", kind, Offset{5}, [this] { return is_on_disk; }, Offset{3}}, Offset{committed}, now);
   }
+  // All replicas have committed the offsets below each of `ends` in turn.
+  void commit_up_to(std::initializer_list<int> ends) {
+    for (const int end : ends) {
+      const ReplicaProgress progress{.high_watermark = Offset{end}, .log_end = Offset{end}};
+      atlas.bound_losses([&](const PartitionHistory&, NodeId) { return std::optional{progress}; }, now);
+      pass_time();
+    }
+  }
+  void lose_only_copy(StoredDamage::Kind kind = detectable) {
+    view.view->replicas = view.view->in_sync = {one};
+    corrupt(one, kind);
+    is_on_disk = false;
+  }
   void pass_time() {
     atlas.look(now);
     now += std::chrono::seconds{1};
@@ -188,6 +201,51 @@ TEST_F(AtlasOutsideWaiver, no_intact_replica) {
   EXPECT_EQ(loss_at(9), "violation");
   corrupt(one);
   EXPECT_EQ(loss_at(2), "violation");
+}
+
+using AtlasLossTest = AtlasInsideWaiver;
+
+TEST_F(AtlasLossTest, CoversOnlyTheOffsetsUsedUntilItTookEffect) {
+  lose_only_copy();
+  commit_up_to({11, 12, 20});
+  EXPECT_EQ(loss_at(2), "violation");
+  EXPECT_EQ(loss_at(12), "violation");
+  EXPECT_EQ(loss_at(11), "no_intact_replica");
+}
+
+TEST_F(AtlasLossTest, StaysOpenUntilAllReplicasCommitARecordWithoutTheDamage) {
+  lose_only_copy();
+  is_on_disk = true;
+  commit_up_to({11, 12});
+  is_on_disk = false;
+  commit_up_to({13, 13});
+  view.view->replicas = {one, two};
+  commit_up_to({14, 15});
+  EXPECT_EQ(loss_at(20), "no_intact_replica");
+}
+
+TEST_F(AtlasLossTest, StaysOpenIfTheDamageMayPassForValidData) {
+  lose_only_copy(offset_or_epoch);
+  commit_up_to({11, 12});
+  EXPECT_EQ(loss_at(20), "no_intact_replica");
+}
+
+TEST_F(AtlasLossTest, GuaranteesOffsetsThatAreUsedAgainAfterATruncation) {
+  lose_only_copy();
+  is_on_disk = true;
+  commit_up_to({20});
+  is_on_disk = false;
+  commit_up_to({4, 5});
+  EXPECT_EQ(loss_at(5), "violation");
+  EXPECT_EQ(loss_at(4), "no_intact_replica");
+}
+
+TEST_F(AtlasLossTest, OpensAgainAfterNewDamage) {
+  lose_only_copy();
+  commit_up_to({11, 12});
+  is_on_disk = true;
+  corrupt(one);
+  EXPECT_EQ(loss_at(20), "no_intact_replica");
 }
 
 TEST_F(AtlasInsideWaiver, unreplicated_batch_corrupt) {

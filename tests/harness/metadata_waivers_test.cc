@@ -56,6 +56,26 @@ TEST(OutsideWaiver, metadata_destroyed) {
   EXPECT_THAT(test.findings(), HasSubstr("metadata_durable")) << "the first controller was repaired in time";
 }
 
+// The only controller is wiped, and then this server starts with another cluster id.
+CheckCounts changed_cluster_id(bool of_controller) {
+  FaultedRun test{"brokers = 2\ncontrollers = 1\n[[topic]]\nname = 'orders'",
+                  fault_at("500ms", "wipe = { node = 'controller.1', for = '1m' }"), 1};
+  const ServerNode& server =
+      *std::ranges::find(test.cluster.servers, of_controller, [](const ServerNode& one) { return one.plan->is_controller; });
+  const std::array<runtime::EventField, 1> fields{{{"cluster", std::string_view{"another"}}}};
+  test.run.hooks.event({test.cluster.now(), server.node, server.name, runtime::EventName::node_started, fields}, Turn::normal);
+  return test.counts("identity_kept");
+}
+
+TEST(InsideWaiver, cluster_id_lost) { EXPECT_EQ(changed_cluster_id(true).anomalies, 1U); }
+TEST(OutsideWaiver, cluster_id_lost) { EXPECT_EQ(changed_cluster_id(false).violations, 1U); }
+
+TEST(MetadataDamage, DestroyedQuorumDoesNotExcuseTwoZooKeeperModeControllers) {
+  FaultedRun test{kraft, corrupt_controller(1) + corrupt_controller(2), 1};
+  EXPECT_TRUE(test.permits(*find_check("one_leader_an_epoch"), "quorum", {}));
+  EXPECT_FALSE(test.permits(*find_check("one_leader_an_epoch"), "controller", {}));
+}
+
 TEST(InsideWaiver, metadata_unknown) {
   FaultedRun test{kraft, corrupt_controller(1) + corrupt_controller(2), 1};
   const CheckCounts before = test.counts("quorum_commit_durable");
@@ -165,6 +185,13 @@ TEST(InsideWaiver, zookeeper_server_wiped) {
 TEST(OutsideWaiver, zookeeper_server_wiped) {
   FaultedRun test{ensemble, wipe_first(), 5};
   EXPECT_FALSE(test.permits(zab_commit_durable_check, "promised_epoch", first_server)) << "it has synced";
+}
+
+TEST(MetadataDamage, ServiceChecksResumeOnceAWipedZooKeeperServerHasSynced) {
+  FaultedRun test{ensemble, fault_at("2s", "wipe = { node = 'zookeeper.1', for = '1500ms' }"), 3};
+  EXPECT_TRUE(test.permits(*find_check("stable_when_quiet"), "server_down", first_server));
+  test.pass(std::chrono::seconds{5});
+  EXPECT_FALSE(test.permits(*find_check("stable_when_quiet"), "server_down", first_server));
 }
 
 TEST(InsideWaiver, zookeeper_server_corrupt) {

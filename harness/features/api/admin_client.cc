@@ -55,6 +55,7 @@ class AdminClient {
         world_.sleep_until(std::min(next, world_.now() + std::chrono::milliseconds{500}));
       }
       if (!cluster_.sending) break;
+      model_.quiet.operation_issued(plan_.index, cluster_.now());
       do_one(plan_.operations[random_.below(plan_.operations.size())]);
       timer_.discard();
     }

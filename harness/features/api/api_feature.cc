@@ -7,6 +7,19 @@
 #include "harness/features/api/service/stability_watch.h"
 
 namespace squall::scenarios {
+namespace {
+
+std::string headroom_loss_cause(const ClusterRun& run) {
+  if (const auto workload = run.model.quiet.overloaded_by())
+    return fmt::format("an operation of workload \"{}\" took the load above half of a node",
+                       run.cluster.plan.workloads[*workload].name);
+  const Allowances& allowed = run.model.quiet.allowances();
+  if (allowed.tight_timeout.empty()) return "the servers run with partitions or periodic writes that may need half of a node";
+  return fmt::format("a server runs with a value of {} that leaves no room for a response of {} ms", allowed.tight_timeout,
+                     to_ms(allowed.response));
+}
+
+}  // namespace
 
 struct ApiFeature::Watches {
   ExchangeWatch exchanges;
@@ -66,12 +79,8 @@ void ApiFeature::sample(ClusterRun& run) {
   if (!watches_ || run.stopped()) return;
   const Allowances& allowed = run.model.quiet.allowances();
   if (allowed.has_room && !had_room_) run.checks.waivers().close(no_headroom_waiver, {}, run.cluster.now());
-  if (std::exchange(had_room_, allowed.has_room) && !allowed.has_room) {
-    const std::string cause = allowed.tight_timeout.empty() ? "the load may need half of a node"
-                                                            : fmt::format("{} leaves no room for a response of {} ms",
-                                                                          allowed.tight_timeout, to_ms(allowed.response));
-    run.checks.waivers().open(no_headroom_waiver, {}, {run.cluster.now(), cause});
-  }
+  if (std::exchange(had_room_, allowed.has_room) && !allowed.has_room)
+    run.checks.waivers().open(no_headroom_waiver, {}, {run.cluster.now(), headroom_loss_cause(run)});
   watches_->stability.sample();
   watches_->handover.sample();
 }

@@ -142,6 +142,7 @@ class TableClient final : public client::DeliveryListener {
                                         .key = as_bytes(key),
                                         .value = is_delete ? protocol::NullableBytes{} : ByteView{value},
                                         .headers = headers};
+    run_.model.quiet.operation_issued(plan_.index, run_.cluster.now());
     ++run_.model.tally.records_sent;
     OperationTimer& timer = write_timers_[static_cast<std::size_t>(index.value())];
     timer.start();

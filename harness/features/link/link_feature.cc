@@ -45,6 +45,12 @@ LinkFeature::LinkFeature(const LinkEnd& source, const LinkEnd& destination) : st
       if (mirror.name == topic && key.starts_with("flush.")) mirror.config.emplace(mirror.config.begin(), key, "unknown");
     }
   });
+  // The mirrors repeat the source's writes.
+  source.run.model.quiet.on_operation([this](std::size_t workload, Instant now) {
+    for (const WorkloadPlan& moved : destination_.plan.workloads) {
+      if (moved.name == source_.plan.workloads[workload].name) state_.to.run.model.quiet.operation_issued(moved.index, now);
+    }
+  });
   Hooks& hooks = destination.run.hooks;
   for (Hooks* end : {&source.run.hooks, &hooks})
     end->on_event([this](const runtime::ProductEvent& event) { state_.mirrors.event(event); }, Turn::early);

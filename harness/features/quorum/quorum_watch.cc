@@ -45,8 +45,15 @@ void QuorumWatch::event(const runtime::ProductEvent& event) {
   using runtime::EventName;
   const std::string_view node = event.node_name;
   const auto text = [&](std::string_view key) { return event.text(key).value_or(""); };
-  if (event.name == EventName::node_started && event.text("cluster")) checks_.identity.started(node, text("cluster"));
   const ServerNode* const server = cluster_.server_at(event.node);
+  if (event.name == EventName::node_started && event.text("cluster")) {
+    if (server != nullptr && atlas_.metadata_destroyed() &&
+        (atlas_.wipes(server->plan->id) > 0 || atlas_.has_undetectable_metadata_damage(server->plan->id))) {
+      checks_.list.waivers().open(cluster_id_lost_waiver, {.node = node},
+                                  {cluster_.now(), server->name + " started with a wiped or corrupt disk"});
+    }
+    checks_.identity.started(node, text("cluster"));
+  }
   if (server == nullptr || cluster_.inspector == nullptr) return;
   const auto number = [&](std::string_view key) { return event.number(key).value_or(-1); };
   const auto epoch = [&] { return LeaderEpoch{static_cast<std::int32_t>(number("epoch"))}; };

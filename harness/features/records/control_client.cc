@@ -11,6 +11,7 @@
 #include "client/producer.h"
 #include "harness/features/quorum/history/metadata_durable.h"
 #include "harness/features/records/reader.h"
+#include "harness/model/atlas_waivers.h"
 #include "harness/model/payload.h"
 #include "harness/verdict/impact/meter.h"
 #include "protocol/error_code.h"
@@ -153,14 +154,14 @@ std::optional<Offset> sweep_one(const Cluster& cluster, ClusterModel& model, run
         return is_table && !is_preloaded_value(one.record.value.value_or(ByteView{}));
       };
       reader.observe({polled->begin(), std::ranges::find_if(*polled, is_table_write)});
-      skip_to(polled->empty() ? history.first_readable(reached) : history.first_unverified(reached));
+      skip_to(polled->empty() ? history.first_readable(reached, &corrupt_batch_waiver) : history.first_unverified(reached));
       continue;
     }
     if (polled.error().failure == client::Failure::corrupt) {
       if (!std::exchange(met_corruption, true)) ++model.tally.corruption_detected;
       reader.met_corruption(partition);
       // The records after a corrupt batch are not lost. Unless a fault permits it, the checks report the skipped ones.
-      skip_to(std::max(reached + 1, history.first_readable(reached)));
+      skip_to(std::max(reached + 1, history.first_readable(reached, &corrupt_batch_waiver)));
       if (model.atlas.lost_partitions().contains(id))
         furthest = consumer.position(partition);  // a corrupt log end may be far away
       continue;

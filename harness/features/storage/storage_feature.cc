@@ -112,11 +112,26 @@ void await_repairs(ClusterRun& run, const std::map<std::string, Offset>& cleaned
   }
 }
 
+std::optional<ReplicaProgress> undamaged_replica_progress(const Cluster& cluster, const PartitionHistory& partition,
+                                                          NodeId id) {
+  for (const ServerNode& server : cluster.servers) {
+    const ServerInspector* const process = server.plan->id == id ? cluster.inspect(server) : nullptr;
+    if (process == nullptr || !server.serving || !cluster.is_up(server)) continue;
+    for (const ReplicaStatus& replica : process->replicas()) {
+      if (replica.topic == partition.topic() && replica.partition == partition.partition() && !replica.awaits_repair)
+        return ReplicaProgress{replica.leader_epoch, replica.high_watermark, replica.log_end};
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 StorageFeature::StorageFeature(ClusterRun& run, TransactionChecks& transactions) {
   if (run.cluster.inspector == nullptr) return;
   start_invariant_checks(run, transactions);
+  const Atlas::ReplicaProbe probe = std::bind_front(undamaged_replica_progress, std::cref(run.cluster));
+  run.hooks.on_sample([&run, probe] { run.model.atlas.bound_losses(probe, run.cluster.now()); });
   run.hooks.on(RunStage::heal, [&run] { restart_corrupt_brokers(run); });
   run.hooks.on(RunStage::stop, [&run] { run.model.atlas.reads_ended(); });
   const auto cleaned_ends = std::make_shared<std::map<std::string, Offset>>();

@@ -301,6 +301,7 @@ class TransactionClient final : public client::RebalanceListener {
     if (content->inputs.empty() && content->offsets.empty()) return true;
     const bool after_heal = run_->cluster.healed;
     const Instant began = world_->now();
+    run_->model.quiet.operation_issued(plan_->index, run_->cluster.now());
     const StepResult result = write_and_measure(*content);
     if (result == StepResult::done) node_->served(run_->cluster.now());
     if (result == StepResult::done && after_heal) node_->goes_on = true;

@@ -75,6 +75,7 @@ class ZnodeClient {
         timer_.was_disconnected(waits_since);
         continue;
       }
+      clients_.model.quiet.operation_issued(plan_.index, cluster_.now());
       do_one(plan_.znode_operations[random_.below(plan_.znode_operations.size())]);
       const Duration interval = random_.exponential(Duration{plan_.interval_ns});
       pause(std::min<Duration>(interval, std::chrono::seconds{1}));

@@ -15,6 +15,7 @@
 #include "harness/scenario/plan/security.h"
 #include "harness/targets/sim/observers/server_observer.h"
 #include "harness/targets/sim/request_faults.h"
+#include "log/damage/damage.h"
 #include "raft/metadata/metadata_image.h"
 #include "raft/quorum/voter_set.h"
 #include "runtime/deadline.h"
@@ -147,7 +148,8 @@ class BrokerInspector final : public ServerInspector {
                       .high_watermark = replica.high_watermark,
                       .log_end = replica.log_end,
                       .path = std::move(replica.path),
-                      .local_start = is_open ? partition->log().local_log_start_offset() : replica.log_start});
+                      .local_start = is_open ? partition->log().local_log_start_offset() : replica.log_start,
+                      .awaits_repair = is_open && log::damage_of(partition->log()).has_value()});
     }
     return list;
   }

@@ -26,6 +26,19 @@ TEST_F(QuietPeriodsTest, StartsSoonAfterTheClusterIsHealthy) {
   EXPECT_FALSE(quiet.covers(at(1)));
 }
 
+TEST_F(QuietPeriodsTest, EndsWhenIssuedOperationsExceedTheSpareCapacity) {
+  using std::chrono::milliseconds;
+  const Allowances allowed{.has_room = true, .operation_costs = {milliseconds{10}}, .spare_permille = 500};
+  quiet.set_allowances(allowed);
+  for (int step = 0; step <= 50; ++step) quiet.operation_issued(0, at(2) + step * milliseconds{20});
+  quiet.operation_issued(0, at(3));
+  EXPECT_TRUE(quiet.since());
+  quiet.operation_issued(0, at(3));
+  EXPECT_FALSE(quiet.since());
+  quiet.set_allowances(allowed);
+  EXPECT_FALSE(quiet.allowances().has_room);
+}
+
 TEST_F(QuietPeriodsTest, ResumesOnceTheClusterHasSettledAfterAFault) {
   quiet.fault(FaultKind::crash, at(3), seconds{4});
   EXPECT_EQ(quiet.interrupted_at(), at(3));

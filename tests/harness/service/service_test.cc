@@ -536,7 +536,7 @@ TEST_F(ServiceOutsideWaiver, service_without_metadata) {
 }
 
 TEST(InsideWaiver, no_headroom) {
-  CalmRun loaded{{.rate = "'100000/s'\nrecords = 10"}};
+  CalmRun loaded{{.rate = "'1000000/s'\nrecords = 10000"}};
   loaded.target.request_stop(0);
   loaded.pass(std::chrono::seconds{1});
   EXPECT_EQ(loaded.findings(), "");
@@ -544,10 +544,17 @@ TEST(InsideWaiver, no_headroom) {
 }
 
 TEST(OutsideWaiver, no_headroom) {
-  CalmRun planned{{.rate = "'100000/s'\nrecords = 10\nstart = '900ms'"}};
-  const Check stable{planned.run.checks, stable_when_quiet_check};
+  CalmRun planned{{.rate = "'1000000/s'\nrecords = 10000\nstart = '900ms'"}};
+  const Check early{planned.run.checks, stable_when_quiet_check};
+  early.at(planned.cluster.begun + milliseconds{700}).fail("server_down", {}, "before the load starts");
+  EXPECT_EQ(early.violations(), 1U);
+}
+
+TEST(NoHeadroom, NeedsLoadThatWasIssued) {
+  CalmRun brief{{.rate = "'1000000/s'\nrecords = 10"}};
+  const Check stable{brief.run.checks, stable_when_quiet_check};
   EXPECT_GT(stable.compared(), 0U);
-  stable.at(planned.cluster.begun + milliseconds{700}).fail("server_down", {}, "before the load starts");
+  stable.fail("server_down", {}, "ten records are no overload at any rate");
   EXPECT_EQ(stable.violations(), 1U);
 }
 

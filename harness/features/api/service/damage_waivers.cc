@@ -6,6 +6,7 @@
 
 #include "harness/features/api/history/api_waivers.h"
 #include "harness/features/quorum/history/quorum_waivers.h"
+#include "harness/features/zookeeper/history/zookeeper_waivers.h"
 #include "raft/metadata/metadata_image.h"
 #include "raft/metadata/metadata_topic.h"
 #include "runtime/events.h"
@@ -59,8 +60,14 @@ void DamageWaivers::update() {
   const auto lacks_metadata = [](const WaiverRecord& one) {
     return one.until == end_of_time && (one.rule == &voter_wiped_waiver || one.rule == &metadata_unknown_waiver);
   };
+  const auto lacks_znodes = [](const WaiverRecord& one) {
+    return one.until == end_of_time &&
+           (one.rule == &zookeeper_server_wiped_waiver || one.rule == &zookeeper_server_corrupt_waiver ||
+            one.rule == &znodes_lost_waiver || one.rule == &metadata_unknown_waiver);
+  };
   // A wiped voter of a static quorum catches up. In a dynamic quorum, its old directory id may stay a voter.
-  const bool is_lost = atlas.metadata_destroyed() || atlas.are_znodes_lost() ||
+  const bool is_lost = atlas.metadata_destroyed() ||
+                       (atlas.are_znodes_lost() && std::ranges::any_of(ledger_.records(), lacks_znodes)) ||
                        (atlas.may_lose_metadata() && (atlas.controller_corrupted() || cluster_.plan.dynamic_voters ||
                                                       std::ranges::any_of(ledger_.records(), lacks_metadata)));
   const bool was_lost = std::exchange(has_lost_metadata_, is_lost);

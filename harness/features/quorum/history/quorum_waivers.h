@@ -7,9 +7,13 @@ namespace squall::scenarios {
 
 inline const WaiverRule metadata_destroyed_waiver{
     "metadata_destroyed", WaiverBasis::fault,
-    "metadata_durable metadata_linearizable identity_kept one_leader_an_epoch log_matching committed_never_truncated "
-    "leader_completeness replayed_equally recovers stays_available/no_recovery",
+    "metadata_durable metadata_linearizable one_leader_an_epoch/quorum one_leader_an_epoch/partition log_matching "
+    "committed_never_truncated leader_completeness replayed_equally recovers stays_available/no_recovery",
     "at least half of the controllers were wiped or corrupted"};
+
+inline const WaiverRule cluster_id_lost_waiver{
+    "cluster_id_lost", WaiverBasis::fault, "identity_kept",
+    "the server may have lost its meta.properties, and no intact majority of controllers has the cluster id"};
 
 // No CRC covers the epoch of a batch, so a follower can copy and replay a corrupt one from its leader.
 inline const WaiverRule metadata_unknown_waiver{

@@ -206,6 +206,20 @@ TEST(FalseAlarms, UncleanLeaderStartsAfterUncleanElectionsAreDisabled) {
   EXPECT_GT(run.entry("unclean=1").at, run.entry("done after").at);
 }
 
+// A second producer reuses the offset of the paused producer's last acknowledged record.
+TEST(FalseAlarms, ProducerPausesBetweenAnAcknowledgementAndAnUncleanElection) {
+  const std::string rest = "[[workload]]\nproduce = 'orders'\nrate = '20/s'\nstart = '18s'\n" +
+                           fault_at("1s", "pause = { node = 'follower(orders/0)', for = '7s' }") +
+                           fault_at("6s", "pause = { node = 'client.1', for = '19s' }") +
+                           fault_at("7s", "pause = { node = 'leader(orders/0)', for = '11s' }");
+  const Played run{{.cluster = kraft_mode + "\nconfig.replica.lag.time.max.ms = 1000",
+                    .topic = "replication = 2\nconfig.unclean.leader.election.enable = true",
+                    .producer = "rate = '2/s'",
+                    .rest = rest,
+                    .seconds = 28}};
+  EXPECT_GT(run.tally.records_excused, 0U);
+}
+
 // The followers back off for longer than the group's default bound, so the coordinator cannot record the second member.
 TEST(FalseAlarms, GroupWaitsForTheIsrOfTheOffsetsTopic) {
   const std::string cluster = kraft_mode +

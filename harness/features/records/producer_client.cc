@@ -59,13 +59,9 @@ class ProducerClient final : public client::DeliveryListener {
     last_acknowledged_.resize(partitions_.size());
     // Round-robin clients start at different partitions, also after a restart.
     turn_ = node.number * partitions_.size() / plan_.clients + node.incarnations - 1;
-    node_.settle = [this] {
-      report_pending();
-      count_unsent();
-    };
+    node_.settle = [this] { count_unsent(); };
   }
   ~ProducerClient() {
-    report_pending();
     count_unsent();
     node_.settle = nullptr;
     for (const ImpactMeter::Stream& stream : streams_) {
@@ -107,6 +103,7 @@ class ProducerClient final : public client::DeliveryListener {
         world_.yield();
       }
       if (churn) churn->before_record();
+      model_.quiet.operation_issued(plan_.index, cluster_.now());
       send_one();
       ++sent;
     }
@@ -115,7 +112,6 @@ class ProducerClient final : public client::DeliveryListener {
     checks_.availability().stopped(plan_.index, cluster_.now());
     static_cast<void>(producer_.flush(world_.now() + plan_.delivery_timeout));
     producer_.close(world_.now() + plan_.request_timeout);
-    report_pending();
   }
 
   void on_delivery(std::uint64_t tag, const client::Delivery& delivery) override {
@@ -136,21 +132,21 @@ class ProducerClient final : public client::DeliveryListener {
     const std::int64_t offset = delivery.offset.value();
     impact_.acknowledged(record.stream, record.sequence, record.bytes,
                          {now, delivery.broker, offset, delivery.retried && !effectively_idempotent()});
-    if (pending_.count > 0 && pending_.partition == record.partition && pending_.at == now &&
-        pending_.first_sequence + pending_.count == record.sequence && offset >= 0 && survives_ &&
-        pending_.base_offset + pending_.count == offset) {
+    if (pending_.count > 0 && pending_.first_sequence + pending_.count == record.sequence && offset >= 0 && survives_) {
       ++pending_.count;
-      return;
+    } else {
+      report_pending();
+      pending_ = AckedBatch{.partition = record.partition,
+                            .client = id_,
+                            .first_sequence = record.sequence,
+                            .count = 1,
+                            .base_offset = survives_ ? offset : -1,
+                            .sent = record.sent,
+                            .at = now};
+      checks_.availability().acknowledged(plan_.index, now);
     }
-    report_pending();
-    pending_ = AckedBatch{.partition = record.partition,
-                          .client = id_,
-                          .first_sequence = record.sequence,
-                          .count = 1,
-                          .base_offset = survives_ ? offset : -1,
-                          .sent = record.sent,
-                          .at = now};
-    checks_.availability().acknowledged(plan_.index, now);
+    // A later report could be compared with a log that has since lost the batch.
+    if (delivery.ends_batch) report_pending();
   }
 
  private:

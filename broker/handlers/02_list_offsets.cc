@@ -6,6 +6,7 @@
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/partition/topic_lookup.h"
+#include "log/damage/repair.h"
 #include "protocol/messages/list_offsets.h"
 #include "runtime/cost.h"
 #include "runtime/deadline.h"
@@ -127,6 +128,10 @@ void look_up_for(const Lookup& lookup, Partition& partition, std::int64_t timest
   constexpr std::int16_t first_with_not_available = 5;
   const Reader reader = lookup.reader;
   const std::int16_t version = lookup.version;
+  if (reader == Reader::committed_consumer && log::rejects_appends(partition.log())) {
+    answer.error_code = wire(ErrorCode::kafka_storage_error);  // the last stable offset is unknown until the repair ends
+    return;
+  }
   const Offset end = end_for(partition.log(), reader);
   const Offset epoch_start = partition.epoch_start();
   // An open transaction holds the last stable offset back however far the leader has committed.

@@ -7,6 +7,7 @@
 #include <deque>
 #include <mutex>
 
+#include "base/crc32c.h"
 #include "base/reached.h"
 #include "log/cleaner/history.h"
 #include "log/cleaner/pass.h"
@@ -56,6 +57,34 @@ bool is_anchored(const BatchRun& run, const Segment& segment, const Examination&
   return run.from == SegmentPoint{0, segment.base_offset()} || run.to == found.end;
 }
 
+// A start that adopts a log may replay it across a gap that later turns out to be a loss. The producer state and transaction
+// indexes from there on then lack the restored records, so `finish_repair` must build them again.
+bool discard_state_after_gap(LogState& log, const std::shared_ptr<Segment>& segment, const Examination& found) {
+  const auto shifts_offsets = [](const SegmentFlaw& flaw) {
+    return flaw.kind == FlawKind::offsets_missing || flaw.kind == FlawKind::bad_offset;
+  };
+  const bool had_gap = log.dir->damage_of(log.partition).value_or(Damage{}).kind == DamageKind::segment_missing ||
+                       std::ranges::any_of(found.flaws, shifts_offsets);
+  const bool was_known_at_start = !found.flaws.empty() && segment->integrity.recorded_size > segment->size();
+  if (!had_gap || found.expected_hash || was_known_at_start) return true;
+  const std::lock_guard turn{log.writing};
+  const std::lock_guard no_swap{log.swapping};
+  // The fiber of a roll writes a snapshot and the indexes without these locks.
+  while (log.usable() && (log.flushing || std::ranges::any_of(log.segments, &Segment::is_closing))) {
+    log.world.sleep_until(log.world.now() + std::chrono::milliseconds{1});
+  }
+  if (!is_current_segment(log, segment)) return false;
+  const Offset base = segment->base_offset();
+  log.needs_replay = true;
+  log.replay_from = std::min(log.replay_from.value_or(base), base);
+  for (const std::shared_ptr<Segment>& later : log.segments) {
+    if (later->base_offset() < base) continue;
+    later->lose_transactions();
+    later->integrity.checksums.transactions = crc32c(lost_transaction_index());
+  }
+  return remove_snapshots_above(log, base) && log.manifest.store(Shortage::returns_error);
+}
+
 // Restores the batches that the segment had.
 RepairResult restore_batches(LogState& log, const std::shared_ptr<Segment>& segment, const Examination& found,
                              RepairSources sources) {
@@ -84,7 +113,8 @@ RepairResult restore_batches(LogState& log, const std::shared_ptr<Segment>& segm
     if (result == RepairResult::repaired && !is_identical() && !is_complete) result = RepairResult::peer_differs;
     if (copy.has_failed()) result = RepairResult::postponed;
     if (result == RepairResult::repaired) {
-      if (copy.finish() && copy.install(SegmentCopy::Content::same)) return result;
+      if (copy.finish() && discard_state_after_gap(log, segment, found) && copy.install(SegmentCopy::Content::same))
+        return result;
       result = RepairResult::postponed;
     }
     copy.discard();
@@ -135,7 +165,8 @@ RepairResult for_damaged_segments(LogState& log, const Handle& handle) {
 }
 
 // It only lay in the listed range, or an operator has restored it. The indexes in memory may cover only its first batches.
-RepairResult trust_again(LogState& log, const std::shared_ptr<Segment>& segment) {
+RepairResult trust_again(LogState& log, const std::shared_ptr<Segment>& segment, const Examination& found) {
+  if (!discard_state_after_gap(log, segment, found)) return RepairResult::postponed;
   const std::lock_guard turn{log.writing};
   if (!is_current_segment(log, segment) || (segment->has_indexes_loaded() && !segment->rebuild_indexes()))
     return RepairResult::postponed;
@@ -235,10 +266,13 @@ RepairResult salvage_segment(LogState& log, const std::shared_ptr<Segment>& segm
   SegmentCopy copy{log, segment, found.end};
   std::vector<std::pair<Offset, Offset>> lost;
   bool is_postponed = false;
+  bool has_copied = false;
   const auto fill = [&](Offset to) {
     const auto overlaps = [&](const SegmentFlaw& flaw) { return flaw.from < to && flaw.to > copy.next_offset(); };
     if (std::ranges::none_of(found.flaws, overlaps)) return;
+    const Offset before = copy.next_offset();
     if (copy_from_sources(log, sources, to, copy) == RepairResult::postponed) is_postponed = true;
+    has_copied = has_copied || copy.next_offset() > before;
     if (const Offset from = std::max(copy.next_offset(), log.log_start); from < to) lost.emplace_back(from, to);
   };
   for (const BatchRun& run : found.runs) {
@@ -254,7 +288,7 @@ RepairResult salvage_segment(LogState& log, const std::shared_ptr<Segment>& segm
   }
   // Before the change, so that no crash makes the loss a silent one.
   const DamageKind kind = segment->size() == 0 ? DamageKind::segment_missing : DamageKind::corrupt_batch;
-  if (!is_postponed && copy.finish()) {
+  if (!is_postponed && copy.finish() && (!has_copied || discard_state_after_gap(log, segment, found))) {
     for (const auto& [from, to] : lost) report_lost_range(log, from, to, kind, cause);
     if (copy.install(SegmentCopy::Content::salvaged)) return RepairResult::repaired;
   }
@@ -270,7 +304,7 @@ RepairResult repair_segments(Log& self, RepairSources sources) {
   if (!damage || damage->is_at_end()) return RepairResult::repaired;
   if (log.quarantined) return sources.empty() ? RepairResult::no_copy : RepairResult::peer_differs;
   const auto restore = [&](const std::shared_ptr<Segment>& segment, const Examination& found) {
-    if (found.flaws.empty()) return trust_again(log, segment);
+    if (found.flaws.empty()) return trust_again(log, segment, found);
     if (sources.empty() && found.flaws.back().to > log.log_start) return RepairResult::no_copy;
     const RepairResult restored = restore_batches(log, segment, found, sources);
     if (restored == RepairResult::repaired) reached<"log: a segment is restored from a replica">();
@@ -307,7 +341,7 @@ RepairResult accept_loss(Log& self, RepairSources sources, Acceptance acceptance
   if (const auto damage = damage_of(self); damage && !damage->is_at_end()) {
     const auto salvage = [&](const std::shared_ptr<Segment>& segment, const Examination& found) {
       if (is_automatic && std::ranges::any_of(found.flaws, may_hide_intact_records)) return RepairResult::no_copy;
-      return found.flaws.empty() ? trust_again(log, segment) : salvage_segment(log, segment, found, sources, cause);
+      return found.flaws.empty() ? trust_again(log, segment, found) : salvage_segment(log, segment, found, sources, cause);
     };
     if (damage->kind == DamageKind::outdated) report_lost_range(log, damage->from, damage->to, damage->kind, cause);
     if (for_damaged_segments(log, salvage) != RepairResult::repaired || !finish_repair(log)) return RepairResult::postponed;

@@ -246,6 +246,10 @@ std::expected<std::vector<AbortedTransaction>, LogError> collect_aborted(LogStat
   std::shared_ptr<Segment> segment = log.segment_of(from);
   if (segment == nullptr && !log.segments.empty()) segment = log.segments.front();
   for (; segment != nullptr; segment = segment_after(log, *segment)) {
+    // The start may have built this index without the missing records.
+    if (segment->is_damaged() && !segment->integrity.checksums.hash &&
+        log.dir->damage_of(log.partition).value_or(Damage{}).kind == DamageKind::segment_missing)
+      return std::unexpected(LogError::storage_error);
     const auto index = load_transaction_index(log, segment);
     // Retention or a truncation may have removed the segment meanwhile. The caller checks that its records are still there.
     if (!index && log.usable() && log.segment_of(segment->base_offset()) != segment) continue;

@@ -336,6 +336,9 @@ std::expected<RecoveryReport, LogError> load_log(LogState& log, LoadInput& input
       if (auto synced = log.active().sync_records(); !synced) return log.failed(synced.error(), "recover");
     }
     if (auto flushed = log.flush_until(log.log_end); !flushed) return std::unexpected(flushed.error());
+  } else if (!input.manifest) {
+    // The first manifest must list every adopted segment, or the next start would take their gaps for losses.
+    if (auto written = write_rebuilt_indexes(log); !written) return std::unexpected(written.error());
   }
   return report;
 }

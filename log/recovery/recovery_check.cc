@@ -9,6 +9,7 @@
 #include "log/cleaner/swap.h"
 #include "log/damage/segment_check.h"
 #include "log/files.h"
+#include "log/manifest/tail_gap.h"
 #include "log/partition/log_state.h"
 #include "log/recovery/recovery.h"
 #include "log/tiering/tiering.h"
@@ -220,6 +221,17 @@ bool was_cleaned_before(const LogState& log, std::size_t index, const RecoveryRe
   return report.has_file(previous, ".log.swap") || report.has_file(previous, ".log.deleted");
 }
 
+// Kafka's followers copy the gaps of compacted logs, so a log without a manifest is examined once its cleanup policy is known.
+void note_flushed_gap(LogState& log, Segment& previous, Offset from, Offset to, RecoveryReport& report) {
+  previous.integrity.checksums.hash.reset();
+  const bool is_loss = log.manifest.generation() > 0 && is_partition_log(log.partition) &&
+                       is_lost_tail_range(from, to, log.manifest.compacted_end());
+  if (!is_loss) return log.suspects.change().push_back(previous.base_offset());
+  previous.integrity.recorded_size = previous.size() + unknown_segment_size;
+  previous.integrity.trust = SegmentTrust::damaged;
+  report.add({.kind = DamageKind::segment_missing, .from = from, .to = to});
+}
+
 std::vector<Offset> segment_bases(std::span<const runtime::DirectoryEntry> entries) {
   std::vector<Offset> bases;
   for (const auto& entry : entries) {
@@ -306,10 +318,8 @@ std::expected<void, LogError> check_segments(LogState& log, std::size_t first, O
       keep = i;
       break;
     }
-    if (gap && !may_have_gaps) {
-      log.segments[i - 1]->integrity.checksums.hash.reset();
-      log.suspects.change().push_back(log.segments[i - 1]->base_offset());
-    }
+    if (gap && !may_have_gaps)
+      note_flushed_gap(log, *log.segments[i - 1], std::max(next, log_start), segment.base_offset(), report);
     if (segment.is_damaged() && i + 1 < keep) {
       segment.lose_transactions();
       next = log.segments[i + 1]->base_offset();

@@ -7,6 +7,7 @@
 #include "log/directory/checkpoint_text.h"
 #include "log/files.h"
 #include "log/manifest/stored_manifests.h"
+#include "log/manifest/tail_gap.h"
 #include "log/producers/producer_snapshot.h"
 #include "log/segment/indexes.h"
 #include "log/tiering/tiering.h"
@@ -59,7 +60,7 @@ class LogVerifier {
       if (!next || *next > log_start()) end = check_segment(bases[i], next);
     }
     for (const auto& [path, gap] : gaps_) {
-      if (is_compacted_) break;
+      if (is_compacted_ && !is_lost_from_tail(gap)) continue;
       add_flaw(path, to_string(gap.kind), gap.position, std::max(gap.from, log_start()), gap.to);
       report_.findings.back().detail = "the gap follows this segment: " + segment_file_name(gap.from, log_suffix) +
                                        " is missing, or this file has lost its end";
@@ -70,6 +71,11 @@ class LogVerifier {
 
  private:
   [[nodiscard]] Offset log_start() const { return log_.log_start.value_or(Offset{0}); }
+
+  [[nodiscard]] bool is_lost_from_tail(const SegmentFlaw& gap) const {
+    return manifest_ && gap.to && gap.from >= manifest_->tail && gap.from < log_.recovery_point &&
+           is_lost_tail_range(gap.from, *gap.to, manifest_->cleaned.value_or(Offset{0}));
+  }
 
   [[nodiscard]] const SegmentRecord* closed_record(Offset base) const {
     if (!manifest_) return nullptr;

@@ -1,4 +1,6 @@
 // What is refused, and in which words.
+#include "broker/partition/partition.h"
+#include "log/partition/log_state.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/create_partitions.h"
@@ -166,6 +168,31 @@ TEST_F(RefusalsTest, ListOffsetsReturnsOneErrorForARepeatedPartition) {
     EXPECT_EQ(partitions[1].error_code, 0);
     EXPECT_EQ(partitions[1].offset, 0);
   });
+}
+
+TEST_F(RefusalsTest, ListOffsetsHasNoLastStableOffsetWhileTheProducerStateIsRebuilt) {
+  bool is_done = false;
+  broker_node->start("broker", [&](runtime::World& world) {
+    Broker broker{world, broker_config_from({{"listeners", "PLAINTEXT://broker:9092"}, {"log.dirs", "/data"}})->config};
+    ASSERT_TRUE(broker.start());
+    Caller caller{world, "broker"};
+    create_with_policy(caller, "t", "delete");
+    const auto error_at = [&](std::int8_t isolation_level) {
+      protocol::ListOffsetsRequest request;
+      request.replica_id = -1;
+      request.isolation_level = isolation_level;
+      request.topics.push_back({"t", {{0, -1, -1}}});
+      return caller.ask<protocol::ListOffsetsResponse>(request, 7).value().topics.at(0).partitions.at(0).error_code;
+    };
+    ASSERT_EQ(error_at(1), 0);
+    const_cast<log::LogState&>(broker.partition("t", 0)->log().state()).needs_replay = true;
+    EXPECT_EQ(error_at(1), wire(ErrorCode::kafka_storage_error));
+    EXPECT_EQ(error_at(0), 0);
+    broker.stop();
+    is_done = true;
+  });
+  simulation.run_while([&] { return !is_done; }, simulation.now() + 60s);
+  EXPECT_TRUE(is_done);
 }
 
 TEST_F(RefusalsTest, DescribeTopicPartitionsValidatesItsCursorAndMarksInternalTopics) {

@@ -6,6 +6,7 @@
 #include "log/verify/verify.h"
 #include "runtime/events.h"
 #include "tests/log/cleaner_fixture.h"
+#include "tests/log/memory_source.h"
 
 namespace squall::log {
 namespace {
@@ -226,6 +227,111 @@ TEST_F(RelinkedTransactionIndexTest, IsRebuiltIfItWasNotLoaded) { expect_aborted
 
 TEST_F(RelinkedTransactionIndexTest, IsRebuiltIfTheDiskWasFull) {
   for (const bool is_loaded : {true, false}) expect_aborted_records_to_stay_hidden(is_loaded, runtime::IoError::no_space);
+}
+
+class UnlistedSegmentLossTest : public TransactionIndexTest {
+ protected:
+  // Segment 3 ends one aborted transaction and begins another. It is flushed, but no manifest lists it.
+  void lose_segment(bool is_adopted, bool keeps_file) {
+    disk_ = {};
+    const auto write = [&](Log& log) {
+      put(log, "a=1", by(7, 0));
+      ASSERT_TRUE(append_marker(log, ProducerId{7}, true).has_value());
+      put(log, "a=aborted", by(7, 1));
+      ASSERT_TRUE(log.flush() && log.state().manifest.store(Shortage::fails));
+      world_->fault = [](std::string_view call, const std::string& file) {
+        return call == "open" && file.contains(log_manifest_name) ? std::optional{runtime::IoError::no_space} : std::nullopt;
+      };
+      close_segment(log);
+      put(log, "b=aborted", by(8, 0));
+      ASSERT_TRUE(append_marker(log, ProducerId{7}, false).has_value());
+      close_segment(log);
+      ASSERT_TRUE(append_marker(log, ProducerId{8}, false).has_value());
+      close_segment(log);
+      put(log, "c=1", by(7, 2));
+      ASSERT_TRUE(append_marker(log, ProducerId{7}, true) && log.flush());
+      wait_ms(10);
+      manager_->checkpoint();
+    };
+    with_table(write, End::crash);
+    const std::string file = path(segment_file_name(Offset{3}, log_suffix));
+    lost_ = disk_.file(file)->cached;
+    keeps_file ? disk_.put(file, {}) : disk_.erase(file);
+    if (!is_adopted) return;
+    remove_manifests();
+    disk_.put("/d1/recovery-point-offset-checkpoint", as_bytes("0\n1\norders 0 5\n"));
+  }
+  void repair_and_read(Log& log) {
+    (void)check_tail_gap(log);
+    ASSERT_EQ(repair(log, lost_), RepairResult::repaired);
+    log.update_high_watermark(log.log_end_offset());
+    EXPECT_EQ(contents(log), "0:a=1 6:c=1");
+  }
+  void expect_repair(bool is_adopted) {
+    for (int n = 0; n < 8; ++n) {
+      SCOPED_TRACE(n);
+      lose_segment(is_adopted, n % 2 == 0);
+      const End end = n / 2 % 2 == 0 ? End::clean : End::crash;
+      const auto find_damage = [&](Log& log) {
+        (void)check_tail_gap(log);
+        EXPECT_EQ(damage_of(log), (Damage{.kind = DamageKind::segment_missing, .from = Offset{3}, .to = Offset{5}}));
+        EXPECT_FALSE(log.aborted_transactions(Offset{0}, Offset{3}).has_value());
+      };
+      if (n >= 4) with_table(find_damage, end);
+      for (int start = 0; start < 2; ++start) with_table([&](Log& log) { repair_and_read(log); }, end);
+    }
+  }
+
+  ByteBuffer lost_;
+};
+
+TEST_F(UnlistedSegmentLossTest, IsFoundInACompactedLog) { expect_repair(false); }
+
+TEST_F(UnlistedSegmentLossTest, IsFoundByVerifyInALogThatWasCompacted) {
+  lose_segment(false, true);
+  disk_.put("/d1/cleaner-offset-checkpoint", as_bytes("0\n1\norders 0 1\n"));
+  EXPECT_EQ(std::ranges::count(verify(), "offsets-missing", &VerifyFinding::problem), 1);
+}
+
+TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordThatAnAcceptedLossCopiesFromAPeer) {
+  config_.cleanup_compact = false;
+  lose_segment(true, true);
+  with_table([&](Log& log) {
+    (void)check_tail_gap(log);
+    ASSERT_EQ(accept_loss(log, MemorySource{lost_}.alone(), Acceptance::by_unclean_election), RepairResult::repaired);
+    repair_and_read(log);
+  });
+}
+
+TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordAfterItsRepair) {
+  config_.cleanup_compact = false;
+  expect_repair(false);
+}
+
+TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordAfterTheRepairOfAnAdoptedLog) {
+  config_.cleanup_compact = false;
+  expect_repair(true);
+}
+
+TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordAfterAPowerCutInItsRepair) {
+  config_.cleanup_compact = false;
+  for (const bool is_adopted : {false, true}) {
+    bool has_completed = false;
+    for (std::uint64_t call = 1; !has_completed && !HasFailure(); ++call) {
+      SCOPED_TRACE(testing::Message() << "adopted " << is_adopted << " call " << call);
+      lose_segment(is_adopted, true);
+      const auto work = [&](LogManager& manager) {
+        const auto log = manager.find(orders);
+        if (log == nullptr) return;
+        (void)check_tail_gap(*log);
+        (void)repair(*log, lost_);
+      };
+      has_completed = boot(work, End::crash, call, [&](tests::MemoryWorld& world) { world.cut_after = call; });
+      Random random{call};
+      disk_.cut_power(random);
+      with_table([&](Log& log) { repair_and_read(log); });
+    }
+  }
 }
 
 TEST_F(TransactionIndexTest, IndexIsRebuiltIfAllIndexesOfAStoppedLogWereDeleted) {

@@ -261,8 +261,7 @@ class MetricsTest(BrokerTest):
         self.assert_well_formed(ensemble)
         self.assert_well_formed(endpoint)
         self.assertEqual(node.stop(), 0)
-        server.terminate()
-        self.assertEqual(server.wait(timeout=30), 0)
+        self.assertEqual(server.stop(), 0)
 
 
 if __name__ == "__main__":

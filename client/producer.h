@@ -102,7 +102,6 @@ struct Delivery {
   bool certainly_not_appended = false;
   NodeId broker = no_node;  // that acknowledged it
   bool retried = false;
-  bool ends_batch = false;  // it is the last record of an acknowledged batch
 
   [[nodiscard]] bool acknowledged() const { return !error.has_value(); }
 };

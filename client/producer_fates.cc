@@ -178,7 +178,6 @@ void Producer::Core::complete(std::unique_ptr<Batch> batch, Offset base_offset, 
   delivery.retried = batch->attempts > 0;
   for (const Batch::Heard& record : batch->records) {
     delivery.timestamp_ms = log_append_time_ms >= 0 ? log_append_time_ms : record.timestamp_ms;
-    delivery.ends_batch = &record == &batch->records.back();
     if (record.listener != nullptr) record.listener->on_delivery(record.tag, delivery);
     if (base_offset != no_offset) ++delivery.offset;
   }

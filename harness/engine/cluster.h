@@ -42,7 +42,7 @@ struct ClientNode {
   bool keep_down = false;                         // it was killed and has not been started again
   bool goes_on = false;                           // it got an acknowledgement after the heal
   std::function<std::int64_t()> behind;           // how many records it has yet to read; null while it does not consume
-  std::function<void()> settle;                   // counts the due records that it has not sent; null while nothing runs
+  std::function<void()> settle;                   // reports acknowledgements that it still holds back; null while nothing runs
   const client::GroupConsumer* member = nullptr;  // while it is in a group, or about to be
   Duration stopped{};                             // before the heal: as a member that had let everything go, in all
   Duration stopped_longest{};

@@ -83,6 +83,7 @@ void Supervisor::permit_loss_by_failed_syncs(ServerNode& server) {
   for (const FaultId fault : server.sync_faults) failed += cluster_.target.fault_statistics().entries()[fault - 1].effects;
   const bool failed_since_last_start = std::exchange(server.failed_syncs, failed) < failed;
   if (!failed_since_last_start && !(failed > 0 && server.dir_failed)) return;
+  cluster_.settle_clients();
   model_.atlas.struck(Harm::unsynced, server.plan->id, cluster_.now());
 }
 
@@ -177,6 +178,7 @@ void Supervisor::remove_corrupt_metadata(ServerNode& server) {
                           server.name);
     return;
   }
+  cluster_.settle_clients();
   cluster_.timeline.add(cluster_.now(), EntryKind::event,
                         "log directories removed because the metadata log is corrupt or missing", server.name);
   model_.atlas.struck(Harm::stored, server.plan->id, cluster_.now());

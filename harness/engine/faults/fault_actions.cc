@@ -231,7 +231,10 @@ void FaultScheduler::inject_on_node(const FaultSpec& spec, NodeIndex node, Rando
 // Process, clock and disk faults. The atlas learns which guarantees they waive.
 void FaultScheduler::degrade_node(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
   ServerNode* server = cluster_.server_at(node);
-  if (has_trait(spec.kind, FaultTrait::on_disk) && cluster_.client_at(node) != nullptr) return;
+  if (has_trait(spec.kind, FaultTrait::on_disk)) {
+    if (cluster_.client_at(node) != nullptr) return;
+    cluster_.settle_clients();
+  }
   std::optional<AppliedFault> fault = injector_->inject_on_node(spec, node, random);
   if (!fault) return;
   if (fault_info(spec.kind).harm == Harm::stored) note_stored_damage(cluster_, model_, server, *fault);
@@ -254,6 +257,7 @@ void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& rand
   const Harm harm = is_off_already ? Harm::none : fault_info(spec.kind).harm;
   ServerNode* server = cluster_.server_at(node);
   if (was_down && !is_between_processes(cluster_, node)) return;
+  cluster_.settle_clients();
   if (harm == Harm::stored && (server == nullptr || server->plan->is_controller)) model_.quiet.metadata_wiped();
   std::optional<FaultId> power_cut;
   if (server != nullptr) {

@@ -104,6 +104,7 @@ class Operator {
 
 // The new disk is formatted as that of a controller which is to be added.
 void FaultScheduler::lose_voter_disk(ServerNode& server, Duration lasts, Injected& into) {
+  cluster_.settle_clients();
   server.wanted = false;
   server.serving = false;
   model_.atlas.struck(Harm::stored, server.plan->id, cluster_.now());

@@ -59,9 +59,13 @@ class ProducerClient final : public client::DeliveryListener {
     last_acknowledged_.resize(partitions_.size());
     // Round-robin clients start at different partitions, also after a restart.
     turn_ = node.number * partitions_.size() / plan_.clients + node.incarnations - 1;
-    node_.settle = [this] { count_unsent(); };
+    node_.settle = [this] {
+      report_pending();
+      count_unsent();
+    };
   }
   ~ProducerClient() {
+    report_pending();
     count_unsent();
     node_.settle = nullptr;
     for (const ImpactMeter::Stream& stream : streams_) {
@@ -112,6 +116,7 @@ class ProducerClient final : public client::DeliveryListener {
     checks_.availability().stopped(plan_.index, cluster_.now());
     static_cast<void>(producer_.flush(world_.now() + plan_.delivery_timeout));
     producer_.close(world_.now() + plan_.request_timeout);
+    report_pending();
   }
 
   void on_delivery(std::uint64_t tag, const client::Delivery& delivery) override {
@@ -132,21 +137,21 @@ class ProducerClient final : public client::DeliveryListener {
     const std::int64_t offset = delivery.offset.value();
     impact_.acknowledged(record.stream, record.sequence, record.bytes,
                          {now, delivery.broker, offset, delivery.retried && !effectively_idempotent()});
-    if (pending_.count > 0 && pending_.first_sequence + pending_.count == record.sequence && offset >= 0 && survives_) {
+    if (pending_.count > 0 && pending_.partition == record.partition && pending_.at == now &&
+        pending_.first_sequence + pending_.count == record.sequence && offset >= 0 && survives_ &&
+        pending_.base_offset + pending_.count == offset) {
       ++pending_.count;
-    } else {
-      report_pending();
-      pending_ = AckedBatch{.partition = record.partition,
-                            .client = id_,
-                            .first_sequence = record.sequence,
-                            .count = 1,
-                            .base_offset = survives_ ? offset : -1,
-                            .sent = record.sent,
-                            .at = now};
-      checks_.availability().acknowledged(plan_.index, now);
+      return;
     }
-    // A later report could be compared with a log that has since lost the batch.
-    if (delivery.ends_batch) report_pending();
+    report_pending();
+    pending_ = AckedBatch{.partition = record.partition,
+                          .client = id_,
+                          .first_sequence = record.sequence,
+                          .count = 1,
+                          .base_offset = survives_ ? offset : -1,
+                          .sent = record.sent,
+                          .at = now};
+    checks_.availability().acknowledged(plan_.index, now);
   }
 
  private:

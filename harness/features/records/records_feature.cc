@@ -232,6 +232,7 @@ void RecordsFeature::await_writers() {
              finished(WorkloadKind::table);
     });
     if (run_.stopped() || (finished(WorkloadKind::produce) && finished(WorkloadKind::table))) break;
+    cluster_.settle_clients();
     progressed = model_.tally.records_acked > acknowledged;
   }
   if (!run_.stopped()) impact_.producers_finished();

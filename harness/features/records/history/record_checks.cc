@@ -353,7 +353,8 @@ struct ReadChecks {
 }  // namespace
 
 void check_acknowledgement(CheckList& list, const PartitionHistory& partition, const AckedBatch& batch) {
-  RecordCheck check{Check{list, acknowledged_survive_check}.during(batch.sent, batch.at), partition};
+  // A producer reports a batch with its next one, so the history may already show a loss that followed the acknowledgement.
+  RecordCheck check{Check{list, acknowledged_survive_check}.during(batch.sent, std::max(batch.at, list.now())), partition};
   RecordRun rest{batch.base_offset, batch.count, batch.client, batch.first_sequence};
   while (rest.count > 0 && rest.offset < partition.end()) {
     const Slot slot = partition.slot(rest.offset);

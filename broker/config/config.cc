@@ -41,14 +41,6 @@ constexpr std::string_view lenient_keys[] = {
 };
 // clang-format on
 
-constexpr std::string_view override_location = "override: ";
-
-std::string where(const std::string& file, const Property& property) {
-  if (!property.variable.empty()) return fmt::format("{}: {}", property.variable, property.key);
-  if (property.line == 0) return fmt::format("{}{}", override_location, property.key);
-  return fmt::format("{}:{}: {}", file, property.line, property.key);
-}
-
 std::string_view removal(const Property& property) { return property.line == 0 ? "remove the setting" : "remove the line"; }
 
 std::string remedy(const ConfigKey& key, const Property& property) {
@@ -74,10 +66,22 @@ struct ConfigBuilder {
   std::size_t last_pem_line = 0;
   TieredPrefixes prefixes{};
   JavaProperties ignored{};
+  std::string_view override_location = "override: ";
+  mutable std::map<std::string, SettingProblem> parts{};  // of each line that `located` has formatted
 
+  std::string where(const Property& property) const {
+    if (!property.variable.empty()) return fmt::format("{}: {}", property.variable, property.key);
+    if (property.line == 0) return fmt::format("{}{}", override_location, property.key);
+    return fmt::format("{}:{}: {}", file, property.line, property.key);
+  }
+
+  std::string located(std::string_view place, const SettingProblem& one) const {
+    return parts.try_emplace(fmt::format("{}: {}", place, one.message), one).first->first;
+  }
+  std::string problem_at(const Property& at, const std::string& message) const { return located(where(at), {at.key, message}); }
   std::string problem(std::string_view key, std::string_view message) const {
     const auto at = properties.find(key);
-    return fmt::format("{}: {}", at == properties.end() ? std::string{key} : where(file, at->second), message);
+    return located(at == properties.end() ? std::string{key} : where(at->second), {std::string{key}, std::string{message}});
   }
 
   // Without backslashes, each line of an inline private key becomes an unknown key. Only the last one is short.
@@ -94,10 +98,10 @@ struct ConfigBuilder {
     const bool is_protective = intended_protective_key(property.key).has_value();
     const bool is_setting =
         is_protective || find_broker_config_key(property.key) != nullptr || find_rejected_key(property.key) != nullptr;
-    (is_setting ? marked_lines : parsed.warnings)
-        .push_back(
-            fmt::format("{}: the line starts with a UTF-8 byte order mark, so it is ignored{}; save the file without the mark",
-                        where(file, property), is_protective ? " and this protection is off" : ""));
+    const auto message =
+        fmt::format("the line starts with a UTF-8 byte order mark, so it is ignored{}; save the file without the mark",
+                    is_protective ? " and this protection is off" : "");
+    (is_setting ? marked_lines : parsed.warnings).push_back(problem_at(property, message));
   }
 
   void take(Property property) {
@@ -114,24 +118,24 @@ struct ConfigBuilder {
       return;
     }
     if (find_broker_config_key(property.key) == nullptr && find_rejected_key(property.key) == nullptr) {
-      ignored[property.key] = {.value = std::string{trim(property.value)}, .place = where(file, property)};
+      ignored[property.key] = {.value = std::string{trim(property.value)}, .place = where(property)};
       if (auto intended = intended_protective_key(property.key)) {
         misspelt.emplace_back(property, *std::move(intended));
         return;
       }
       if (const auto reason = reason_to_ignore(property.key)) {
-        parsed.warnings.push_back(fmt::format("{}: ignored: {}", where(file, property), *reason));
+        parsed.warnings.push_back(problem_at(property, fmt::format("ignored: {}", *reason)));
         return;
       }
       const std::string_view nearest = nearest_broker_config_key(property.key);
       const std::string hint = nearest.empty() ? std::string{} : fmt::format("; did you mean '{}'?", nearest);
-      parsed.warnings.push_back(fmt::format("{}: unknown key, ignored{}", where(file, property), hint));
+      parsed.warnings.push_back(problem_at(property, fmt::format("unknown key, ignored{}", hint)));
       return;
     }
     const auto [at, fresh] = properties.try_emplace(property.key, property);
     if (fresh) return;
     if (property.line != 0) {
-      parsed.warnings.push_back(fmt::format("{}: duplicate key; overrides line {}", where(file, property), at->second.line));
+      parsed.warnings.push_back(problem_at(property, fmt::format("duplicate key; overrides line {}", at->second.line)));
     }
     at->second = property;
   }
@@ -209,7 +213,7 @@ struct ConfigBuilder {
     for (const auto& [name, property] : properties) {
       const ConfigKey& key = *find_broker_config_key(name);
       if (const auto wrong = check_value(key, property.value)) {
-        reject(name, fmt::format("{}: {}; {}", where(file, property), *wrong, remedy(key, property)));
+        reject(name, problem_at(property, fmt::format("{}; {}", *wrong, remedy(key, property))));
       }
     }
     drop_invalid_keys();
@@ -368,7 +372,7 @@ struct ConfigBuilder {
                                       : is_off ? "ignored, so this protection is off"
                                                : "ignored";
       (is_error ? errors : parsed.warnings)
-          .push_back(fmt::format("{}: unknown key, {}; did you mean '{}'?", where(file, property), effect, intended));
+          .push_back(problem_at(property, fmt::format("unknown key, {}; did you mean '{}'?", effect, intended)));
     }
   }
 
@@ -486,7 +490,7 @@ struct ConfigBuilder {
     take_variables(source);
     for (const auto& [key, value] : source.overrides) take({key, std::string{trim(value)}, 0});
     for (const Property& unused : remove_unused_tiered_keys(properties)) {
-      parsed.warnings.push_back(fmt::format("{}: ignored: {} is not true", where(file, unused), tiered_storage_key));
+      parsed.warnings.push_back(problem_at(unused, fmt::format("ignored: {} is not true", tiered_storage_key)));
     }
     expand(source);
     check_protections();
@@ -571,10 +575,17 @@ ConfigReport check_broker_config(const ConfigSource& source) {
   return report;
 }
 
-LocatedProblem locate_problem(std::string_view problem, std::string_view key) {
-  if (problem.starts_with(override_location)) problem.remove_prefix(override_location.size());
-  const std::string location = fmt::format("{}: ", key);
-  return {problem, problem.starts_with(location) ? std::optional{problem.substr(location.size())} : std::nullopt};
+std::vector<SettingProblem> setting_problems(const ConfigValues& values) {
+  ConfigSource source;
+  source.overrides.assign(values.begin(), values.end());
+  ConfigBuilder builder{.file = source.file, .working_dir = source.working_dir, .properties = {}, .parsed = {}};
+  builder.override_location = {};
+  builder.build(source);
+  std::vector<SettingProblem> problems;
+  for (const auto* lines : {&builder.errors, &builder.parsed.warnings}) {
+    for (const std::string& line : *lines) problems.push_back(builder.parts.insert({line, {"", line}}).first->second);
+  }
+  return problems;
 }
 
 std::expected<ParsedConfig, std::string> broker_config_from(const ConfigValues& values) {

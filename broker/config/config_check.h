@@ -1,9 +1,7 @@
 // The report of `squall-broker --check-config`. A start stops at the first error; this goes on.
 #pragma once
 
-#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "broker/config/config.h"
@@ -18,11 +16,15 @@ struct ConfigReport {
 // Conflicts between keys are reported only if each value is valid by itself, because they could be consequences.
 [[nodiscard]] ConfigReport check_broker_config(const ConfigSource& source);
 
-// An error or warning of `broker_config_from`, for callers that show their own location. The views refer to `problem`.
-struct LocatedProblem {
-  std::string_view with_key;
-  std::optional<std::string_view> after_key;  // set if the problem is located at `key`
+// An error or warning, for callers that show their own location.
+struct SettingProblem {
+  std::string key;      // empty if it is not located at one setting
+  std::string message;  // without the key
+
+  [[nodiscard]] std::string with_key() const { return key.empty() ? message : key + ": " + message; }
+  bool operator==(const SettingProblem&) const = default;
 };
-[[nodiscard]] LocatedProblem locate_problem(std::string_view problem, std::string_view key = {});
+// The errors of `broker_config_from`, and then its warnings.
+[[nodiscard]] std::vector<SettingProblem> setting_problems(const ConfigValues& values);
 
 }  // namespace squall::broker

@@ -149,6 +149,18 @@ TEST(Language, ABoundLacksItsUnitWhetherItIsATextOrANumber) {
   EXPECT_EQ(error_of(with("[expect]\navailable_after_heal = \"10\"\n")), lacks);
 }
 
+TEST(Language, SyntaxAdviceFollowsTheTextAtTheError) {
+  EXPECT_THAT(error_of("# it's {\ntitle = 'ééé\r\n"), HasSubstr("closing quote"));
+  EXPECT_THAT(error_of("title = \"C:\\users\"\n"), HasSubstr("in single quotes"));
+  EXPECT_THAT(error_of("title = \"\"\"\nC:\\data\n\"\"\"\n"), HasSubstr("in single quotes"));
+  EXPECT_THAT(error_of("title = '\xE9'\n"), HasSubstr("save the file as UTF-8"));
+  EXPECT_THAT(error_of("run = { duration = 3s }\n"), HasSubstr("need quotes"));
+  EXPECT_THAT(error_of("run = { duration = long }\n"), HasSubstr("need quotes"));
+  EXPECT_THAT(error_of("[[fault]]\n[fault]\n"), HasSubstr("its own table: [[fault]]"));
+  for (const char* duplicate : {"a = 1\na = 2\n", "a = 1\na.b = 2\n", "a = { b = 1, b = 2 }\n", "a = 1\na = [\n1]\n"})
+    EXPECT_THAT(error_of(duplicate), AllOf(StartsWith("x.toml:"), testing::Not(HasSubstr(";")))) << duplicate;
+}
+
 TEST(Language, RefusesWhatIsNoToml) {
   EXPECT_THAT(error_of("title = \n"), StartsWith("x.toml:1:"));
   EXPECT_THAT(error_of("title = \"t\n"), HasSubstr("is the closing quote missing?"));

@@ -68,6 +68,7 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
     }
     if (cluster_.faults_ended) result_.idle_faults = faults_without_effect(cluster_, traffic_.report().clients);
     if (host_ && records_inputs) result_.inputs = host_->inputs();
+    result_.check_exit_code = checks_.check_exit_code();
     result_.traffic = std::make_shared<const ApplicationReport>(traffic_.report());
     return std::move(result_);
   }

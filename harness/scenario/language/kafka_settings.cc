@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <array>
 
-#include "broker/config/config_check.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/unsupported_keys.h"
 #include "harness/scenario/language/limits.h"
@@ -114,26 +113,16 @@ bool is_unknown_setting(std::string_view key) {
          !broker::reason_to_ignore(key);
 }
 
-bool causes_problem(const broker::ConfigValues& values, const std::string& key, const std::string& problem) {
+bool causes_problem(const broker::ConfigValues& values, const std::string& key, const broker::SettingProblem& problem) {
   if (!values.contains(key)) return false;
-  if (broker::locate_problem(problem, key).after_key) return true;
-  if (is_unknown_setting(key)) return false;
-  broker::ConfigSource others;
-  for (const auto& [name, value] : values) {
-    if (name != key && !is_unknown_setting(name)) others.overrides.emplace_back(name, value);
-  }
-  const auto has_problem = [&] {
-    const broker::ConfigReport report = broker::check_broker_config(others);
-    return std::ranges::count(report.errors, problem) + std::ranges::count(report.warnings, problem) > 0;
-  };
+  if (problem.key == key) return true;
+  if (!problem.key.empty() && is_unknown_setting(key)) return false;
+  broker::ConfigValues others = values;
+  std::erase_if(others, [&](const auto& one) { return one.first == key || is_unknown_setting(one.first); });
+  const auto has_problem = [&] { return std::ranges::count(broker::setting_problems(others), problem) > 0; };
   if (has_problem()) return false;
-  others.overrides.emplace_back(key, values.at(key));
+  others.emplace(key, values.at(key));
   return has_problem();
-}
-
-std::string without_location(const std::string& problem, const std::string& key) {
-  const broker::LocatedProblem located = broker::locate_problem(problem, key);
-  return std::string{located.after_key.value_or(located.with_key)};
 }
 
 std::int64_t time_unit_of(std::string_view key) {

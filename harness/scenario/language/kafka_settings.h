@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "broker/config/config.h"
+#include "broker/config/config_check.h"
 #include "harness/scenario/language/document.h"
 
 namespace squall::scenarios {
@@ -22,9 +22,8 @@ namespace squall::scenarios {
 [[nodiscard]] bool is_unknown_setting(std::string_view key);
 
 // Whether `problem`, the broker's error or warning about `values`, is located at `key` or disappears without it.
-[[nodiscard]] bool causes_problem(const broker::ConfigValues& values, const std::string& key, const std::string& problem);
-// Removes the broker's location from a problem, and `key` too if it is located there.
-[[nodiscard]] std::string without_location(const std::string& problem, const std::string& key = "");
+[[nodiscard]] bool causes_problem(const broker::ConfigValues& values, const std::string& key,
+                                  const broker::SettingProblem& problem);
 
 // Nanoseconds in the unit that ends the key, such as `.ms`; 0 if it is not a time.
 [[nodiscard]] std::int64_t time_unit_of(std::string_view key);

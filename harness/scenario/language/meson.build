@@ -39,6 +39,7 @@ harness_cold_sources += files(
   'step_references.cc',
   'store_keys.cc',
   'table.cc',
+  'syntax_remedy.cc',
   'text_file.cc',
   'text_limits.cc',
   'transaction_references.cc',

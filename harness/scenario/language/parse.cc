@@ -9,6 +9,7 @@
 #include "harness/scenario/language/kafka_settings.h"
 #include "harness/scenario/language/limits.h"
 #include "harness/scenario/language/parse_internal.h"
+#include "harness/scenario/language/syntax_remedy.h"
 #include "sim/profile.h"
 
 namespace squall::scenarios {
@@ -88,36 +89,6 @@ void check_table_counts(const toml::table& document, ErrorSink& errors) {
   check_key_counts(document, errors);
 }
 
-// Returns the remedy for a syntax error on line `number`, if the cause is a common one.
-std::string syntax_remedy(std::string_view what, std::string_view text, std::uint32_t number) {
-  if (what.contains("utf-8")) return "; save the file as UTF-8";
-  if (text.contains('\r') && !text.contains('\n')) return "; save the file with LF or CRLF line ends";
-  for (; number > 1; --number) text.remove_prefix(text.find('\n') + 1);
-  const std::string_view line = text.substr(0, text.find('\n'));
-  if (what.contains("\\u00A0")) return "; replace the no-break space with a plain space";
-  if (line.starts_with("```")) return "; remove the Markdown fence";
-  if (line.contains("\u201C") || line.contains("\u2018")) return "; use straight quotes";
-  if (what.contains("escape sequence")) return "; put text with backslashes in single quotes";
-  if (what.starts_with("Error while parsing inline table")) {
-    const bool unclosed = std::ranges::count(line, '{') > std::ranges::count(line, '}');
-    if (unclosed) return "; close the inline table with } on the same line";
-    if (what.contains("expected comma")) return "; separate keys with commas, and quote values that contain spaces";
-  }
-  if (!line.contains('=') || what.contains("redefine") || what.contains("parsing string")) return "";
-  return "; words and values with units need quotes, as in duration = \"30s\"";
-}
-
-// What the parser of TOML says, and what a newcomer to TOML has most likely done.
-std::string explained(std::string_view what) {
-  for (const std::string_view key : {"topic", "workload", "application", "fault"}) {
-    if (what.ends_with(fmt::format("cannot redefine existing table '{}'", key))) {
-      return fmt::format("{}; write each one as its own table: [[{}]]", what, key);
-    }
-  }
-  const bool open_string = what.starts_with("Error while parsing string: unescaped control characters");
-  return std::string{what} + (open_string ? "; is the closing quote missing?" : "");
-}
-
 }  // namespace
 
 std::span<const std::string_view> hardware_profile_names() {
@@ -140,8 +111,7 @@ std::expected<toml::table, LanguageError> parse_toml(std::string_view text, cons
     return document;
   } catch (const toml::parse_error& error) {
     const Place place{error.source().begin.line, error.source().begin.column};
-    const std::string_view what = error.description();
-    return std::unexpected(LanguageError{file, place, "", explained(what) + syntax_remedy(what, text, place.line)});
+    return std::unexpected(LanguageError{file, place, "", std::string{error.description()} + syntax_remedy(text, place)});
   }
 }
 

@@ -31,12 +31,12 @@ std::optional<LanguageError> conflicting_property(const ClusterSpec& own, const 
   for (const ConfigEntries* entries : {&own.config, &own.broker_config}) {
     for (const auto& [key, value] : *entries) values[key] = value.draw_word(random);
   }
-  const auto parsed = broker::broker_config_from(values);
-  if (parsed && parsed->warnings.empty()) return std::nullopt;
-  const std::string& problem = parsed ? parsed->warnings.front() : parsed.error();
+  const auto problems = broker::setting_problems(values);
+  if (problems.empty()) return std::nullopt;
+  const broker::SettingProblem& problem = problems.front();
   for (const broker::Property& property : filtered.used) {
     if (values[property.key] != property.value || !causes_problem(values, property.key, problem)) continue;
-    return LanguageError{path, {static_cast<std::uint32_t>(property.line), 1}, "", without_location(problem)};
+    return LanguageError{path, {static_cast<std::uint32_t>(property.line), 1}, "", problem.with_key()};
   }
   return std::nullopt;
 }

@@ -24,7 +24,8 @@ std::string unknown_setting_message(const std::string& key) {
   return nearest.empty() ? "no such key" : fmt::format("no such key; did you mean '{}'?", nearest);
 }
 
-LanguageError config_error(const Scenario& scenario, const broker::ConfigValues& values, const std::string& problem) {
+LanguageError config_error(const Scenario& scenario, const broker::ConfigValues& values) {
+  const broker::SettingProblem problem = broker::setting_problems(values).at(0);
   const ClusterSpec& cluster = scenario.cluster;
   for (const auto& [table, places] :
        {std::pair{cluster.name.empty() ? "cluster.config." : "destination.config.", &cluster.config_places},
@@ -32,11 +33,11 @@ LanguageError config_error(const Scenario& scenario, const broker::ConfigValues&
         std::pair{"cluster.controller_config.", &cluster.controller_config_places}}) {
     for (const auto& [key, place] : *places) {
       if (!causes_problem(values, key, problem)) continue;
-      return {scenario.file, place, table + key,
-              is_unknown_setting(key) ? unknown_setting_message(key) : without_location(problem, key)};
+      if (is_unknown_setting(key)) return {scenario.file, place, table + key, unknown_setting_message(key)};
+      return {scenario.file, place, table + key, problem.key == key ? problem.message : problem.with_key()};
     }
   }
-  return {scenario.file, {}, cluster.name.empty() ? "cluster.config" : "destination.config", without_location(problem)};
+  return {scenario.file, {}, cluster.name.empty() ? "cluster.config" : "destination.config", problem.with_key()};
 }
 
 // What the broker would refuse about a topic, told where the scenario says it.
@@ -69,8 +70,7 @@ std::expected<broker::BrokerConfig, LanguageError> configure_server(const Scenar
                                                                     const ServerPlan& server, MetadataMode mode) {
   const broker::ConfigValues values = node_values(plan, server, mode);
   auto parsed = broker::broker_config_from(values);
-  if (!parsed) return std::unexpected(config_error(scenario, values, parsed.error()));
-  if (!parsed->warnings.empty()) return std::unexpected(config_error(scenario, values, parsed->warnings.front()));
+  if (!parsed || !parsed->warnings.empty()) return std::unexpected(config_error(scenario, values));
   return std::move(parsed->config);
 }
 

@@ -317,10 +317,8 @@ class BaselineRuns {
     const auto advice = [&](std::string_view why, std::string_view remedy) {
       return fmt::format("cannot test the program: {}\n", why) + labelled_line("found", what) + labelled_line("advice", remedy);
     };
-    const auto has_exit_code = [&](int code) {
-      return what.substr(0, what.find(';')).ends_with(fmt::format("exited with code {}", code));
-    };
-    if (finding != nullptr && finding->check == "application_check" && (has_exit_code(126) || has_exit_code(127))) {
+    const int exit_code = result().applications ? result().applications->check_exit_code : 0;
+    if (finding != nullptr && finding->check == "application_check" && (exit_code == 126 || exit_code == 127)) {
       return advice("the shell cannot run its check", "correct the name or the permissions of the check's command");
     }
     if (finding != nullptr && finding->check == "application_runs" && profiles().empty()) {

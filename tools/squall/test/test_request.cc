@@ -10,8 +10,10 @@
 #include "harness/scenario/language/application_findings.h"
 #include "harness/scenario/language/feed_file.h"
 #include "harness/scenario/language/feed_records.h"
+#include "harness/scenario/language/limits.h"
 #include "harness/scenario/language/parse.h"
 #include "harness/scenario/language/record_field.h"
+#include "harness/scenario/language/text_file.h"
 #include "tools/squall/commands/program_runs.h"
 #include "tools/squall/host/library.h"
 
@@ -44,6 +46,14 @@ transaction.state.log.num.partitions = 3
   return scenarios::parse_scenario(text, "test", "test").value();
 }
 
+// Whether the scenario file is still valid TOML with the placeholder after it.
+bool accepts_placeholder(const std::string& scenario) {
+  const auto found = find_scenario(scenario);
+  if (!found) return false;
+  const auto bytes = read_input_file(found->path.string(), scenarios::limits::file_bytes);
+  return bytes && scenarios::parse_toml(scenarios::decode_text_file(*bytes).append(placeholder_application), scenario);
+}
+
 std::expected<TestRequest, std::string> load_test_scenario(const TestArguments& arguments) {
   if (arguments.scenario.empty()) return TestRequest{.scenario = sound_cluster(arguments.partitions), .command_is_new = true};
   TestRequest request{.command_is_new = !arguments.command.empty()};
@@ -61,7 +71,7 @@ std::expected<TestRequest, std::string> load_test_scenario(const TestArguments& 
   // The file may have an application of that name, or list its applications in an inline array.
   if (!loaded && request.command_is_new) {
     auto alone = load("");
-    if (!alone) return std::unexpected(loaded.error().contains("redefine") ? alone.error() : loaded.error());
+    if (!alone) return std::unexpected(accepts_placeholder(arguments.scenario) ? loaded.error() : alone.error());
     request.command_is_new = std::ranges::count(alone->applications, command_application, &ApplicationSpec::name) == 0;
     if (request.command_is_new) alone->applications.emplace_back().name = command_application;
     loaded = std::move(alone);

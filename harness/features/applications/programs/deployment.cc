@@ -73,7 +73,8 @@ FinishedCommand Deployment::run_command(RunDriver& driver, const std::string& ke
             .timed_out = true};
   }
   if (is_clean_exit(*command_exit_)) return {.output = std::exchange(command_output_, std::nullopt).value_or("")};
-  return {.failure = fmt::format("{}; {}", program_exit_text(*command_exit_), program.evidence())};
+  return {.failure = fmt::format("{}; {}", program_exit_text(*command_exit_), program.evidence()),
+          .exit_code = command_exit_->signal == 0 ? command_exit_->code : 0};
 }
 
 std::int64_t Deployment::wanted_replicas() const { return std::ranges::count_if(replicas_, &ApplicationReplica::is_wanted); }

@@ -17,6 +17,7 @@ struct FinishedCommand {
   std::string output{};   // its standard output, if that was requested
   std::string failure{};  // such as "exited with code 1; it printed nothing"; empty if it succeeded
   bool timed_out = false;
+  int exit_code = 0;  // 0 also if it did not exit by itself
 };
 
 class Deployment {

@@ -70,7 +70,8 @@ void ProgramChecks::setup_finished(const ApplicationSpec& spec, const FinishedCo
   runs_.expect(command.failure.empty(), "setup_failed", {.item = spec.name}, "the setup of {} {}", spec.name, command.failure);
 }
 
-void ProgramChecks::check_finished(const ApplicationSpec& spec, const FinishedCommand& command) const {
+void ProgramChecks::check_finished(const ApplicationSpec& spec, const FinishedCommand& command) {
+  check_exit_code_ = command.exit_code;
   Check{runs_.list(), application_command_check}.expect(command.failure.empty(), command.timed_out ? "timeout" : "failed",
                                                         {.item = spec.name}, "the check of {} {}", spec.name, command.failure);
 }

@@ -17,7 +17,8 @@ class ProgramChecks {
   // The program has exited without a stop signal.
   void exited(const ApplicationReplica& replica) const;
   void setup_finished(const ApplicationSpec& spec, const FinishedCommand& command) const;
-  void check_finished(const ApplicationSpec& spec, const FinishedCommand& command) const;
+  void check_finished(const ApplicationSpec& spec, const FinishedCommand& command);
+  [[nodiscard]] int check_exit_code() const { return check_exit_code_; }
   // The replica is about to be stopped at the end of the run.
   void survived(const ApplicationReplica& replica) const;
 
@@ -36,6 +37,7 @@ class ProgramChecks {
   Cluster& cluster_;
   Check runs_;
   Instant healed_at_ = end_of_time;
+  int check_exit_code_ = 0;
 };
 
 }  // namespace squall::scenarios

@@ -87,6 +87,7 @@ struct ApplicationsResult {
   std::vector<IdleFault> idle_faults;
   std::vector<std::string> notes;             // sentences for the report
   std::map<std::string, std::string> inputs;  // `Host::inputs`, if a check failed or with `RunnerOptions::record_inputs`
+  int check_exit_code = 0;                    // of the last `check` command; a failed one ends the run
 };
 
 // The usual fix for a violation of `application_runs` or `application_check`. Empty for other checks.

@@ -59,7 +59,8 @@ class ChecksTest : public testing::Test {
     return names;
   }
 
-  CheckList list;
+  Instant check_time{};
+  CheckList list{[this] { return check_time; }};
   History all;
   Tally tally;
   HistoryChecks checks{list, all, tally,

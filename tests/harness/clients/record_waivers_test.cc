@@ -61,6 +61,39 @@ TEST_F(RecordWaivers, ALostTailDividesAHugeRange) {
   EXPECT_FALSE(history().slot(100).known());
 }
 
+// A loss is permitted from 1 s until 2 s, and another producer's record is at offset 0 afterwards.
+class LateAcknowledgement : public RecordWaivers {
+ protected:
+  void report(Instant acknowledged, Instant reported) {
+    send(1);
+    send(1, 1);
+    lose({0}, at(2));
+    ack(0, 1, 0, 2, 1);
+    check_time = reported;
+    checks.acked({.partition = partition, .count = 1, .base_offset = 0, .sent = acknowledged, .at = acknowledged});
+  }
+};
+
+TEST_F(LateAcknowledgement, LossBetweenAcknowledgementAndReportIsPermitted) {
+  report(at(0), at(1));
+  EXPECT_TRUE(permits("unclean_election"));
+}
+
+TEST_F(LateAcknowledgement, LossJustAfterTheReportPermitsNothing) {
+  report(at(0), at(1) - Duration{1});
+  EXPECT_THAT(broken(), ElementsAre("acknowledged_survive"));
+}
+
+TEST_F(LateAcknowledgement, LossThatEndsJustAfterTheSendIsPermitted) {
+  report(at(2) - Duration{1}, at(3));
+  EXPECT_TRUE(permits("unclean_election"));
+}
+
+TEST_F(LateAcknowledgement, LossThatEndsAtTheSendPermitsNothing) {
+  report(at(2), at(3));
+  EXPECT_THAT(broken(), ElementsAre("acknowledged_survive"));
+}
+
 TEST_F(RecordsInsideWaiver, acks_0) {
   checks.first_sent(partition, {.acks = "0"});
   send(1);

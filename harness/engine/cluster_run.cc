@@ -30,6 +30,7 @@ ClusterRun::ClusterRun(Target& target, const Scenario& scenario, Plan plan, RunS
   hooks.on(RunStage::start, [this] {
     cluster.begun = cluster.now();
     is_set_up = true;
+    quiet_.start();
     if (!cluster.is_standby)
       cluster.timeline.add(cluster.now(), EntryKind::phase, "the workloads start").code = EntryCode::workloads_start;
   });

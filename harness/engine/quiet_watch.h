@@ -19,6 +19,8 @@ class QuietWatch {
   QuietWatch(const QuietWatch&) = delete;
   QuietWatch& operator=(const QuietWatch&) = delete;
 
+  // Call before the workloads start, so that their first operations count as load.
+  void start() { follow_settings(); }
   // About every 100 ms, from the start of the workloads.
   void sample();
 

@@ -68,6 +68,7 @@ ApiFeature::ApiFeature(ClusterRun& run, ImpactMeter& impact, const AdminChecks& 
     using enum runtime::EventName;
     if (!watches_) return;
     watches_->handover.note_alive(event);
+    if (!has_sampled_) return;  // no quiet period starts before the first sample
     if (event.name == records_appended || event.name == high_watermark_moved) watches_->exchanges.note_progress(event);
   });
   run.hooks.on_sample([this, &run] { sample(run); }, Turn::early);
@@ -77,6 +78,7 @@ void ApiFeature::sample(ClusterRun& run) {
   damage_.update();
   deletions_.update();
   if (!watches_ || run.stopped()) return;
+  has_sampled_ = true;
   const Allowances& allowed = run.model.quiet.allowances();
   if (allowed.has_room && !had_room_) run.checks.waivers().close(no_headroom_waiver, {}, run.cluster.now());
   if (std::exchange(had_room_, allowed.has_room) && !allowed.has_room)

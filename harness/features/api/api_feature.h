@@ -37,6 +37,7 @@ class ApiFeature {
   DamageWaivers damage_;
   DeletionWatch deletions_;
   bool had_room_ = true;
+  bool has_sampled_ = false;
   std::unique_ptr<Watches> watches_;  // from the start of the workloads to the stop of the cluster
 };
 

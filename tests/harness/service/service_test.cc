@@ -363,7 +363,7 @@ TEST(ServiceRun, IdleClusterMustNotKeepWritingMetadata) {
 TEST(ServiceRun, HeavyLoadOrTightTimeoutsLeaveNoQuietPeriod) {
   EXPECT_FALSE(
       CalmRun{{.config = "broker.session.timeout.ms = 1000, controller.quorum.request.timeout.ms = 100"}}.model.quiet.since());
-  EXPECT_FALSE(CalmRun{{.rate = "'1000000/s'\nrecords = 10000\nstart = '300ms'"}}.model.quiet.since());
+  EXPECT_FALSE(CalmRun{{.rate = "'1000000/s'\nrecords = 10000"}}.model.quiet.since());
 }
 
 TEST(ServiceRun, DeadBrokerMustBeFenced) {
@@ -536,7 +536,7 @@ TEST_F(ServiceOutsideWaiver, service_without_metadata) {
 }
 
 TEST(InsideWaiver, no_headroom) {
-  CalmRun loaded{{.rate = "'1000000/s'\nrecords = 10000\nstart = '300ms'"}};
+  CalmRun loaded{{.rate = "'1000000/s'\nrecords = 10000"}};
   loaded.target.request_stop(0);
   loaded.pass(std::chrono::seconds{1});
   EXPECT_EQ(loaded.findings(), "");
@@ -551,7 +551,7 @@ TEST(OutsideWaiver, no_headroom) {
 }
 
 TEST(NoHeadroom, NeedsLoadThatWasIssued) {
-  CalmRun brief{{.rate = "'1000000/s'\nrecords = 10\nstart = '300ms'"}};
+  CalmRun brief{{.rate = "'1000000/s'\nrecords = 10"}};
   const Check stable{brief.run.checks, stable_when_quiet_check};
   EXPECT_GT(stable.compared(), 0U);
   stable.fail("server_down", {}, "ten records are no overload at any rate");

@@ -241,6 +241,29 @@ TEST_F(CompactionRules, CopyMayBeOutdatedOnlyAfterALossOrANewReplica) {
   EXPECT_TRUE(may_be_outdated(true, false, NodeId{3}));
 }
 
+TEST_F(CompactionRules, CopyMayBeOutdatedIfAWipedReplicaLeadsBeforeItRejoinsTheIsr) {
+  for (const bool rejoins : {false, true}) {
+    const ReplicationRules replication;
+    PartitionMonitor monitor{checks, replication, "users-0"};
+    monitor.set_compacted();
+    raft::PartitionImage state;
+    state.replicas = {NodeId{1}, NodeId{2}};
+    state.leader = NodeId{1};
+    state.in_sync_replicas = {NodeId{1}};
+    monitor.committed(state, false);
+    monitor.wiped(NodeId{2});
+    if (rejoins) state.in_sync_replicas = state.replicas;
+    monitor.committed(state, false);
+    EXPECT_FALSE(monitor.may_have_outdated_copy(NodeId{1}));
+
+    state.leader = NodeId{2};
+    state.in_sync_replicas = {NodeId{2}};
+    monitor.committed(state, false);
+    monitor.leads({state.leader, LeaderEpoch{1}, state.partition_epoch, {&state.leader, 1}}, Offset{0});
+    EXPECT_EQ(monitor.may_have_outdated_copy(NodeId{1}), !rejoins);
+  }
+}
+
 TEST_F(CompactionRules, ObserverComparesTheFilesOfASwapAndOfItsRecovery) {
   disk.names().make_durable_path(path);
   write(0, ".log", encoded_value(0, "k", "v"));

@@ -59,7 +59,9 @@ void PartitionMonitor::committed(const raft::PartitionImage& state, bool unclean
   }
   for (const NodeId node : state.replicas) {
     if (!state_.replicas.empty() && !state_.replicas.contains(node)) new_copies_.insert(node);
-    if (state.in_sync_replicas.contains(node) && !state_.in_sync_replicas.contains(node)) new_copies_.erase(node);
+    if (!state.in_sync_replicas.contains(node) || state_.in_sync_replicas.contains(node)) continue;
+    new_copies_.erase(node);
+    if (node != state.leader) wiped_.erase(node);
   }
   state_ = state;
   for (Replica& one : replicas_) {
@@ -221,6 +223,11 @@ bool PartitionMonitor::was_written(const BatchHeader& batch) {
 
 // ---- damaged replicas ----
 
+void PartitionMonitor::wiped(NodeId node) {
+  removed(node);
+  wiped_.insert(node);
+}
+
 void PartitionMonitor::unobserved(NodeId node, Offset log_start) {
   removed(node);
   had_damage_ = true;
@@ -259,6 +266,7 @@ void PartitionMonitor::check_min_in_sync(const LeaderView& leader, Offset end) c
 void PartitionMonitor::leads(const LeaderView& leader, Offset high_watermark) {
   check_view(leader);
   high_watermark_max_ = std::max(high_watermark_max_, high_watermark);
+  if (wiped_.contains(leader.node)) had_damage_ = true;  // a refill from a peer does not copy its compaction history
   Replica& elected = replica(leader.node);
   if (std::exchange(elected.leads, leader.epoch) == leader.epoch || leader.epoch < std::max(committed_in_, tracked_from_))
     return;

@@ -92,9 +92,11 @@ class PartitionMonitor {
   // The replica's files cannot be trusted, so nothing is required of it until it is `loaded` again.
   void unobserved(NodeId node, Offset log_start);
   void unobserved_leader(const LeaderView& leader, Offset high_watermark);
-  // Whether a replica may have to copy a compacted log again: committed records may be lost, some replica was damaged (its
-  // compaction history is inherited), or this one was added or removed and has not joined the ISR since.
-  // An absence alone is no reason.
+  // A fault has wiped the node's disks.
+  void wiped(NodeId node);
+  // Whether a replica may have to copy a compacted log again: committed records may be lost, some replica was damaged or led
+  // after a wipe before it had rejoined the ISR (its compaction history is inherited), or this one was added or removed and has
+  // not joined the ISR since. An absence alone is no reason.
   [[nodiscard]] bool may_have_outdated_copy(NodeId node) const {
     return is_compacted_ && (tracked_from_ > LeaderEpoch{0} || had_damage_ || new_copies_.contains(node));
   }
@@ -167,6 +169,7 @@ class PartitionMonitor {
   bool is_compacted_ = false;
   bool had_damage_ = false;
   std::set<NodeId> new_copies_;
+  std::set<NodeId> wiped_;  // until they join the ISR as followers
 };
 
 }  // namespace squall::scenarios

@@ -24,7 +24,7 @@ void ClusterState::update_rules() {
 }
 
 void ClusterState::wiped(NodeId server) {
-  for (auto& [key, partition] : partitions_) partition.removed(server);
+  for (auto& [key, partition] : partitions_) partition.wiped(server);
 }
 
 PartitionMonitor* ClusterState::find(raft::PartitionKey key) {

@@ -7,6 +7,7 @@
 #include "log/producers/producer_reset.h"
 #include "log/producers/producer_snapshot.h"
 #include "log/recovery/recovery.h"
+#include "log/recovery/replay_check.h"
 #include "runtime/events.h"
 
 namespace squall::log {
@@ -49,24 +50,16 @@ runtime::Result<Offset> load_snapshot(LogState& log, std::vector<Offset> offsets
   return first;
 }
 
-SegmentResult<std::optional<TransactionMarker>> read_marker(Segment& segment, const BatchInfo& batch) {
-  ByteBuffer bytes(batch.bytes);
-  const auto read = runtime::pread_full(*segment.file(), bytes, batch.position);
-  if (!read) return segment_error(read.error());
-  const protocol::RecordBatchView view{bytes};
-  if (*read < bytes.size() || !view.validate()) return std::nullopt;
-  return marker_of(view);
-}
-
-// `next` is the lowest offset at which a batch may begin.
+// `next` is the lowest offset at which a batch may begin. `is_checked`: this start has checked every CRC of the segment.
 SegmentResult<void> replay_segment(LogState& log, Segment& segment, Offset from, Offset& next, std::int64_t now_ms,
-                                   bool transactions) {
+                                   bool transactions, bool is_checked) {
   if (segment.is_damaged() && is_partition_log(log.partition)) return std::unexpected(SegmentError{LogError::corrupt_message});
   TransactionIndex index;
   const auto begin = segment.find(from);
   if (!begin) return std::unexpected(begin.error());
   if (*begin) {
     BatchScanner scanner{*segment.file(), (*begin)->position, segment.size()};
+    ReplayCheck check{*segment.file(), is_checked};
     BatchInfo batch;
     while (true) {
       const auto more = scanner.next(batch);
@@ -76,15 +69,15 @@ SegmentResult<void> replay_segment(LogState& log, Segment& segment, Offset from,
         return std::unexpected(SegmentError{LogError::corrupt_message, runtime::IoError::io_failure});
       }
       next = batch.next_offset();
+      // The metadata log has no producers, and a snapshot may replace its corrupt batches.
+      const auto marker = is_partition_log(log.partition) ? check.add(batch) : std::nullopt;
+      if (!marker) return std::unexpected(marker.error());
       if (batch.has_producer_data()) {
         const ProducerBatch produced = batch.producer_batch();
         log.producers.update(produced, last_seen_when_loaded(produced.timestamp_ms, now_ms));
       }
       if (is_producer_reset(batch)) log.producers.forget_producers();
-      if (!batch.control || batch.producer_id <= no_producer) continue;
-      const auto marker = read_marker(segment, batch);
-      if (!marker) return std::unexpected(marker.error());
-      if (!*marker && segment.has_lost_transactions()) transactions = false;  // it stays lost until the marker is repaired
+
       if (!*marker) continue;
       const auto completed = log.producers.update(**marker, last_seen_when_loaded((*marker)->timestamp_ms, now_ms));
       if (completed && completed->aborted) {
@@ -92,6 +85,7 @@ SegmentResult<void> replay_segment(LogState& log, Segment& segment, Offset from,
                       log.producers.last_stable_offset_after(*completed)});
       }
     }
+    if (auto checked = check.end_run(); !checked) return checked;
   }
   if (transactions) segment.adopt_transactions(std::move(index));
   return {};
@@ -141,7 +135,8 @@ SegmentResult<void> replay_producers(LogState& log, std::int64_t now_ms, std::op
     const bool is_trusted = report != nullptr && segments[i]->expects_transactions();
     const bool transactions = !is_trusted && transactions_from && segments[i]->base_offset() >= *transactions_from;
     if (end <= *from && !transactions) continue;
-    if (auto done = replay_segment(log, *segments[i], *from, next, now_ms, transactions); !done) return done;
+    const bool is_checked = report != nullptr && segments[i]->integrity.trust == SegmentTrust::verified;
+    if (auto done = replay_segment(log, *segments[i], *from, next, now_ms, transactions, is_checked); !done) return done;
   }
   log.producers.set_end(log.log_end);
   log.producers.check_invariants();

@@ -1,6 +1,6 @@
 test('log', executable('log_test',
   files('../support/memory_disk.cc', '../support/memory_world.cc', 'checkpoint_test.cc', 'cleaner_model_test.cc', 'cleaner_test.cc',
-        'corrupt_truncation_test.cc', 'creation_test.cc', 'damage_test.cc', 'indexes_test.cc',
+        'corrupt_replay_test.cc', 'corrupt_truncation_test.cc', 'creation_test.cc', 'damage_test.cc', 'indexes_test.cc',
         'leader_epochs_test.cc', 'log_test.cc', 'manager_test.cc', 'move_test.cc', 'manifest_test.cc', 'repair_test.cc',
         'power_cut_test.cc', 'producer_state_test.cc',
         'recovery_test.cc', 'replaced_logs_test.cc', 'retention_test.cc', 'roll_test.cc', 'scrub_test.cc',

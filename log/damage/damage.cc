@@ -41,7 +41,10 @@ std::optional<DamageKind> parse_damage_kind(std::string_view text) {
 }
 
 Damage merge_damage(const Damage& known, const Damage& found) {
-  const bool is_worse = found.kind == DamageKind::outdated || (known.is_at_end() && !found.is_at_end());
+  // Readers and the repair distrust the transaction indexes after a missing segment.
+  const bool adds_gap = found.kind == DamageKind::segment_missing &&
+                        (known.kind == DamageKind::corrupt_batch || known.kind == DamageKind::start_missing);
+  const bool is_worse = found.kind == DamageKind::outdated || adds_gap || (known.is_at_end() && !found.is_at_end());
   return {.kind = is_worse ? found.kind : known.kind,
           .from = std::min(known.from, found.from),
           .to = std::max(known.to, found.to),

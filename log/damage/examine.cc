@@ -94,9 +94,14 @@ class SegmentExaminer {
     if (!result_.flaws.empty() || result_.expected_hash == hash_) return;
     const bool is_plain = !may_be_compacted(log_);
     const std::uint64_t size = result_.runs.empty() ? 0 : result_.runs.back().to.position;
-    const bool is_short = size < segment_->integrity.recorded_size.value_or(result_.end.position);
-    if (check.gap && (is_short || (is_plain && !check.shows_compaction))) return result_.flaws.push_back(*check.gap);
-    if (result_.expected_hash || is_short) return result_.flaws.push_back(whole(FlawKind::bad_hash));
+    const std::uint64_t recorded = segment_->integrity.recorded_size.value_or(result_.end.position);
+    // After the loss of a segment that no manifest listed, only the offsets show whether its restored file closes the gap.
+    const bool is_restored = !result_.expected_hash && size > 0 && recorded == unknown_segment_size;
+    const bool precedes_loss = !result_.expected_hash && size > 0 && recorded == size + unknown_segment_size;
+    if (check.gap && (size < recorded || is_restored || (is_plain && !check.shows_compaction)))
+      return result_.flaws.push_back(*check.gap);
+    if (result_.expected_hash || (size < recorded && !precedes_loss) || (is_restored && check.shows_compaction))
+      return result_.flaws.push_back(whole(FlawKind::bad_hash));
     // Without a hash, a raised base offset in the last batch passes for compaction. A start has listed it.
     const bool is_consecutive = result_.runs.empty() || result_.runs.back().from.offset == segment_->base_offset();
     if (is_plain && segment_->is_damaged() && !is_consecutive && !is_below_damage(result_.runs.back()))

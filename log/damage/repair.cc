@@ -65,7 +65,8 @@ bool discard_state_after_gap(LogState& log, const std::shared_ptr<Segment>& segm
   };
   const bool had_gap = log.dir->damage_of(log.partition).value_or(Damage{}).kind == DamageKind::segment_missing ||
                        std::ranges::any_of(found.flaws, shifts_offsets);
-  const bool was_known_at_start = !found.flaws.empty() && segment->integrity.recorded_size > segment->size();
+  const bool was_known_at_start =
+      !found.flaws.empty() && segment->integrity.recorded_size > std::max(segment->size(), unknown_segment_size);
   if (!had_gap || found.expected_hash || was_known_at_start) return true;
   const std::lock_guard turn{log.writing};
   const std::lock_guard no_swap{log.swapping};

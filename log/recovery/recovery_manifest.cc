@@ -26,6 +26,33 @@ std::expected<void, LogError> finish_emptying(LogState& log) {
   return remove_files_durably(log, names);
 }
 
+bool has_only_offsets_below(LogState& log, Offset base, Offset end) {
+  const auto file = log.world.open(log.path + "/" + segment_file_name(base, log_suffix), runtime::OpenMode::read);
+  if (!file) return false;
+  BatchScanner scanner{**file, 0, (*file)->size().value_or(UINT64_MAX)};
+  for (BatchInfo batch; batch.last_offset < end;) {
+    if (const auto more = scanner.next(batch); !more || !*more) return more.has_value();
+  }
+  return false;
+}
+
+// The manifest counts the offsets of a lost segment that it never listed towards the previous one. If an operator has restored
+// the file, it gets an entry of its own, and the repair checks it.
+void list_restored_segments(LogState& log, LogManifest& manifest, const std::vector<Offset>& bases) {
+  const std::optional<Damage> damage = log.dir->damage_of(log.partition);
+  if (!damage || damage->is_at_end()) return;
+  for (const Offset base : bases) {
+    const auto next = std::ranges::upper_bound(manifest.segments, base, {}, &SegmentRecord::base);
+    if (base < manifest.cleaned || base >= damage->to || next == manifest.segments.begin()) continue;
+    SegmentRecord& previous = *std::prev(next);
+    if (previous.base == base || previous.end <= std::max(base, damage->from) || previous.checksums.hash) continue;
+    if (!has_only_offsets_below(log, previous.base, base)) continue;
+    const Offset end = std::exchange(previous.end, base);
+    manifest.segments.insert(next, SegmentRecord{.base = base, .end = end, .size = unknown_segment_size});
+    log.manifest.mark_contradicted();
+  }
+}
+
 // Swap recovery knows only the offsets that the cleaner has kept, so it can leave the last segments of a group behind.
 std::expected<void, LogError> remove_replaced_segments(LogState& log, const LogManifest& manifest, std::vector<Offset>& bases) {
   const auto is_replaced = [&](Offset base) {
@@ -53,6 +80,7 @@ std::expected<void, LogError> add_missing_segments(LogState& log, LogManifest& m
     return finish_emptying(log);
   }
   if (auto resolved = resolve_swap(log.world, log.path, manifest); !resolved) return log.failed(resolved.error(), "load");
+  list_restored_segments(log, manifest, bases);
   if (auto removed = remove_replaced_segments(log, manifest, bases); !removed) return removed;
   for (const SegmentRecord& record : manifest.segments) {
     if (!std::ranges::binary_search(bases, record.base)) report.missing.push_back(record.base);

@@ -313,6 +313,49 @@ TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordAfterTheRepairOfAnAdoptedL
   expect_repair(true);
 }
 
+TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordIfOtherDamageWasListedFirst) {
+  config_.cleanup_compact = false;
+  lose_segment(true, false);
+  with_table([&](Log& log) {
+    list_damage(log, {.kind = DamageKind::corrupt_batch, .from = Offset{6}, .to = Offset{7}});
+    (void)check_tail_gap(log);
+    EXPECT_FALSE(log.aborted_transactions(Offset{0}, Offset{3}).has_value());
+    repair_and_read(log);
+  });
+}
+
+TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordAfterAnOperatorRestoresTheFile) {
+  for (int n = 0; n < 6; ++n) {
+    SCOPED_TRACE(n);
+    config_.cleanup_compact = n >= 4;
+    lose_segment(n < 2, n % 2 == 0);
+    with_table([](Log& log) { (void)check_tail_gap(log); });
+    const std::string file = path(segment_file_name(Offset{3}, log_suffix));
+    const std::size_t first_batch = protocol::RecordBatchView{lost_}.size_bytes();
+    for (const ByteView part : {ByteView{lost_}.first(first_batch), ByteView{lost_}.subspan(first_batch)}) {
+      disk_.put(file, part);
+      with_table([](Log& log) {
+        EXPECT_EQ(repair_segments(log, {}), RepairResult::no_copy) << "the backup is incomplete";
+        EXPECT_FALSE(log.aborted_transactions(Offset{0}, Offset{4}).has_value());
+      });
+    }
+    disk_.put(file, lost_);
+    lost_.clear();
+    for (int start = 0; start < 2; ++start) with_table([&](Log& log) { repair_and_read(log); });
+    EXPECT_TRUE(verify().empty());
+  }
+}
+
+TEST_F(UnlistedSegmentLossTest, IsRepairedFromAPeerAfterAWrongFileWasRestored) {
+  config_.cleanup_compact = false;
+  for (const Offset base : {Offset{1}, Offset{3}}) {
+    lose_segment(true, false);
+    with_table([](Log& log) { (void)check_tail_gap(log); });
+    disk_.put(path(segment_file_name(base, log_suffix)), {});
+    with_table([&](Log& log) { repair_and_read(log); });
+  }
+}
+
 TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordAfterAPowerCutInItsRepair) {
   config_.cleanup_compact = false;
   for (const bool is_adopted : {false, true}) {

@@ -9,6 +9,7 @@
 #include "broker/config/config_keys.h"
 #include "broker/config/listener_list.h"
 #include "broker/config/spelling.h"
+#include "broker/config/value_problem.h"
 
 namespace squall::broker {
 namespace {
@@ -91,29 +92,31 @@ std::size_t edit_distance(std::string_view left, std::string_view right) {
   return row[right.size()];
 }
 
-std::optional<std::string> check_number(const ConfigKey& key, std::string_view text) {
+std::optional<ValueProblem> check_number(const ConfigKey& key, std::string_view text) {
   const auto value = parse_integer(text);
   const bool fits_int = key.type != ConfigType::int32 || (value && *value >= std::numeric_limits<std::int32_t>::min() &&
                                                           *value <= std::numeric_limits<std::int32_t>::max());
   if (value && fits_int && *value >= key.min && *value <= key.max) return std::nullopt;
-  return fmt::format("must be a whole number {}, not '{}'", range_text(key), quote(text));
+  return ValueProblem{fmt::format("must be a whole number {}", range_text(key)), quote(text)};
 }
 
-std::optional<std::string> check_words(const ConfigKey& key, std::string_view text) {
+std::optional<ValueProblem> check_words(const ConfigKey& key, std::string_view text) {
   if (key.name == "max.connections.per.ip.overrides" && !parse_connection_overrides(text)) {
-    return fmt::format("must list entries such as 10.0.0.1:100, not '{}'", quote(text));
+    return ValueProblem{"must list entries such as 10.0.0.1:100", quote(text)};
   }
   if (key.choices.empty()) return std::nullopt;
   const bool ignores_case = key.name == "group.consumer.migration.policy" || key.name == "ssl.client.auth";
   if (ignores_case && is_choice(key.choices, lower_case(text))) return std::nullopt;
   if (key.type == ConfigType::string) {
     if (is_choice(key.choices, text)) return std::nullopt;
-    return fmt::format("must be one of {}, not '{}'", key.choices, quote(text));
+    return ValueProblem{fmt::format("must be one of {}", key.choices), quote(text)};
   }
   const std::vector<std::string> given = parse_list(text);
-  if (given.empty() && !key.name.ends_with("cleanup.policy")) return fmt::format("must list at least one of {}", key.choices);
+  if (given.empty() && !key.name.ends_with("cleanup.policy"))
+    return ValueProblem{fmt::format("must list at least one of {}", key.choices)};
   for (const std::string& word : given) {
-    if (!is_choice(key.choices, word)) return fmt::format("must list only values from {}, not '{}'", key.choices, quote(word));
+    if (!is_choice(key.choices, word))
+      return ValueProblem{fmt::format("must list only values from {}", key.choices), quote(word)};
   }
   return std::nullopt;
 }
@@ -161,10 +164,16 @@ std::string lower_case(std::string_view text) {
 }
 
 std::optional<std::string> check_value(const ConfigKey& key, std::string_view text) {
+  const auto problem = value_problem(key, text);
+  if (!problem) return std::nullopt;
+  return problem->given ? fmt::format("{}, not '{}'", problem->requirement, *problem->given) : problem->requirement;
+}
+
+std::optional<ValueProblem> value_problem(const ConfigKey& key, std::string_view text) {
   switch (key.type) {
     case ConfigType::boolean:
       if (parse_boolean(text)) return std::nullopt;
-      return fmt::format("must be true or false, not '{}'", quote(text));
+      return ValueProblem{"must be true or false", quote(text)};
     case ConfigType::int16:
     case ConfigType::int32:
     case ConfigType::int64: return check_number(key, text);
@@ -172,7 +181,7 @@ std::optional<std::string> check_value(const ConfigKey& key, std::string_view te
       if (const std::string plain = plain_decimal(trim(text)); is_decimal(plain) && decimal_within(plain, key.min, key.max)) {
         return std::nullopt;
       }
-      return fmt::format("must be a number {}, not '{}'", range_text(key), quote(text));
+      return ValueProblem{fmt::format("must be a number {}", range_text(key)), quote(text)};
     case ConfigType::string:
     case ConfigType::list: return check_words(key, trim(text));
     case ConfigType::password: break;

@@ -150,6 +150,8 @@ TEST(Language, ABoundLacksItsUnitWhetherItIsATextOrANumber) {
 }
 
 TEST(Language, SyntaxAdviceFollowsTheTextAtTheError) {
+  EXPECT_THAT(error_of("a = [1\n[[fault]]\n"), testing::Not(HasSubstr("its own table")));
+  EXPECT_THAT(error_of("a = 1\na.b = [\n1]\n"), testing::Not(HasSubstr("need quotes")));
   EXPECT_THAT(error_of("# it's {\ntitle = 'ééé\r\n"), HasSubstr("closing quote"));
   EXPECT_THAT(error_of("title = \"C:\\users\"\n"), HasSubstr("in single quotes"));
   EXPECT_THAT(error_of("title = \"\"\"\nC:\\data\n\"\"\"\n"), HasSubstr("in single quotes"));

@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "broker/config/config_keys.h"
+#include "broker/config/value_problem.h"
 #include "harness/scenario/language/kafka_settings.h"
 #include "harness/scenario/language/limits.h"
 #include "harness/scenario/language/typed_text.h"
@@ -37,12 +38,12 @@ std::string_view reason_to_leave_out(const broker::Property& property) {
 
 std::expected<std::string, std::string> canonical_property(const broker::Property& property) {
   const broker::ConfigKey& row = *broker::find_broker_config_key(property.key);
-  if (const auto wrong = broker::check_value(row, property.value)) {
+  if (const auto wrong = broker::value_problem(row, property.value)) {
     std::string_view remedy = "correct it, or set it in cluster.config";
     if (property.value.empty()) remedy = "give a value, or remove the line";
     if (property.value.find_first_of("\"'") == 0) remedy = "remove the quotes";
     if (property.value.contains('#')) remedy = "put the comment on its own line";
-    return std::unexpected(fmt::format("{}; {}", wrong->substr(0, wrong->find(", not '")), remedy));
+    return std::unexpected(fmt::format("{}; {}", wrong->requirement, remedy));
   }
   if (row.type == broker::ConfigType::boolean) return ascii_lower(property.value);
   if (const auto number = broker::parse_integer(property.value)) return std::to_string(*number);

@@ -73,7 +73,8 @@ std::string structure_remedy(std::string_view line, std::size_t at, const OpenSy
   const std::string_view before = line.substr(0, line.substr(0, at).find_last_not_of(" \t") + 1);
   const std::string_view rest = line.substr(at);
   for (const std::string_view key : {"topic", "workload", "application", "fault"}) {
-    if (before.empty() && (rest.starts_with(fmt::format("[{}]", key)) || rest.starts_with(fmt::format("[[{}]]", key))))
+    if (before.empty() && open.brackets.empty() &&
+        (rest.starts_with(fmt::format("[{}]", key)) || rest.starts_with(fmt::format("[[{}]]", key))))
       return fmt::format("; write each one as its own table: [[{}]]", key);
   }
   if (open.brackets.ends_with('{') && !before.ends_with('=')) {
@@ -83,7 +84,9 @@ std::string structure_remedy(std::string_view line, std::size_t at, const OpenSy
       return "; separate keys with commas, and quote values that contain spaces";
   }
   // The parser reports a duplicate key at the key's start or at its value.
-  if (!line.contains('=') || is_valid_toml(line) || (before.ends_with('=') && starts_with_toml_value(rest))) return "";
+  if (!line.contains('=') || (before.empty() && open.brackets.empty()) || is_valid_toml(line) ||
+      (before.ends_with('=') && starts_with_toml_value(rest)))
+    return "";
   return "; words and values with units need quotes, as in duration = \"30s\"";
 }
 

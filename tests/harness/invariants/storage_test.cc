@@ -266,6 +266,24 @@ TEST_F(StorageOutsideWaiver, read_error) {
   expect_violation("durability_claims_true", "reports damage");
 }
 
+TEST_F(StorageInsideWaiver, outdated_copy) {
+  claims.may_copy_again("orders-0");
+  claims.reported_damage("orders-0", "outdated", Offset{5}, Offset{0});
+  claims.reported_unknown_loss("orders-0", false);
+  EXPECT_EQ(checks.counts(durability_claims_true_check).waived, 2U);
+}
+
+TEST_F(StorageOutsideWaiver, outdated_copy) {
+  claims.may_copy_again("orders-0");
+  claims.reported_damage("orders-0", "corrupt-batch", Offset{5}, Offset{0});
+  expect_violation("durability_claims_true", "reports damage");
+  claims.reported_damage("orders-1", "outdated", Offset{5}, Offset{0});
+  expect_violation("durability_claims_true", "reports damage");
+  claims.repaired("orders-0");
+  claims.reported_damage("orders-0", "outdated", Offset{5}, Offset{0});
+  expect_violation("durability_claims_true", "reports damage");
+}
+
 TEST_F(StorageInvariants, FileIsDurableBeforeItIsRenamed) {
   sim::FileImage& file = append("/data/state.tmp", as_bytes("new"));
   claims.renaming(disk, "/data/state.tmp", "/data/state");

@@ -115,6 +115,7 @@ void StorageClaims::reported_diverged_copies(std::string_view partition, std::si
 
 void StorageClaims::reported_unknown_loss(std::string_view partition, bool lacks_directory) {
   if (lacks_directory) unknown_losses_.emplace(partition);
+  if (check_.skips("false_outdated_copy", of_log(partition))) return;
   if (check_.skips("false_unknown_loss", of_log(partition))) return;
   check_.expect(unknown_losses_.contains(partition), "false_unknown_loss", of_log(partition),
                 "{} reports a loss of unknown extent in {}, but has all its directories", node_, partition);
@@ -125,6 +126,7 @@ void StorageClaims::reported_damage(std::string_view partition, std::string_view
   // The leader has told the node the extent since.
   if ((reason == "directory-missing" || reason == "end-missing") && unknown_losses_.contains(partition)) return;
   Subject first = of_log(partition);
+  const bool is_recopying = reason == "outdated" || reason == "directory-missing" || reason == "end-missing";
   if (const auto unread = read_errors_.find(partition); unread != read_errors_.end()) {
     SubjectRange& range = unread->second->scope.offsets;
     if (to.value() > range.from) from = std::max(from, Offset{range.from});
@@ -132,6 +134,7 @@ void StorageClaims::reported_damage(std::string_view partition, std::string_view
     if (from.value() < range.to && reason == "directory-missing") range = {};
   }
   first.offsets = {from.value(), from.value() + 1};
+  if (is_recopying && check_.skips("false_outdated_copy", first)) return;
   if (check_.skips("false_damage_report", first)) return;  // the report may be true, so it is no anomaly
   check_.expect(false, "false_damage_report", first, "{} reports damage to {} ({}), but no fault has destroyed durable data",
                 node_, partition, reason);
@@ -149,7 +152,15 @@ void StorageClaims::read_failed(std::string_view partition, Offset from, Offset 
   range = {std::min(range.from, unread.offsets.from), std::max(range.to, unread.offsets.to)};
 }
 
+void StorageClaims::may_copy_again(std::string_view partition) {
+  check_.list().waivers().open(
+      outdated_copy_waiver, of_log(partition),
+      {check_.list().now(),
+       fmt::format("a loss, a wipe or a change of replicas left {} without a shared compaction history", node_)});
+}
+
 void StorageClaims::repaired(std::string_view partition) {
+  check_.list().waivers().close(outdated_copy_waiver, of_log(partition), check_.list().now());
   if (const auto waiver = read_errors_.extract(std::string{partition})) waiver.mapped()->until = check_.list().now();
 }
 

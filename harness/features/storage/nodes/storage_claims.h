@@ -42,6 +42,8 @@ class StorageClaims {
                        Offset from = no_offset) const;
   // A fault has made the node's read of these records fail. Its reports of damage there are permitted until `repaired`.
   void read_failed(std::string_view partition, Offset from, Offset to);
+  // The node may have to copy this compacted log again. Its reports about that are permitted until `repaired`.
+  void may_copy_again(std::string_view partition);
   void repaired(std::string_view partition);
   // The node chooses between diverged copies of a log, which `copies` directories hold. It then lists the offsets below `to` as
   // missing, also at later starts.

@@ -9,6 +9,9 @@ namespace squall::scenarios {
 inline const WaiverRule read_error_waiver{
     "read_error", WaiverBasis::fault, "durability_claims_true/false_damage_report producer_state_matches_log",
     "a broker treats records that it failed to read as corrupt until it has repaired them"};
+inline const WaiverRule outdated_copy_waiver{
+    "outdated_copy", WaiverBasis::fault, "durability_claims_true/false_outdated_copy",
+    "after a loss, a wipe or a change of replicas, a replica of a compacted log may have to copy it again"};
 inline const WaiverRule retention_raised_waiver{"retention_raised", WaiverBasis::workload,
                                                 "isr_has_committed/retained_deleted tiered_deletes_safe/retained_deleted",
                                                 "a deletion that began under the earlier retention may still complete"};

@@ -273,7 +273,6 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
         }
       }
       claims_.repaired(event.text("partition").value_or(""));
-      outdated_logs_.erase(std::string{event.text("partition").value_or("")});
       return;
     case EventName::log_removed:
       if (!are_directories_checked() || !failed_directories_.empty()) return;
@@ -306,9 +305,7 @@ void ServerObserver::log_damaged(const runtime::ProductEvent& event) {
   if (reason == "read-error" && cluster_.scope.had_disk_errors(machine_.index())) claims_.read_failed(name, from, to);
   if (replica != nullptr) replica->files.expect_copies();
   if (name == raft::metadata_log_name && !cluster_.is_undamaged(id_, name)) return;
-  if (reason == "outdated" && replica != nullptr && replica->monitor.may_have_outdated_copy(id_)) outdated_logs_.emplace(name);
-  const bool is_recopying = reason == "outdated" || reason == "directory-missing" || reason == "end-missing";
-  if (is_recopying && outdated_logs_.contains(std::string{name})) return;
+  if (reason == "outdated" && replica != nullptr && replica->monitor.may_have_outdated_copy(id_)) claims_.may_copy_again(name);
   if (to == no_offset && (reason == "directory-missing" || reason == "end-missing")) {
     return claims_.reported_unknown_loss(name, wipes_ > 0 || !failed_directories_.empty());
   }

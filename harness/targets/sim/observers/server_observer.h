@@ -145,7 +145,6 @@ class ServerObserver final : public broker::NodeObserver {
   const broker::Broker* broker_ = nullptr;  // null while there is no process
   int wipes_ = 0;                           // before the last process started
   std::vector<std::string> failed_directories_;
-  std::set<std::string> outdated_logs_;     // by name; each start reports them again until they are repaired
   std::set<std::string> recovered_logs_;    // the paths of those that this process has recovered and not given a role yet
   std::map<std::string, Damaged> damaged_;  // by directory name
   // Neither map is iterated.

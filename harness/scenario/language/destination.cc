@@ -12,9 +12,10 @@ ClusterSpec destination_cluster(ClusterSpec cluster, const DestinationSpec& spec
   cluster.controllers = spec.brokers == 1 ? spec.controllers : spec.controller_count();
   cluster.combined = spec.controllers == 0;
   cluster.drawn_brokers = cluster.drawn_controllers = cluster.drawn_ensemble = std::nullopt;
-  cluster.initial_voters = cluster.racks = cluster.ensemble = cluster.shared_cores = 0;
+  cluster.racks = spec.racks;
+  cluster.initial_voters = cluster.ensemble = cluster.shared_cores = 0;
   cluster.first_broker_id = 1;
-  cluster.disks = Value::fixed(1, Unit::count);
+  cluster.disks = Value::fixed(std::max<std::int64_t>(spec.disks, 1), Unit::count);
   cluster.transaction_version = cluster.transaction_version.value_or(Value::fixed(2, Unit::count));
   for (const auto& setting : spec.config) {
     for (ConfigEntries* config : {&cluster.config, &cluster.broker_config, &cluster.controller_config}) {

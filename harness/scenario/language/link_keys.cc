@@ -56,6 +56,9 @@ std::optional<std::string> missing_destination_node(const Scenario& scenario, co
   if (selector.kind == controller && selector.number > destination.controller_count()) {
     return fmt::format("there is no {}; raise `controllers` in [destination]", selector.to_string());
   }
+  if (selector.kind == rack && selector.number > destination.racks) {
+    return fmt::format("there is no {}; raise `racks` in [destination]", selector.to_string());
+  }
   if (selector.kind == standby_controller && destination.controller_count() < 2) {
     return "the destination has only one controller; raise `controllers` in [destination]";
   }
@@ -143,10 +146,15 @@ schema::Keys schema::keys_of(DestinationSpec& spec) {
   keys.add("controllers", &spec.controllers, count(0, 5), "0",
            "up to 5 dedicated controllers, named destination-controller-1 and so on. With 0, the first broker is the "
            "controller, or the first three of three or more are");
+  keys.add("racks", &spec.racks, count(1, 9), "", "number of racks, as in [cluster] (default: none)");
+  keys.add("disks", &spec.disks, count(1, 16), "", "log directories per broker, each on its own disk (default: 1)");
   keys.add("config", Settings{&spec.config, &spec.config_places}, {}, "",
            "server.properties settings that differ from those in [cluster]")
       .samples([&](const Random& link, KeyName) { sample_settings(spec.config, link.fork("destination")); });
-  keys.validate = [&](Section& in) { refuse_own_keys(in, "config", spec.config_places); };
+  keys.validate = [&](Section& in) {
+    refuse_own_keys(in, "config", spec.config_places);
+    if (spec.racks > spec.brokers) in.fail("racks", fmt::format("must be at most {}, the number of brokers", spec.brokers));
+  };
   return keys;
 }
 

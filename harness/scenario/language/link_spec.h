@@ -15,7 +15,9 @@ namespace squall::scenarios {
 struct DestinationSpec {
   DestinationSpec();
   std::int64_t brokers{};
-  std::int64_t controllers = 0;                       // dedicated; 0: the first brokers have that role too
+  std::int64_t controllers = 0;  // dedicated; 0: the first brokers have that role too
+  std::int64_t racks = 0;
+  std::int64_t disks = 0;                             // per broker; 0: one
   std::vector<std::pair<std::string, Value>> config;  // overrides the source's settings
   std::vector<std::pair<std::string, Place>> config_places;
 

@@ -111,14 +111,14 @@ constexpr std::string_view destination_prefix = "destination(";
 std::expected<Selector, std::string> parse_destination_selector(std::string_view text) {
   const std::string_view inside = text.substr(destination_prefix.size(), text.size() - destination_prefix.size() - 1);
   const auto wrong = [&] {
-    return std::unexpected(
-        fmt::format("\"{}\" must name brokers, controllers, any.client or all.clients, such as destination(any.broker)", text));
+    return std::unexpected(fmt::format(
+        "\"{}\" must name brokers, controllers, a rack, any.client or all.clients, such as destination(any.broker)", text));
   };
   if (inside.starts_with(destination_prefix)) return wrong();
   auto selector = Selector::parse(inside);
   if (!selector) return selector;
   const bool names_clients = selector->kind == Kind::any_client || selector->kind == Kind::all_clients;
-  if (!(selector->is_server() || names_clients) || selector->is_zookeeper() || selector->kind == Kind::rack) return wrong();
+  if (!(selector->is_server() || names_clients) || selector->is_zookeeper()) return wrong();
   selector->in_destination = true;
   return selector;
 }

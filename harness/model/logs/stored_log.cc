@@ -102,6 +102,9 @@ std::uint64_t StoredLog::durable_bytes(Segment& segment) const {
   const sim::InodeRef file = file_of(segment);
   if (file == nullptr) return UINT64_MAX;
   const std::uint64_t durable = file->image.durable_size();
+  // The cleaner may have replaced the segment or its copy, so the known positions do not apply to this file.
+  const bool is_replaced = has_gaps_ && &segment != &segments_.back() && file != segment.file.lock();
+  if (is_replaced && file->image.is_synced() && durable == file->image.size()) return UINT64_MAX;
   if (segment.has_durable_name && durable == file->image.size()) return durable;
   const std::string path = path_of(segment.base);
   if (disk_->names().find(path) != file) return UINT64_MAX;  // retention has deleted it

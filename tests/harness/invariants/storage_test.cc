@@ -70,6 +70,23 @@ TEST_F(StorageInvariants, RecoveryPointNeedsDurableBytesAndADurableName) {
   expect_violation("durability_claims_true", "durable up to 1, but its recovery point requires 2");
 }
 
+TEST_F(StorageInvariants, CleanedSegmentOfARepairedLogIsDurableOnceItIsSynced) {
+  append_batch(0);
+  append_batch(1);
+  append("/data/orders-0/00000000000000000002.log", {});
+  log.allow_gaps();
+  log.expect_copies();
+  EXPECT_EQ(log.load(Offset{0}, Offset{3}).end, Offset{2});
+  ASSERT_TRUE(disk.names().remove(segment).has_value());
+  sim::FileImage& cleaned = append_batch(1);
+  sync_names();
+  claims.flushed(log, Offset{2}, "its recovery point");
+  expect_violation("durability_claims_true", "durable up to 0");
+  sync(cleaned);
+  claims.flushed(log, Offset{2}, "its recovery point");
+  expect_none();
+}
+
 TEST_F(StorageInvariants, DamageWithoutACorruptingFaultIsAViolation) {
   claims.reported_damage("orders-0", "end-missing");
   expect_violation("durability_claims_true", "reports damage to orders-0 (end-missing)");

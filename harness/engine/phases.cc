@@ -6,6 +6,7 @@
 
 #include "harness/engine/engine_checks.h"
 #include "harness/verdict/phase_names.h"
+#include "raft/metadata/metadata_image.h"
 
 namespace squall::scenarios {
 namespace {
@@ -14,11 +15,30 @@ namespace {
 void await_brokers(const Cluster& cluster, runtime::World& world, Instant deadline) {
   constexpr Duration interval = std::chrono::milliseconds{50};
   const auto leaves_one_out = [&](const TopicPlan& topic) { return topic.replication < cluster.plan.broker_count(); };
-  // Any other topic is rejected until all are there.
+  // Any other topic is rejected until all are registered.
   if (!cluster.plan.outside_clients && std::ranges::none_of(cluster.plan.topics, leaves_one_out)) return;
   const auto is_missing = [](const ServerNode& one) { return one.is_current_broker() && !one.serving; };
   while (std::ranges::any_of(cluster.servers, is_missing) && world.now() < deadline) world.sleep_until(world.now() + interval);
   world.sleep_until(world.now() + interval);  // until the others know of the last
+}
+
+// A topic also gets replicas on a registered broker that is still starting. The run must not begin before they are in sync.
+void await_replicas(const Cluster& cluster, runtime::World& world, Instant deadline) {
+  constexpr Duration interval = std::chrono::milliseconds{50};
+  const auto is_starting = [](const ServerNode& one) { return one.is_current_broker() && !one.serving; };
+  const auto is_incomplete = [&](const TopicPlan& planned) {
+    const auto image = cluster.newest_image();
+    const auto topic = image == nullptr ? nullptr : image->find(planned.name);
+    if (topic == nullptr) return false;
+    for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
+      if (topic->partitions[index].in_sync_replicas.size() < topic->partitions[index].replicas.size()) return true;
+    }
+    return std::ranges::any_of(cluster.servers, is_starting);
+  };
+  const auto must_wait = [&] { return std::ranges::any_of(cluster.plan.topics, is_incomplete) && world.now() < deadline; };
+  if (cluster.znodes_decide || !must_wait()) return;
+  while (must_wait()) world.sleep_until(world.now() + interval);
+  world.sleep_until(world.now() + interval);  // until the leaders know of the last change
 }
 
 // A polled view lags, and a fault at the very start must find its target.
@@ -41,6 +61,7 @@ std::expected<void, LanguageError> set_up_cluster(ClusterRun& run, std::optional
     await_brokers(cluster, world, deadline);
     created = run.hooks.set_up(world, deadline, why);
     if (created && cluster.inspector == nullptr) await_polled_view(cluster, world, deadline);
+    if (created) await_replicas(cluster, world, deadline);
   });
   if (!created && !run.stopped())
     run.hooks.reject({cluster.scenario.file, {}, cluster.scenario.cluster.name, "the cluster never came up: " + why});

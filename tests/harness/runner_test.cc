@@ -510,6 +510,7 @@ struct OnceFailed {
   std::vector<Branch> branches = {};
 };
 const OnceFailed once_failed[] = {
+    {"the workloads began while a broker with replicas was still starting", "quorum/leader_hears_nobody", 720000061},
     {"a leader retried AlterPartition for 30 s with ZooKeeper's broker epochs", "migration/in_peace", 2},
     {"the heal left a broker's wall clock 80 minutes behind, and it refused every record as too far ahead", "clock_jumps", 49},
     {"a partition whose directory failed at the start was made anew in another one, from offset 0", "swarm", 73},

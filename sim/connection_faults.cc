@@ -30,10 +30,16 @@ Instant Network::delay_segment(Stream& stream, std::size_t side, std::uint64_t c
   return arrival;
 }
 
-// Recognises a write that starts with a whole Kafka request: its size, then its API key.
+// Recognises a write that starts with a whole Kafka request: its size, API key, version, correlation id and client id.
+// The rest of a short write must not pass for one: a run of zeros would be a Produce request.
 void Network::delay_request(Stream& stream, ByteView bytes) {
   Node& sender = *stream.sides[0].node;
-  if (bytes.size() < 8 || load_be<std::uint32_t>(bytes.data()) > bytes.size() - 4) return;
+  constexpr std::int64_t header_bytes = 10;
+  constexpr std::uint16_t version_max = 63;
+  if (std::ssize(bytes) < 4 + header_bytes || load_be<std::uint16_t>(bytes.data() + 6) > version_max) return;
+  const std::int64_t size = load_be<std::uint32_t>(bytes.data());
+  const std::int64_t client_id_bytes = load_be<std::int16_t>(bytes.data() + 12);
+  if (client_id_bytes < -1 || size < header_bytes + client_id_bytes || size > std::ssize(bytes) - 4) return;
   const auto api_key = load_be<std::uint16_t>(bytes.data() + 4);
   Pipe& pipe = stream.pipes[0];
   for (auto& [id, fault] : sender.faults(TimedFaultKind::request_delay)) {

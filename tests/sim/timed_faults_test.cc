@@ -140,6 +140,22 @@ TEST_F(TimedFaultTest, DelayedConnectionKeepsItsOrderAndTheHealReleasesIt) {
   EXPECT_EQ(last_read, at(10s + 1ms));
 }
 
+TEST_F(TimedFaultTest, RequestDelayIgnoresTheRestOfAShortWrite) {
+  serve_as_sink();
+  use([&](runtime::World& world, Conn connection) {
+    const FaultId fault = client->inject(TimedFaultKind::request_delay, {.duration = 1h, .delay_max = 1s, .api_keys = 1});
+    ByteBuffer bytes(20);
+    EXPECT_TRUE(runtime::write_all(*connection, bytes));
+    EXPECT_EQ(effects(fault), 0U);
+    bytes[3] = 16;
+    EXPECT_TRUE(runtime::write_all(*connection, bytes));
+    EXPECT_EQ(effects(fault), 1U);
+    world.sleep_until(at(500ms));
+    EXPECT_EQ(received.size(), 20U);
+  });
+  run();
+}
+
 TEST_F(TimedFaultTest, StalledSenderStopsInTheMiddleOfAWrite) {
   serve_as_sink();
   use([&](runtime::World& world, Conn connection) {

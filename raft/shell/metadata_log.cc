@@ -43,6 +43,24 @@ MetadataLogResult<log::FileRange> whole_batches(log::FileRange range, std::uint6
   return range;
 }
 
+MetadataLogResult<log::FileRange> read_whole_batches(log::Log& log, Offset from, Offset end, std::uint64_t bytes_max,
+                                                     const std::string& dir) {
+  const auto read = log.read(from, {.max_bytes = bytes_max, .upper_bound = end, .min_one_message = true});
+  if (read) return whole_batches(read->range, bytes_max, dir);
+  if (read.error() == log::LogError::offset_out_of_range) return log::FileRange{};
+  return std::unexpected(log_failure(dir, "read", read.error()));
+}
+
+// No CRC covers a batch's epoch. A replica rejects a wrong one only once its log has reached the leader's epoch.
+bool has_wrong_epoch(const log::Log& log, const log::FileRange& range, Offset from) {
+  log::BatchScanner scanner{*range.file, range.position, range.position + range.bytes};
+  for (log::BatchInfo batch; log.epoch_at(from - 1) != log.latest_epoch() && scanner.next(batch).value_or(false);) {
+    if (const LeaderEpoch epoch = log.epoch_at(from); epoch != no_epoch && epoch != batch.leader_epoch) return true;
+    from = batch.next_offset();
+  }
+  return false;
+}
+
 // Kafka or an earlier release has run here, and may have truncated the log without lowering `flushed-offset`. Kafka does not
 // update the recovery point either. The mark comes last, so that a crash repeats these steps.
 MetadataLogResult<void> take_over_directory(runtime::World& world, log::Log& log, FlushedOffset& flushed,
@@ -266,15 +284,15 @@ MetadataLogResult<Offset> MetadataLog::flush(RecoveryPoint recovery_point) {
 
 MetadataLogResult<log::FileRange> MetadataLog::read(Offset from, Offset end, std::uint64_t bytes_max) {
   State& state = *state_;
-  const auto read = state.log->read(from, {.max_bytes = bytes_max, .upper_bound = end, .min_one_message = true});
-  if (read) return whole_batches(read->range, bytes_max, state.options.dir);
-  if (read.error() == log::LogError::offset_out_of_range) return log::FileRange{};
-  return state.failed("read", read.error());
+  auto range = read_whole_batches(*state.log, from, end, bytes_max, state.options.dir);
+  if (range && range->bytes > 0 && has_wrong_epoch(*state.log, *range, from))
+    return state.failed("read", log::LogError::corrupt_message);
+  return range;
 }
 
 MetadataLogResult<std::vector<CommittedBatch>> MetadataLog::read_records(Offset from, Offset end, std::uint64_t bytes_max) {
   State& state = *state_;
-  const auto range = read(from, end, bytes_max);
+  const auto range = read_whole_batches(*state.log, from, end, bytes_max, state.options.dir);
   if (!range) return std::unexpected(range.error());
   std::vector<CommittedBatch> batches;
   if (range->bytes == 0) return batches;

@@ -31,15 +31,15 @@ CHANGES["a6a95d1"] = {
     "dense/zookeeper_mode@1#d69d0073": {"end": 663, "faults": 505},
 }
 # Consumers look up their positions together, and round-robin producers start at different partitions.
-# A start begins with a dry run, and a shutdown writes the manifests.
+# A start begins with a dry run, and a shutdown writes the manifests. A quorum leader checks the epochs that it sends.
 CHANGES["da94dfc6"] = {
     "own/failed.toml@1#b2371be9": {"end": -13, "findings": 41},
     "own/inconclusive.toml@1#e4917a86": {"end": 603},
     "own/passed.toml@1#9f9316cf": {"end": 603},
-    "dense/dedicated_controllers@1#e66d50ae": {"end": 1475},
-    "dense/group@1#c38e2994": {"end": 3050},
+    "dense/dedicated_controllers@1#e66d50ae": {"end": 1586},
+    "dense/group@1#c38e2994": {"end": 2913},
     "dense/one_node@1#3feb40c5": {"end": 776},
-    "dense/three_nodes@1#3d686361": {"end": 2876},
+    "dense/three_nodes@1#3d686361": {"end": 2784},
     "dense/zookeeper_mode@1#d69d0073": {"end": 441, "faults": -49},
 }
 

@@ -12,7 +12,7 @@ foreach name : [
   'cleaner_with_many_dirty_segments',
   'compaction_poll_to_a_dead_peer',
   'deletion_before_announcement',
-  'corrupt_metadata_epoch_is_copied', 'deletion_by_late_leader',
+  'corrupt_metadata_epoch_is_not_copied', 'deletion_by_late_leader',
   'early_listing',
   'evicted_before_upgrade',
   'flush_after_slowed_requests',

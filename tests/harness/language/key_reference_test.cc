@@ -203,6 +203,7 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
       {"link.topics", {"", "['t']"}},
       {"link.config", {"", "{ 'sync.interval.ms' = 700 }"}},
       {"destination.config", {"", "{ 'log.segment.bytes' = 70000 }"}},
+      {"destination.racks", {"brokers = 3\n", ""}},
       {"topic.config", {"", "{ 'segment.bytes' = 70000 }"}},
       {"workload.quota", {"user = 'a'\n", "{ producer_byte_rate = 70000 }"}},
       {"client library.properties", {"", "{ 'linger.ms' = 7 }"}},

@@ -31,14 +31,16 @@ def busy_cores(count):
             process.wait()
 
 
-def check(runtime, folder, seeds, jobs):
+def check(runtime, folder, seeds, options):
     scenario = round_trips.write_scenario(runtime, folder, SECONDS, FAULT)
+    if runtime == "java" and options.class_archive:
+        round_trips.use_class_archive(scenario)
 
     def run_twice(seed):
         reports = [round_trips.run(scenario, seed, SECONDS) for _ in range(2)]
         return [(report["trace"], report["applications"]["output_hash"]) for report in reports]
 
-    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+    with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         pairs = dict(zip(seeds, pool.map(run_twice, seeds), strict=True))
     diverged = [seed for seed, (first, second) in pairs.items() if first != second]
     distinct = min(len({first[part] for first, _ in pairs.values()}) for part in (0, 1))
@@ -55,6 +57,7 @@ def main():
     parser.add_argument("--first-seed", type=int, default=int(os.environ.get("SQUALL_TEST_SEED", "1")))
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
     parser.add_argument("--busy", action="store_true", help="keep every core busy meanwhile")
+    parser.add_argument("--class-archive", action="store_true", help="start the JVM from a class data archive")
     options = parser.parse_args()
     if options.seeds < 1:
         parser.error("--seeds must be at least 1")
@@ -65,7 +68,7 @@ def main():
         print("SKIPPED on request")
         return 77
     with tempfile.TemporaryDirectory() as folder, busy_cores(len(os.sched_getaffinity(0)) if options.busy else 0):
-        results = [check(runtime, pathlib.Path(folder), seeds, options.jobs) for runtime in runtimes]
+        results = [check(runtime, pathlib.Path(folder), seeds, options) for runtime in runtimes]
     return 0 if all(results) else 1
 
 

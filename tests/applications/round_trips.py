@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import subprocess
+import tomllib
 
 SOURCES = pathlib.Path(__file__).resolve().parent / "round_trip"
 BUILD = pathlib.Path(os.environ.get("SQUALL_BUILD", SOURCES.parents[2] / "build")).resolve()
@@ -22,8 +23,9 @@ def prepare(runtime, folder):
         return ["node", SOURCES / "round_trip.js"], {"NODE_PATH": client / "node_modules"}
     if runtime == "java":
         jars = [jar for name in ("kafka-clients", "slf4j-api", "slf4j-nop") for jar in client.glob(f"4.1.0/{name}-*.jar")]
-        path = ":".join(map(str, [folder, *jars]))
+        path = ":".join(map(str, [folder / "round-trip.jar", *jars]))
         subprocess.run(["javac", "-cp", path, "-d", folder, SOURCES / "RoundTrip.java"], check=True)
+        subprocess.run(["jar", "cf", "round-trip.jar", "RoundTrip.class"], cwd=folder, check=True)
         return ["java", "-cp", path, "RoundTrip"], {}
     subprocess.run(["go", "build", "-o", folder / runtime, "main.go"], check=True, env={**os.environ, "CGO_ENABLED": "0"},
                    cwd=SOURCES / ("plain_go" if runtime == "go" else "franz"))
@@ -55,6 +57,17 @@ inputs = {{ topic = "events", id = "value" }}
 results = {{ output = "app", id = "word:2" }}
 {more}""")
     return path
+
+
+def use_class_archive(scenario):
+    """Makes a Java scenario start from an archive of the classes that it loads, which halves the cost of a short run."""
+    text, classes, archive = scenario.read_text(), scenario.with_suffix(".classes"), scenario.with_suffix(".jsa")
+    class_path = tomllib.loads(text)["application"][0]["command"][2]
+    scenario.write_text(text.replace('["java",', f'["java", "-XX:DumpLoadedClassList={classes}",'))
+    subprocess.run([BUILD / "tools" / "squall", "run", scenario, "--time", "real"], capture_output=True, check=True)
+    subprocess.run(["java", "-Xshare:dump", "-Xmx1g", f"-XX:SharedClassListFile={classes}",
+                    f"-XX:SharedArchiveFile={archive}", "-cp", class_path], capture_output=True, check=True)
+    scenario.write_text(text.replace('["java",', f'["java", "-Xshare:on", "-XX:SharedArchiveFile={archive}",'))
 
 
 def run(scenario, seed, seconds):

@@ -73,6 +73,7 @@ Verdict check_value(const Entity& entity, const std::string& key, double value) 
                                    : "producer_byte_rate, consumer_byte_rate, request_percentage or controller_mutation_rate"));
   }
   if (std::isnan(value) || value <= 0) return invalid(fmt::format("Quota {} must be greater than 0", key));
+  if (std::isinf(value)) return invalid(fmt::format("Quota {} must be finite", key));
   if (fractional) return std::nullopt;
   const double most =
       of_address ? std::numeric_limits<std::int32_t>::max() : static_cast<double>(std::numeric_limits<std::int64_t>::max());

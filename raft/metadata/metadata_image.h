@@ -153,7 +153,7 @@ struct MetadataImage {
   PersistentMap<Uuid, Shared<protocol::AccessControlEntryRecord>> access_control;
   PersistentMap<std::pair<std::string, std::int8_t>, Shared<protocol::UserScramCredentialRecord>> scram;
   PersistentMap<std::string, Shared<protocol::DelegationTokenRecord>> delegation_tokens;
-  // By (entity, key), the entity as text: "type\0name\0" of each part in order of types, a default entity without a name.
+  // By (entity, key), the entity as text: "type\0length:name\0" of each part in order of types; "type\0\0" for a default.
   PersistentMap<std::pair<std::string, std::string>, Shared<protocol::ClientQuotaRecord>> quotas;
 
   std::int64_t next_producer_id = 0;

@@ -31,7 +31,9 @@ std::string entity_key(std::vector<protocol::ClientQuotaRecord::EntityData> part
   for (const auto& part : parts) {
     key += part.entity_type;
     key += '\0';
-    if (part.entity_name) key += *part.entity_name + '\0';
+    // Without the length, a name could be mistaken for the type that follows a default entity.
+    if (part.entity_name) key += std::to_string(part.entity_name->size()) + ':' + *part.entity_name;
+    key += '\0';
   }
   return key;
 }

@@ -24,7 +24,6 @@ OperationKind settings_kind() {
 }
 
 // Users and client ids have names in common, and some names look like parts of the API.
-// Known defect: the image confuses the client id "user" with a default entity, so `set` leaves that name out.
 std::vector<OperationKind> operation_kinds() {
   const Parameter lags = flag("broker_lags", 15);
   const Parameter queues = flag("send_with_next", 15);
@@ -34,7 +33,7 @@ std::vector<OperationKind> operation_kinds() {
        10,
        "set a quota; the value counts quarters if the key takes fractions",
        {key_parameter("key", "main"), word("user", {"a", "default", "none", "<default>"}),
-        word("client", {"none", "default", "a", "aa"}), word("ip", {"10.0.0.1", "default", "0:0:0:0:0:0:0:1"}),
+        word("client", {"none", "default", "a", "user"}), word("ip", {"10.0.0.1", "default", "0:0:0:0:0:0:0:1"}),
         number("value", 1, 1000), key_parameter("second_key", "none"),
         word("unusual",
              {"none", "removal", "zero", "negative", "fraction", "huge", "nan", "infinite", "unknown_key", "unknown_type",

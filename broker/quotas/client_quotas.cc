@@ -100,7 +100,7 @@ bool ClientQuotas::charge_fetch(RequestContext& context, std::int64_t bytes) {
 
 bool ClientQuotas::exceeds_mutations(RequestContext& context) {
   const auto charged = account_of(QuotaKind::mutation, context);
-  const Duration excess = charged ? charged->account.bucket.excess(mutation_window_, world_.now()) : Duration{};
+  const Duration excess = charged ? charged->account.bucket.excess(mutation_window_, world_.now(), charged->rate) : Duration{};
   if (charged && context.throttle.count() == 0) count_throttle(*charged, excess);
   throttle_for(context, excess);
   return excess > Duration{};
@@ -108,7 +108,7 @@ bool ClientQuotas::exceeds_mutations(RequestContext& context) {
 
 void ClientQuotas::charge_mutations(RequestContext& context, std::int64_t partitions) {
   if (const auto charged = account_of(QuotaKind::mutation, context)) {
-    charged->account.bucket.take(world_.now(), charged->rate, partitions);
+    charged->account.bucket.take(mutation_window_, world_.now(), charged->rate, partitions);
   }
 }
 

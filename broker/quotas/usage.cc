@@ -49,13 +49,24 @@ Duration SampledUsage::excess(const QuotaWindow& window, Instant now, QuotaRate 
   return std::max(needed - std::max(elapsed, window.shortest()), Duration{});
 }
 
-void MutationBucket::take(Instant now, QuotaRate rate, std::int64_t units) {
-  const Duration time = units < 0 ? -rate.time_for(-units) : rate.time_for(units);
-  full_at_ = std::min(std::max(full_at_, now) + time, now + longest_quota_delay);
+Duration MutationBucket::time_to_earn(Tokens amount, QuotaRate rate) {
+  const Tokens time = (amount + rate.millionths() - 1) / rate.millionths();
+  return Duration{static_cast<std::int64_t>(std::clamp<Tokens>(time, 0, longest_quota_delay.count()))};
 }
 
-Duration MutationBucket::excess(const QuotaWindow& window, Instant now) const {
-  return is_full(now) ? Duration{} : std::max(full_at_ - now - window.whole(), Duration{});
+MutationBucket::Tokens MutationBucket::tokens(const QuotaWindow& window, Instant now, QuotaRate rate) const {
+  const Tokens capacity = Tokens{window.whole().count()} * rate.millionths();
+  return is_full(now) ? capacity : std::min(capacity, tokens_ + Tokens{(now - taken_at_).count()} * rate.millionths());
+}
+
+void MutationBucket::take(const QuotaWindow& window, Instant now, QuotaRate rate, std::int64_t units) {
+  tokens_ = tokens(window, now, rate) - Tokens{units} * millionth_nanoseconds_per_second;
+  taken_at_ = now;
+  full_at_ = now + time_to_earn(Tokens{window.whole().count()} * rate.millionths() - tokens_, rate);
+}
+
+Duration MutationBucket::excess(const QuotaWindow& window, Instant now, QuotaRate rate) const {
+  return time_to_earn(-tokens(window, now, rate), rate);
 }
 
 }  // namespace squall::broker

@@ -17,6 +17,7 @@ class QuotaRate {
   // How long `units` take at this rate; at most 20 days, which a throttle time on the wire can hold.
   [[nodiscard]] Duration time_for(std::int64_t units) const;
   [[nodiscard]] std::int64_t units_in(Duration time) const;
+  [[nodiscard]] std::uint64_t millionths() const { return millionths_; }
 
  private:
   std::uint64_t millionths_;
@@ -55,12 +56,20 @@ class SampledUsage {
 class MutationBucket {
  public:
   // A negative count is a refund.
-  void take(Instant now, QuotaRate rate, std::int64_t units);
+  void take(const QuotaWindow& window, Instant now, QuotaRate rate, std::int64_t units);
   // The time until the debt is paid.
-  [[nodiscard]] Duration excess(const QuotaWindow& window, Instant now) const;
+  [[nodiscard]] Duration excess(const QuotaWindow& window, Instant now, QuotaRate rate) const;
   [[nodiscard]] bool is_full(Instant now) const { return full_at_ <= now; }
 
  private:
+  // In 10^-15 tokens: a rate in millionths, times nanoseconds. Unlike a time, this stays valid when the rate changes.
+  __extension__ using Tokens = __int128;
+
+  [[nodiscard]] static Duration time_to_earn(Tokens amount, QuotaRate rate);
+  [[nodiscard]] Tokens tokens(const QuotaWindow& window, Instant now, QuotaRate rate) const;
+
+  Tokens tokens_ = 0;  // at `taken_at_`
+  Instant taken_at_{};
   Instant full_at_ = Instant::min();
 };
 

@@ -333,8 +333,6 @@ class Driver {
 
   // A topic that the controller rejects costs nothing. Squall checks the quota before the topic, and Kafka after it.
   void mutate(const Operation& operation, broker::RequestContext& context, Allowance* allowance, std::int32_t partitions) {
-    // Known defect: the server keeps a debt as a time, so a new rate does not change how fast it is paid.
-    if (allowance != nullptr && allowance->spans_rate_change()) return run_.result("skipped");
     const std::string_view kind = operation.word("mutation");
     const std::int32_t topics = kind == "create_rejected" ? 1 : operation.int32("topics");
     const bool is_strict = !operation.flag("old_version");

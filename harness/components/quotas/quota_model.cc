@@ -120,6 +120,8 @@ Delay Allowance::delay(std::int64_t more_units) const {
 std::int64_t Allowance::capacity(std::int64_t rate) const { return rate * window_.samples * window_.sample_ms; }
 
 std::int64_t Allowance::tokens(std::int64_t rate) const {
+  // A bucket that has filled at its old rate counts as full at a new one. Kafka may still have to add the difference.
+  if (rate != taken_rate_ && tokens(taken_rate_) == capacity(taken_rate_)) return capacity(rate);
   if (!tokens_ || now_ - taken_at_ > (capacity(rate) - *tokens_) / rate) return capacity(rate);
   return std::min(*tokens_ + (now_ - taken_at_) * rate, capacity(rate));
 }
@@ -131,10 +133,6 @@ void Allowance::take_tokens(std::int64_t count) {
 }
 
 Delay Allowance::debt() const { return time_for(-tokens(rate_), rate_); }
-
-bool Allowance::spans_rate_change() const {
-  return rate_ != taken_rate_ && (tokens(rate_) < capacity(rate_) || tokens(taken_rate_) < capacity(taken_rate_));
-}
 
 Allowance* UsageModel::find(const Quotas& quotas, std::string_view key, const Client& client, std::int64_t now) {
   const std::string_view owner_type = key == connection_key ? "ip" : "user";

@@ -67,8 +67,6 @@ class Allowance {
 
   void take_tokens(std::int64_t count);
   [[nodiscard]] Delay debt() const;
-  // Whether the rate has changed, and the bucket has not yet filled at both rates.
-  [[nodiscard]] bool spans_rate_change() const;
 
  private:
   [[nodiscard]] std::int64_t shortest_ms() const;

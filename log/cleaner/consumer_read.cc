@@ -72,7 +72,11 @@ void note_dense(LogState& log, const FileRange& range, std::uint64_t bytes) {
 // A pass raises the history before its first swap, and the checkpoint only after its last.
 bool may_have_empty_batches(LogState& log, Offset from, Offset own_start) {
   const std::optional<CompactionHistory>& history = compaction_of(log).history;
-  return from < own_start || (history && from < history->cleaned_end);
+  if (from < own_start) return true;
+  if (!history) return false;
+  // A pass whose map fills up ends inside a segment, but empties the aborted batches in all of it.
+  const std::shared_ptr<Segment> segment = log.segment_of(from);
+  return (segment == nullptr ? from : segment->base_offset()) < history->cleaned_end;
 }
 
 }  // namespace

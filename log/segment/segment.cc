@@ -459,29 +459,32 @@ SegmentResult<Offset> Segment::rescan_tail() {
   IndexBuilder& built = known_.change().built;
   const std::uint64_t from =
       built.offsets.entries().empty() ? 0 : static_cast<std::uint64_t>(built.offsets.entries().back().position);
-  built.max_timestamp_ms = -1;
-  built.max_timestamp_offset = 0;
+  // The scan waits, and a concurrent lookup by timestamp would skip this segment if it saw a partial maximum.
+  std::int64_t max_timestamp_ms = -1;
+  std::int64_t max_timestamp_offset = 0;
   if (!built.times.entries().empty()) {
-    built.max_timestamp_ms = built.times.entries().back().timestamp_ms;
-    built.max_timestamp_offset = built.times.entries().back().relative_offset;
+    max_timestamp_ms = built.times.entries().back().timestamp_ms;
+    max_timestamp_offset = built.times.entries().back().relative_offset;
   }
   BatchScanner scanner{*file_, from, size_};
   BatchInfo info;
   Offset end = base_;
-  while (true) {
-    const auto more = scanner.next(info);
-    if (!more) return std::unexpected(more.error());
-    if (!*more) break;
+  auto more = scanner.next(info);
+  for (; more && *more; more = scanner.next(info)) {
     if (info.base_offset < end || !fits(info.last_offset)) {
-      return std::unexpected(SegmentError{LogError::corrupt_message, runtime::IoError::io_failure});
+      more = std::unexpected(SegmentError{LogError::corrupt_message, runtime::IoError::io_failure});
+      break;
     }
     end = info.next_offset();
-    if (info.max_timestamp_ms > built.max_timestamp_ms) {
-      built.max_timestamp_ms = info.max_timestamp_ms;
-      built.max_timestamp_offset = info.last_offset - base_;
+    if (info.max_timestamp_ms > max_timestamp_ms) {
+      max_timestamp_ms = info.max_timestamp_ms;
+      max_timestamp_offset = info.last_offset - base_;
     }
     remember(info);
   }
+  built.max_timestamp_ms = max_timestamp_ms;
+  built.max_timestamp_offset = max_timestamp_offset;
+  if (!more) return std::unexpected(more.error());
   built.bytes_since_entry = size_ - from;
   const bool knows_nothing = size_ == 0 && built.times.entries().empty() && known_->transactions.entries().empty();
   if (knows_nothing) known_.reset();

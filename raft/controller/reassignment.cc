@@ -68,8 +68,8 @@ Verdict move(const DecisionContext& context, const TopicImage& topic, PartitionK
   const MetadataImage& image = context.image;
   const PartitionImage& partition = *image.find(key);
   if (auto wrong = check_assignment(image, *wanted.replicas)) return wrong;
-  // What the partition had before a reassignment that is under way.
-  const std::size_t factor = partition.replicas.size() - partition.adding_replicas().size();
+  // During a reassignment, the factor is that of its target, as in Kafka (KIP-860).
+  const std::size_t factor = partition.replicas.size() - partition.removing_replicas().size();
   if (!factor_may_change && wanted.replicas->size() != factor) {
     return Refusal{ErrorCode::invalid_replication_factor,
                    fmt::format("The replication factor is changed from {} to {}", factor, wanted.replicas->size())};

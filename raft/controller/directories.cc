@@ -52,11 +52,11 @@ Decision<protocol::AssignReplicasToDirsResponse> decide_assign_replicas(const De
     decision.response.error_code = protocol::to_wire(wrong->code);
     return decision;
   }
-  const auto& online = context.image.brokers.get(id)->log_dirs;
+  const BrokerImage& broker = *context.image.brokers.get(id);
   ElectionRules rules{context.image, context.schema};
   std::set<PartitionKey> seen;
   for (const auto& directory : request.directories) {
-    const Place place{id, directory.id, std::ranges::find(online, directory.id) != online.end()};
+    const Place place{id, directory.id, broker.has_online(directory.id)};
     auto& places = decision.response.directories.emplace_back();
     places.id = directory.id;
     for (const auto& topic : directory.topics) {

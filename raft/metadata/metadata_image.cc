@@ -12,6 +12,7 @@ std::optional<Uuid> PartitionImage::directory_of(NodeId broker) const {
 }
 
 bool BrokerImage::has_online(Uuid directory) const {
+  if (directory == Uuid{0, 2}) return false;                                  // Kafka's DirectoryId.LOST
   const bool is_unassigned = directory.is_zero() || directory == Uuid{0, 1};  // Kafka writes either
   return is_unassigned || log_dirs.empty() || std::ranges::find(log_dirs, directory) != log_dirs.end();
 }

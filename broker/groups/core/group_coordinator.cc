@@ -29,7 +29,10 @@ GroupCoordinator::Group* GroupCoordinator::find(std::string_view id) {
 
 GroupCoordinator::Group& GroupCoordinator::group_named(const std::string& id) {
   const auto [at, fresh] = groups_.try_emplace(id);
-  if (fresh) at->second.id = id;
+  if (fresh) {
+    at->second.id = id;
+    at->second.written = position_;  // the deletion of an earlier group with this id may be uncommitted
+  }
   return at->second;
 }
 

@@ -80,7 +80,8 @@ void GroupCoordinator::remove_consumers(const GroupMoment& at, Group& group, con
   const bool any_left = std::ranges::any_of(consumer.members, stays);
   const bool only_classic_left =
       std::ranges::all_of(consumer.members, [&](const auto& one) { return !stays(one) || one.second.is_classic(); });
-  if (config_.downgrades && any_left && only_classic_left) return downgrade(at, group, ids);
+  const bool fits = consumer.members.size() - ids.size() <= config_.max_size;
+  if (config_.downgrades && any_left && only_classic_left && fits) return downgrade(at, group, ids);
   for (const std::string& id : ids) erase_consumer(group, id);
   begin_epoch(group, consumer.metadata_hash, reason);
   consumer.topics_may_have_changed = true;  // those that it subscribes to
@@ -103,6 +104,10 @@ void GroupCoordinator::resume_consumers(const GroupMoment& at, Group& group) {
                           : at.setting(group.id, "consumer.session.timeout.ms", config_.consumer_session_timeout));
     if (member.state == MemberState::unrevoked && !classic) {
       member.revocation_ends = at.now + std::chrono::milliseconds{std::max(member.metadata.rebalance_timeout_ms, 1)};
+    }
+    // A classic member could neither join nor sync while writes were rejected.
+    for (Instant* const ends : {&member.join_ends, &member.sync_ends}) {
+      if (*ends <= at.now) *ends = at.now + std::chrono::milliseconds{std::max(member.metadata.rebalance_timeout_ms, 1)};
     }
     arm(group, member.deadline());
   }

@@ -111,7 +111,7 @@ bool ConsumerAudit::follow_members(const AuditStep& step, const std::optional<Ca
     }
   }
   const auto is_classic = [](const auto& one) { return one.second.is_classic(); };
-  if (removed && step.config.downgrades && !step.log.members.empty()) {
+  if (removed && step.config.downgrades && !step.log.members.empty() && step.log.members.size() <= step.config.max_size) {
     step.expect(step.checks.rebalances, !std::ranges::all_of(step.log.members, is_classic),
                 "has only classic members left, but does not downgrade");
   }
@@ -271,6 +271,8 @@ void ConsumerAudit::resume(Instant now) {
   for (auto& [id, timers] : timers_) {
     timers.renewed = now;
     if (timers.revocation_ends != end_of_time) timers.revocation_ends = now + timers.rebalance_timeout;
+    if (timers.join_ends <= now) timers.join_ends = now + timers.rebalance_timeout;
+    if (timers.sync_ends <= now) timers.sync_ends = now + timers.rebalance_timeout;
   }
 }
 

@@ -10,8 +10,23 @@ using protocol::ConsumerGroupHeartbeatRequest;
 using protocol::ConsumerGroupHeartbeatResponse;
 using protocol::ErrorCode;
 
+namespace {
+
+// A rejected request must not convert the group. A static member that replaces its instance needs no room.
+bool is_full_after_upgrade(const GroupConfig& config, const GroupCoordinator::Group* group,
+                           const ConsumerGroupHeartbeatRequest& request) {
+  if (group == nullptr || !config.upgrades || !group->classic.is_of_consumers()) return false;
+  const bool replaces = request.instance_id && group->classic.static_ids.contains(*request.instance_id);
+  return !replaces && group->classic.members.size() == config.consumer_max_size;
+}
+
+}  // namespace
+
 GroupEffects GroupCoordinator::step(const GroupCall& call, const ConsumerGroupHeartbeatRequest& request) {
   Verdict refused = check_heartbeat(call, request);
+  if (!refused && request.member_epoch == 0 && is_full_after_upgrade(config_, find(request.group_id), request)) {
+    refused = Refusal{ErrorCode::group_max_size_reached, "The group has reached group.consumer.max.size."};
+  }
   if (!refused && request.member_epoch == 0) refused = open_consumer_group(call.at, request.group_id);
   Group* const group = find(request.group_id);
   if (!refused && (group == nullptr || !group->consumer)) {
@@ -109,7 +124,8 @@ GroupCoordinator::Verdict GroupCoordinator::follow_heartbeat(const GroupCall& ca
   response.member_epoch = member.epoch;
   response.heartbeat_interval_ms = static_cast<std::int32_t>(to_ms(interval));
   // Who states everything has lost an answer, or fears so.
-  const bool states_all = request.rebalance_timeout_ms >= 0 && request.subscribed_topic_names && request.topic_partitions;
+  const bool subscribes = request.subscribed_topic_names || request.subscribed_topic_regex;
+  const bool states_all = request.rebalance_timeout_ms >= 0 && subscribes && request.topic_partitions;
   // A heartbeat that was given up may come after later ones, by the old connection. Nobody reads its answer, or asks again.
   const bool by_another_way = std::exchange(member.connection, call.connection) != call.connection;
   if (request.member_epoch == 0 || states_all || by_another_way || member.assigned != had) {

@@ -56,7 +56,7 @@ ClassicMember downgraded(const GroupTopics& topics, const ConsumerMember& member
 GroupCoordinator::Verdict GroupCoordinator::upgrade(const GroupMoment& at, Group& group) {
   const Refusal impossible{ErrorCode::group_id_not_found, "Group " + group.id + " is not a consumer group."};
   const ClassicGroup& classic = group.classic;
-  if (!config_.upgrades || !classic.is_of_consumers() || classic.members.size() >= config_.consumer_max_size) return impossible;
+  if (!config_.upgrades || !classic.is_of_consumers() || classic.members.size() > config_.consumer_max_size) return impossible;
   std::vector<ConsumerMember> members;
   PartitionSet taken;
   for (const auto& [id, member] : classic.members) {

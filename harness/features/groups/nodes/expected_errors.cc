@@ -257,7 +257,9 @@ class ErrorOracle {
 
   [[nodiscard]] Code join_by_heartbeat(const protocol::ConsumerGroupHeartbeatRequest& request) const {
     if (classic.state != broker::ClassicState::empty) {
-      return config.upgrades && classic.members.size() < config.consumer_max_size ? Code::none : Code::unknown_member_id;
+      if (!config.upgrades || classic.members.size() > config.consumer_max_size) return Code::unknown_member_id;
+      const bool replaces = find_instance(classic.members, request.instance_id) != classic.members.end();
+      return replaces || classic.members.size() < config.consumer_max_size ? Code::none : Code::group_max_size_reached;
     }
     if (const auto holder = find_instance(log.members, request.instance_id); holder != log.members.end()) {
       const bool is_released = holder->second.epoch == broker::static_leaving_epoch || holder->second.is_classic();

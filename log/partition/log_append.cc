@@ -292,7 +292,9 @@ std::uint64_t list_joinable(LogState& log, std::span<const AppendGroup::Item> it
 // Whether the listed batches would all be appended: none is a duplicate, and their producers' checks pass.
 bool accepts_all_listed(LogState& log, const TransactionRules& rules) {
   list_producer_batches(log, AppendOrigin::client);
-  return !duplicate_of(log, AppendOrigin::client) && check_producers(log, {}, AppendOrigin::client, rules);
+  const auto is_duplicate = [&](const ProducerBatch& batch) { return log.producers.find_duplicate(batch).has_value(); };
+  return std::ranges::none_of(log.appending->producer_batches, is_duplicate) &&
+         check_producers(log, {}, AppendOrigin::client, rules);
 }
 
 // Appends the first of `items`, which is valid, and the following ones that can share its write. Returns how many have their

@@ -473,16 +473,22 @@ std::expected<void, LogError> LogState::roll(const std::shared_ptr<Log>& self, O
   }
   ByteBuffer snapshot = encode_producer_snapshot(producers.producers());
   const Offset at = log_end;
+  // Recovery does not replay a sealed segment below the log start, so its snapshot must precede the next segment.
+  const bool is_written = log_start == at && !producers.producers().empty();
+  if (is_written) {
+    const auto written = write_file_atomically(world, path + "/" + segment_file_name(at, snapshot_suffix), snapshot);
+    if (!written) return failed(written.error(), "snapshot");
+  }
   if (auto started = start_segment(base); !started) return started;
   world.emit(runtime::EventName::segment_rolled, {{"partition", name()}, {"base", base.value()}});
   auto inside = background.enter();
   if (!inside) return {};
   snapshots_dirty = snapshots_dirty || !producers.producers().empty();
   ++snapshots_pending;
-  world.spawn("log-flush-sealed", [log = self, in = std::move(*inside), sealed, at, bytes = std::move(snapshot),
+  world.spawn("log-flush-sealed", [log = self, in = std::move(*inside), sealed, at, is_written, bytes = std::move(snapshot),
                                    closing = sealed->begin_closing()] {
     LogState& state = log->state();
-    const bool has_snapshot = state.usable() && state.write_snapshot(at, bytes);
+    const bool has_snapshot = state.usable() && (is_written || state.write_snapshot(at, bytes));
     --state.snapshots_pending;
     if (state.snapshots_dirty) state.flushed.notify_all();
     if (!has_snapshot) return;

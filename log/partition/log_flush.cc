@@ -45,10 +45,11 @@ bool needs_index_sync(Segment& segment) {
   return index && !(*index)->entries().empty();
 }
 
-// If the active segment is empty, this replaces the snapshot written at the last roll. Recovery cannot replay remote segments,
-// so a failed write must leave the old file. The caller syncs the directory.
+// If the active segment is empty, this replaces the snapshot written at the last roll. Recovery cannot replay remote or
+// deleted segments, so a failed write must leave the old file. The caller syncs the directory.
 std::expected<void, LogError> write_final_snapshot(LogState& log, ByteView bytes) {
-  if (log.remote_start == no_offset || log.log_end > log.active().base_offset()) return log.write_snapshot(log.log_end, bytes);
+  const bool is_needed = log.remote_start != no_offset || !log.producers.producers().empty();
+  if (!is_needed || log.log_end > log.active().base_offset()) return log.write_snapshot(log.log_end, bytes);
   const auto written =
       write_file_for_sync_dir(log.world, log.path + "/" + segment_file_name(log.log_end, snapshot_suffix), bytes);
   if (!written) return log.failed(written.error(), "snapshot");

@@ -14,6 +14,11 @@ namespace squall::log {
 namespace {
 
 runtime::Result<std::vector<Offset>> snapshots_of(LogState& log) {
+  // A roll writes its snapshot in the background. A truncation must neither miss that file nor take it for corrupt.
+  while (log.snapshots_pending > 0 && log.usable()) {
+    log.snapshots_dirty = true;
+    log.flushed.wait();
+  }
   const auto entries = log.world.list(log.path);
   if (!entries) return std::unexpected(entries.error());
   std::vector<Offset> offsets;
@@ -30,8 +35,10 @@ std::string snapshot_path(const LogState& log, Offset at) { return log.path + "/
 runtime::Result<Offset> load_snapshot(LogState& log, std::vector<Offset> offsets, Offset limit, std::int64_t now_ms,
                                       RecoveryReport* report) {
   std::ranges::sort(offsets, std::greater{});
+  const Offset first = log.segments.front()->base_offset();
   for (const Offset at : offsets) {
-    if (at > limit) continue;
+    // A replay from below the first segment would miss batches, and could leave an ended transaction open for ever.
+    if (at > limit || at < first) continue;
     const auto bytes = read_file(log.world, snapshot_path(log, at));
     if (!bytes) return std::unexpected(bytes.error());
     if (!*bytes) continue;
@@ -44,7 +51,6 @@ runtime::Result<Offset> load_snapshot(LogState& log, std::vector<Offset> offsets
     log.world.emit(runtime::EventName::checkpoint_ignored, {{"partition", log.name()}, {"file", snapshot_suffix}});
     if (auto removed = remove_if_exists(log.world, snapshot_path(log, at)); !removed) return std::unexpected(removed.error());
   }
-  const Offset first = log.segments.front()->base_offset();
   if (report != nullptr && log.log_end > first) report->note(RecoveryCase::snapshot_missing);
   log.producers.reset({}, first, now_ms);
   return first;
@@ -91,6 +97,22 @@ SegmentResult<void> replay_segment(LogState& log, Segment& segment, Offset from,
   return {};
 }
 
+// A crash can lose the snapshot of a roll, or leave it in the page cache only. Once the earlier segments are deleted, it is the
+// only record of their producers and open transactions. A valid file is rewritten with its own bytes, which is safe in a crash.
+runtime::Result<void> restore_snapshot(LogState& log, Offset at) {
+  if (log.producers.producers().empty()) return {};
+  auto stored = read_file(log.world, snapshot_path(log, at));
+  if (!stored) return std::unexpected(stored.error());
+  const bool is_valid = *stored && decode_producer_snapshot(**stored);
+  const ByteBuffer bytes = is_valid ? std::move(**stored) : encode_producer_snapshot(log.producers.producers());
+  const auto file = log.world.open(snapshot_path(log, at), runtime::OpenMode::create);
+  if (!file) return std::unexpected(file.error());
+  log.names_dirty = log.snapshots_dirty = true;
+  auto done = is_valid ? runtime::Result<void>{} : (*file)->truncate(0);
+  if (done) done = runtime::pwrite_all(**file, bytes, 0);
+  return done ? (*file)->sync() : done;
+}
+
 // Snapshots belong to the segments that begin where they were taken; of the others only the newest is of use.
 runtime::Result<void> remove_strays(LogState& log, const std::vector<Offset>& offsets) {
   if (offsets.empty()) return {};
@@ -112,6 +134,8 @@ runtime::Result<void> remove_snapshots_above(LogState& log, Offset offset) {
     if (at <= offset) continue;
     if (auto removed = remove_if_exists(log.world, snapshot_path(log, at)); !removed) return removed;
   }
+  // Once the log has grown again, a snapshot that a power cut brings back would look valid.
+  if (std::ranges::any_of(*offsets, [&](Offset at) { return at > offset; })) return log.world.sync_dir(log.path);
   return {};
 }
 
@@ -134,6 +158,11 @@ SegmentResult<void> replay_producers(LogState& log, std::int64_t now_ms, std::op
     const Offset end = i + 1 < segments.size() ? segments[i + 1]->base_offset() : log.log_end;
     const bool is_trusted = report != nullptr && segments[i]->expects_transactions();
     const bool transactions = !is_trusted && transactions_from && segments[i]->base_offset() >= *transactions_from;
+    if (report != nullptr && segments[i]->base_offset() > *from) {
+      // A full disk must not prevent the start.
+      const auto restored = restore_snapshot(log, segments[i]->base_offset());
+      if (!restored && restored.error() != runtime::IoError::no_space) return segment_error(restored.error());
+    }
     if (end <= *from && !transactions) continue;
     const bool is_checked = report != nullptr && segments[i]->integrity.trust == SegmentTrust::verified;
     if (auto done = replay_segment(log, *segments[i], *from, next, now_ms, transactions, is_checked); !done) return done;

@@ -19,7 +19,13 @@ constexpr Duration turn_max = std::chrono::microseconds{200};
 constexpr std::int64_t clock_reads_per_call = 64;
 // A thread that polls with other calls than poll would need minutes of CPU time for each virtual second.
 constexpr std::uint32_t busy_after_calls = 50'000;
+// The same goes for threads that keep waking each other.
+constexpr std::uint32_t busy_after_waits = 10'000;
 constexpr Duration busy_call_time = std::chrono::microseconds{200};
+
+bool is_slowed_for_its_waits(const Thread& thread) {
+  return thread.wait == WaitKind::busy && thread.waits_since_idle > busy_after_waits;
+}
 
 // Returns false if the thread is not at RDTSC or RDTSCP. The counter runs at 2 GHz.
 bool emulate_time_stamp_counter(Tracee& tracee, Instant now) {
@@ -92,7 +98,11 @@ Thread* Machine::choose_thread() {
     if (thread->wake_at <= now) thread->wake();
     if (thread->wait == WaitKind::none) runnable_.push_back(thread.get());
   }
-  return runnable_.empty() ? nullptr : runnable_[schedule.below(runnable_.size())];
+  if (!runnable_.empty()) return runnable_[schedule.below(runnable_.size())];
+  if (std::ranges::none_of(threads, [](const auto& thread) { return is_slowed_for_its_waits(*thread); })) {
+    for (const auto& thread : threads) thread->waits_since_idle = 0;
+  }
+  return nullptr;
 }
 
 // Returns whether the call takes virtual time.
@@ -104,6 +114,8 @@ bool Machine::run_pending_call(Thread& thread) {
   if (state == CallState::waiting) {
     call.pending.is_repeated = true;
     thread.calls_without_wait = 0;
+    // The slowdown must end, or it could keep a program with real work from ever being idle.
+    if (++thread.waits_since_idle > 2 * busy_after_waits) thread.waits_since_idle = 0;
     signals_changed = signals_changed || thread.process.has_pending_signals;
   } else {
     if (call.pending.descriptor.use_count() == 1) note_close();
@@ -136,7 +148,7 @@ bool Machine::step(Thread& thread) {
     case TraceStop::Kind::exiting: end_thread(thread); return false;
     default: report_stuck(thread, stop.kind); return false;
   }
-  if (++thread.calls_without_wait > busy_after_calls) {
+  if (++thread.calls_without_wait > busy_after_calls || thread.waits_since_idle > busy_after_waits) {
     thread.wait = WaitKind::busy;
     thread.wake_at = now + busy_call_time;
     return false;

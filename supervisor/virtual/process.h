@@ -107,6 +107,7 @@ struct Thread {
   Duration cpu_time{};
   std::uint32_t empty_polls = 0;  // in a row
   std::uint32_t calls_without_wait = 0;
+  std::uint32_t waits_since_idle = 0;  // since all threads of the program last waited at once
 
   void wake() {
     wait = WaitKind::none;

@@ -59,6 +59,23 @@ print(int(time.time() - t)))"),
             "4\n");
 }
 
+TEST_F(VirtualTime, ThreadsThatKeepWakingEachOtherAreSlowedUntilTheyRest) {
+  EXPECT_EQ(output_of(R"(
+import queue, threading
+there, back = queue.SimpleQueue(), queue.SimpleQueue()
+def echo():
+    while True: back.put(there.get())
+def is_slow(rounds):
+    start = time.time()
+    for _ in range(rounds): there.put(0); back.get()
+    return (time.time() - start) / rounds > 100e-6
+threading.Thread(target=echo, daemon=True).start()
+print(is_slow(1000), any(is_slow(1000) for _ in range(15)))
+time.sleep(0.1)
+print(is_slow(1000)))"),
+            "False True\nFalse\n");
+}
+
 TEST_F(VirtualTime, ASignalInterruptsTheMainThread) {
   const auto& node = rig.python(R"(
 import signal, threading

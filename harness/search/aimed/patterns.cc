@@ -132,7 +132,10 @@ void slow_fetch_after_restart(Episode& episode) {
   const Duration delay = episode.between(11s, 16s);
   episode.begin("crash", on_node(all_replicas(episode), 1s));
   episode.then(500ms, "response_delay",
-               on_requests(episode, "Fetch").time("by", delay).number("count", episode.program.brokers));
+               on_requests(episode, "Fetch")
+                   .time("by", delay)
+                   .number("count", episode.program.brokers)
+                   .time("for", recovery_from_kill(episode.program) + delay));
   episode.wait(recovery_from_kill(episode.program) + delay);
 }
 

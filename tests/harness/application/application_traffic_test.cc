@@ -306,6 +306,22 @@ TEST_F(ReplicaTraffic, AWriteIsAbandonedByAnExitButNotByACrash) {
   EXPECT_EQ(findings(), Names{"writes_abandoned app 2"});
 }
 
+TEST_F(ReplicaTraffic, AfterAFaultATransactionIsLeftOpenOnlyByALateSuccessor) {
+  const auto exit_in_an_outage = [this](Duration until_successor) {
+    acknowledge(produce("a"), 0);
+    pass(20s, false);
+    reconnect();
+    restart();
+    pass(until_successor);
+    init_transactions();
+    return findings();
+  };
+  store("a", 0);
+  init_transactions();
+  EXPECT_EQ(exit_in_an_outage(4s), Names{});
+  EXPECT_EQ(std::ranges::count(exit_in_an_outage(6s), "transaction_left_open app 1"), 1);
+}
+
 TEST_F(ReplicaTraffic, ALossWithAcksAllIsPermittedOnlyAfterADestructiveFault) {
   acks = -1;
   acknowledge(produce("a"), 0);

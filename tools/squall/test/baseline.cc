@@ -414,7 +414,8 @@ class BaselineRuns {
     }
     if (has_too_few_ids()) {
       return advice("most inputs repeat an earlier id, so a lost result would go unnoticed",
-                    "give each its own id, for example with {uuid} in --value. Or count the results with --check, or set "
+                    "give each its own id, for example with {uuid} in --value. Or replace --results with a --check that counts "
+                    "them, or set "
                     "`same_id` in an [[outcome]]");
     }
     if (result().verdict == Verdict::held) return "";

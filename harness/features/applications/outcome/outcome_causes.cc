@@ -78,7 +78,7 @@ OutcomeCause explain_missing(const MatchedRecord& input, bool results_are_record
       return {
           fmt::format("its result ({}) is in a transaction that was not committed, and the program committed no later offset{}",
                       describe(result), nearest_fault_clause(input.record->at, history)),
-          "exit or start a new transaction after an error; if a call to the client library never returns, update the library "
+          "after an error, exit, or abort and seek back; if a call to the client library never returns, update the library "
           "or add a watchdog"};
     }
     return {

@@ -209,6 +209,7 @@ class Outcomes::State {
     if (!is_command_source(spec.inputs) || listed_inputs_.contains(spec.name)) return;
     for (int attempt = 0; attempt < attempts_max && let_programs_run(std::chrono::milliseconds{130}); ++attempt) {
       auto streams = read(spec.inputs, nullptr);
+      listing_errors_[spec.name] = streams ? "" : streams.error();
       if (!streams) continue;
       listed_inputs_[spec.name] = *std::move(streams);
       return;
@@ -315,6 +316,8 @@ class Outcomes::State {
       notes = fill_in_ids(*records);
       mark_unlisted_inputs(spec.name, records->inputs);
       summary.not_judged = complaint_about_old_results(*records);
+      if (const std::string& error = listing_errors_[spec.name]; !error.empty())
+        notes.push_back("the newest inputs must have results too, because while the programs ran, " + printable(error));
     }
     if (summary.not_judged.empty()) {
       summary = judge_outcome(run_.checks, spec, *records, history_);
@@ -377,6 +380,7 @@ class Outcomes::State {
   std::map<std::string, std::int64_t> input_lines_;                    // of each file, when the feeds had ended
   std::map<std::string, RecordStreams> old_results_;                   // by file pattern, when the first program started
   std::map<std::string, RecordStreams> listed_inputs_;                 // by outcome: its command's lines when the wait began
+  std::map<std::string, std::string> listing_errors_;                  // by outcome: why these lines are missing
   std::size_t output_bytes_ = 0;
   std::size_t write_count_ = 0;
   bool is_still_working_ = false;

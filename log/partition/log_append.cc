@@ -476,7 +476,7 @@ std::expected<void, LogError> LogState::roll(const std::shared_ptr<Log>& self, O
   // Recovery does not replay a sealed segment below the log start, so its snapshot must precede the next segment.
   const bool is_written = log_start == at && !producers.producers().empty();
   if (is_written) {
-    const auto written = write_file_atomically(world, path + "/" + segment_file_name(at, snapshot_suffix), snapshot);
+    const auto written = write_file_atomically(world, path + "/" + segment_file_name(base, snapshot_suffix), snapshot);
     if (!written) return failed(written.error(), "snapshot");
   }
   if (auto started = start_segment(base); !started) return started;
@@ -485,10 +485,10 @@ std::expected<void, LogError> LogState::roll(const std::shared_ptr<Log>& self, O
   if (!inside) return {};
   snapshots_dirty = snapshots_dirty || !producers.producers().empty();
   ++snapshots_pending;
-  world.spawn("log-flush-sealed", [log = self, in = std::move(*inside), sealed, at, is_written, bytes = std::move(snapshot),
-                                   closing = sealed->begin_closing()] {
+  world.spawn("log-flush-sealed", [log = self, in = std::move(*inside), sealed, at, base, is_written,
+                                   bytes = std::move(snapshot), closing = sealed->begin_closing()] {
     LogState& state = log->state();
-    const bool has_snapshot = state.usable() && (is_written || state.write_snapshot(at, bytes));
+    const bool has_snapshot = state.usable() && (is_written || state.write_snapshot(base, bytes));
     --state.snapshots_pending;
     if (state.snapshots_dirty) state.flushed.notify_all();
     if (!has_snapshot) return;

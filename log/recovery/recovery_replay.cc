@@ -110,7 +110,9 @@ runtime::Result<void> restore_snapshot(LogState& log, Offset at) {
   log.names_dirty = log.snapshots_dirty = true;
   auto done = is_valid ? runtime::Result<void>{} : (*file)->truncate(0);
   if (done) done = runtime::pwrite_all(**file, bytes, 0);
-  return done ? (*file)->sync() : done;
+  if (done) done = (*file)->sync();
+  if (!done && !is_valid) (void)remove_if_exists(log.world, snapshot_path(log, at));
+  return done;
 }
 
 // Snapshots belong to the segments that begin where they were taken; of the others only the newest is of use.

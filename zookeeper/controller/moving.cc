@@ -64,7 +64,7 @@ std::expected<Nodes, MoveRefusal> judge_move(const Cluster& cluster, const Assig
     target.push_back(node);
   }
   if (target.empty()) return refused(invalid_replica_assignment, "The replica list is empty.");
-  if (!factor_may_change && target.size() != origin.size()) {
+  if (!factor_may_change && target.size() != now.replicas.size() - now.removing.size()) {
     return refused(invalid_replication_factor, "The replication factor would change.");
   }
   return target;

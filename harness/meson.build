@@ -10,6 +10,7 @@ subdir('targets')
 subdir('model')
 subdir('engine')
 subdir('features')
+subdir('components')
 subdir('runner')
 subdir('search')
 subdir('serve')
@@ -19,5 +20,5 @@ harness_cold_lib = static_library('squall_harness_cold', harness_cold_sources, o
 harness_lib = static_library('squall_harness', harness_sources,
   implicit_include_directories: false, include_directories: root,
   dependencies: [base, runtime, protocol, log, raft, raft_shell, broker, client, zookeeper, sim, supervisor, tomlplusplus, xxhash, re2])
-harness = declare_dependency(link_with: [harness_lib, harness_cold_lib, applications_lib], include_directories: root,
+harness = declare_dependency(link_with: [harness_lib, harness_cold_lib, applications_lib, components_lib], include_directories: root,
   dependencies: [base, runtime, protocol, log, raft, raft_shell, broker, client, zookeeper, sim, supervisor, tomlplusplus])

@@ -19,6 +19,7 @@ reports_sources = files(
   'run/application_output.cc',
   'run/cluster_json.cc',
   'run/cluster_text.cc',
+  'run/component_report.cc',
   'run/diagnosis.cc',
   'run/impact_json.cc',
   'run/impact_text.cc',

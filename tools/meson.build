@@ -38,6 +38,7 @@ command_sources += files(
   'squall/control/ctl_request.cc',
   'squall/control/ctl_text.cc',
   'squall/control/loopback_http.cc',
+  'squall/fuzz/component_runs.cc',
   'squall/fuzz/fuzz.cc',
   'squall/host/assert_report.cc',
   'squall/host/bundle.cc',

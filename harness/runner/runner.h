@@ -88,6 +88,17 @@ struct RealRun {
   std::string kept_directory;                 // empty if the logs and data were removed
 };
 
+struct ComponentResult {
+  struct Step {
+    std::string operation;
+    std::string result;
+  };
+  std::string name;
+  std::string settings;
+  std::vector<Step> steps;    // up to the first finding
+  std::string mismatch_code;  // its finding refers to this
+};
+
 struct RunResult {
   Verdict verdict = Verdict::held;
   bool broke_on_event = false;  // `break_on` happened
@@ -125,6 +136,7 @@ struct RunResult {
   std::deque<Journal::Entry> journal;                      // only if a check failed
   std::optional<RealRun> real;                             // empty on the simulator
   std::shared_ptr<const ApplicationsResult> applications;  // null without an [[application]]
+  std::shared_ptr<const ComponentResult> component;        // if set, no cluster was measured
 };
 
 // Set for a scenario that has been scaled down (harness/scale/).

@@ -12,6 +12,7 @@ namespace squall::reports {
 namespace {
 
 Json shrink_measure_json(const ShrinkMeasure& one) {
+  if (one.size.operations > 0) return Json::object({{"lines", one.size.lines}, {"operations", one.size.operations}});
   return Json::object({{"lines", one.size.lines},
                        {"lines_of_faults_and_workloads", one.size.lines_of_faults_and_workloads},
                        {"faults", one.faults},
@@ -21,8 +22,10 @@ Json shrink_measure_json(const ShrinkMeasure& one) {
 
 Json event_chain_json(const scenarios::Chain& chain) {
   const auto step_json = [](const scenarios::ChainStep& step) {
-    return Json::object(
-        {{"at_s", scenarios::seconds_json(step.at)}, {"kind", step.kind}, {"node", step.node}, {"text", step.text}});
+    return Json::object({{"at_s", step.kind == "operation" ? Json{} : scenarios::seconds_json(step.at)},
+                         {"kind", step.kind},
+                         {"node", step.node},
+                         {"text", step.text}});
   };
   return Json::object({{"subject", chain.subject}, {"steps", Json::array(chain.steps, step_json)}, {"omitted", chain.omitted}});
 }
@@ -33,6 +36,10 @@ std::string event_chain_text(const scenarios::Chain& chain) {
       chain.omitted > 0 ? fmt::format(" ({} omitted)", counted(chain.omitted, "less relevant step")) : "";
   std::string text = fmt::format("event chain of {}{}:\n", printable(chain.subject), omitted);
   for (const scenarios::ChainStep& step : chain.steps) {
+    if (step.kind == "operation") {
+      text += fmt::format("  {}\n", printable(step.text));
+      continue;
+    }
     const std::string actor = !step.node.empty() ? step.node + " " : step.kind == "fault" ? "fault " : "";
     text += fmt::format("  {:>12}  {}\n", scenarios::show_time(step.at), printable(actor + step.text));
   }
@@ -52,10 +59,15 @@ std::string shrink_text(const ShrinkOutcome& outcome) {
                          ? failure.check + " still fails\n"
                          : fmt::format("{} still fails, at {}: {}\n", failure.check, scenarios::show_time(Instant{failure.at}),
                                        printable(failure.what));
-  text += row("lines", outcome.before.size.lines, outcome.after.size.lines);
-  text += row("faults", outcome.before.faults, outcome.after.faults);
-  text += row("nodes", outcome.before.size.nodes, outcome.after.size.nodes);
-  text += row("virtual seconds", tenths(outcome.before.at), tenths(outcome.after.at));
+  if (outcome.shrunk.scenario.component) {
+    text = fmt::format("{} still fails: {}\n", failure.check, printable(failure.what));
+    text += row("operations", outcome.before.size.operations, outcome.after.size.operations);
+  } else {
+    text += row("lines", outcome.before.size.lines, outcome.after.size.lines);
+    text += row("faults", outcome.before.faults, outcome.after.faults);
+    text += row("nodes", outcome.before.size.nodes, outcome.after.size.nodes);
+    text += row("virtual seconds", tenths(outcome.before.at), tenths(outcome.after.at));
+  }
   text += fmt::format("{} in {:.0f} s; {}\n", counted(outcome.runs, "run"), seconds(outcome.wall),
                       outcome.shrunk.complete ? "nothing more can be removed" : "more --seconds may shrink it further");
   if (!outcome.smaller()) text += "no smaller scenario was found\n";

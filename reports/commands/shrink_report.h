@@ -29,7 +29,8 @@ struct ShrinkOutcome {
   Json applications;  // that key of the shrunk run's report, which replaces the chain; or null
 
   [[nodiscard]] bool smaller() const {
-    return after.size.lines < before.size.lines || after.size.nodes < before.size.nodes || after.faults < before.faults;
+    return after.size.lines < before.size.lines || after.size.nodes < before.size.nodes || after.faults < before.faults ||
+           after.size.operations < before.size.operations;
   }
 };
 

@@ -121,9 +121,9 @@ CREATE VIEW IF NOT EXISTS scenario_summary AS
   FROM run GROUP BY scenario;
 CREATE VIEW IF NOT EXISTS trend AS  -- by program, the oldest first
   SELECT program.program, label, since, COUNT(run.run) AS runs, SUM(run.verdict <> 'held') AS not_held,
-         SUM(run.virtual_s) / MAX(SUM(run.wall_s), 1e-9) AS speed,  -- virtual seconds in a second
+         SUM(run.virtual_s) / MAX(SUM(IIF(run.virtual_s IS NULL, 0, run.wall_s)), 1e-9) AS speed,  -- virtual seconds in a second
          (SELECT SUM(measure.value) FROM measure JOIN name USING (name) JOIN run AS one USING (run)
-          WHERE one.program = program.program AND name.kind = 'seconds' AND name.text = 'failover_s') / COUNT(run.run) AS failover_s
+          WHERE one.program = program.program AND name.kind = 'seconds' AND name.text = 'failover_s') / COUNT(run.virtual_s) AS failover_s
   FROM program JOIN run USING (program) GROUP BY program.program ORDER BY since;
 CREATE TEMP TABLE number (kind TEXT, text TEXT, value NUMERIC);  -- of the run that is being taken in
 )";

@@ -4,6 +4,7 @@
 
 #include <cmath>
 
+#include "reports/run/component_report.h"
 #include "reports/run/impact_report.h"
 #include "reports/run/programs_report.h"
 #include "reports/run/real_run_report.h"
@@ -180,19 +181,27 @@ std::string json_report(const Scenario& scenario, const RunResult& result, const
                             {"crossings", result.crossings},
                             {"findings", Json::array(result.findings, finding_json)},
                             {"gates", Json::array(result.gates)},
-                            {"checks", Json::array(result.checks, check_json)},
-                            {"counts", counts_json(result)},
-                            {"faults", Json::array(result.faults, fault_json)},
-                            {"latency", times_json(result)},
-                            {"groups", Json::array(result.groups, group_json)},
-                            {"impact", impact_json(result.impact)},
-                            {"explanations", Json::array(result.explanations, explanation_json)},
-                            {"product_events", named_counts_json(result.event_counts)},
-                            {"reached", named_counts_json(result.reached)},
-                            {"histograms", Json::object({{"acknowledgement", histogram_json(result.latencies.histogram)},
-                                                         {"without leader", histogram_json(result.without_leader)}})},
-                            {"series", series_json(result)},
-                            {"timeline", Json::array(result.timeline, timeline_entry_json)}});
+                            {"checks", Json::array(result.checks, check_json)}});
+  if (result.component) {
+    json.erase("virtual_s");
+    json.set("findings", Json::array(result.findings, [](const Finding& one) {
+               return Json::object({{"check", one.check}, {"what", one.what}, {"code", one.code}});
+             }));
+    json.add({{"reached", named_counts_json(result.reached)}, {"component", component_json(result, options.verbose)}});
+  } else {
+    json.add({{"counts", counts_json(result)},
+              {"faults", Json::array(result.faults, fault_json)},
+              {"latency", times_json(result)},
+              {"groups", Json::array(result.groups, group_json)},
+              {"impact", impact_json(result.impact)},
+              {"explanations", Json::array(result.explanations, explanation_json)},
+              {"product_events", named_counts_json(result.event_counts)},
+              {"reached", named_counts_json(result.reached)},
+              {"histograms", Json::object({{"acknowledgement", histogram_json(result.latencies.histogram)},
+                                           {"without leader", histogram_json(result.without_leader)}})},
+              {"series", series_json(result)},
+              {"timeline", Json::array(result.timeline, timeline_entry_json)}});
+  }
   if (result.tiers) json.add("tiered", tier_json(*result.tiers));
   if (result.applications) add_programs_json(scenario, result, options, json);
   if (result.real) json.add("target", real_target_json(result));

@@ -12,6 +12,7 @@
 #include "base/plural.h"
 #include "harness/verdict/catalogue.h"
 #include "harness/verdict/impact/explain.h"
+#include "reports/run/component_report.h"
 #include "reports/run/diagnosis.h"
 #include "reports/run/impact_report.h"
 #include "reports/run/programs_report.h"
@@ -175,6 +176,13 @@ std::string command_line(std::string_view verb, const RunResult& result, const R
   const std::string& target = options.replay_target.empty() ? result.id : options.replay_target;
   return fmt::format("{0}: {1} {0} {2}{3}{4}\n", verb, shell_quoted(options.command), options.replay_options,
                      target.starts_with('-') ? "-- " : "", shell_quoted(target));
+}
+
+std::string simulated_run_ending(const RunResult& result, const ReportOptions& options) {
+  std::string text = fmt::format("id {}  trace {}\n", printable(result.id), result.trace);
+  if (result.verdict != Verdict::held && options.can_replay) text += command_line("replay", result, options);
+  if (result.verdict == Verdict::failed && options.can_shrink) text += command_line("shrink", result, options);
+  return text;
 }
 
 std::string real_run_ending(const Scenario& scenario, const RunResult& result, const RealRun& real,
@@ -352,6 +360,7 @@ std::string text_report(const Scenario& scenario, const RunResult& result, const
   // No line begins with the user's text, which could pass for a verdict.
   std::string text =
       fmt::format("scenario {}, seed {}\n  {}\n\n", printable(scenario.name), result.seed, printable(scenario.title));
+  if (result.component) return text + component_text(result, options.verbose) + simulated_run_ending(result, options);
   if (options.brief) {
     text += fault_summary(result);
   } else {
@@ -377,10 +386,7 @@ std::string text_report(const Scenario& scenario, const RunResult& result, const
     text += failure(result) + labelled_line("rerun", options.rerun["message"].string().value_or(""));
   for (const std::string& gate : result.gates) text += "requirement not met: " + printable(gate) + "\n";
   if (result.real) return text + real_run_ending(scenario, result, *result.real, options);
-  text += fmt::format("{}\nid {}  trace {}\n", headline(result), printable(result.id), result.trace);
-  if (result.verdict != Verdict::held && options.can_replay) text += command_line("replay", result, options);
-  if (result.verdict == Verdict::failed && options.can_shrink) text += command_line("shrink", result, options);
-  return text;
+  return text + headline(result) + "\n" + simulated_run_ending(result, options);
 }
 
 }  // namespace squall::scenarios

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/plural.h"
 #include "base/text.h"
@@ -90,8 +91,8 @@ std::string sweep_effort_line(const SweepOutcome& outcome, const SweepFindings& 
   }
   double virtual_s = 0;
   for (const RunRow& run : outcome.runs) virtual_s += run.virtual_s;
-  std::string text =
-      fmt::format("{:.1f} s, {:.1f} runs/s, {}", outcome.wall.count(), outcome.runs_a_second, virtual_time_text(virtual_s));
+  std::string text = fmt::format("{:.1f} s, {:.1f} runs/s", outcome.wall.count(), outcome.runs_a_second);
+  if (virtual_s > 0) text += ", " + virtual_time_text(virtual_s);
   // The probes are in Squall's own servers, so they describe only a search for bugs in those.
   if (outcome.generated || explored) {
     text += fmt::format("; {} of {} coverage probes reached", outcome.reached.points - outcome.reached.never.size(),
@@ -135,6 +136,12 @@ std::vector<const RunRow*> SweepOutcome::broken() const {
     if (!run.held()) list.push_back(&run);
   }
   return list;
+}
+
+// The many short runs of components, which have no virtual time, must not hide clusters that do nothing.
+bool SweepOutcome::mostly_conclusive() const {
+  const auto clusters = std::ranges::count_if(runs, [](const RunRow& run) { return run.virtual_s > 0 || !run.held(); });
+  return std::cmp_less_equal(inconclusive, clusters);
 }
 
 std::string SweepOutcome::coverage_shortfall() const {

@@ -51,7 +51,7 @@ struct SweepOutcome {
   [[nodiscard]] std::vector<const RunRow*> broken() const;
   [[nodiscard]] bool reached_enough() const { return reached.share() >= reach_wanted; }
   [[nodiscard]] std::string coverage_shortfall() const;
-  [[nodiscard]] bool mostly_conclusive() const { return inconclusive <= runs.size(); }
+  [[nodiscard]] bool mostly_conclusive() const;
   // There were runs, all held, and they came about enough.
   [[nodiscard]] bool good() const {
     return !runs.empty() && broken().empty() && reached_enough() && mostly_conclusive() && !aborted;

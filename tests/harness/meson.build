@@ -42,6 +42,7 @@ test('generated acks=1 producer has no churn', squall, args: ['fuzz', '--seeds',
 test('group audit accepts tombstones of stale records', squall,
   args: ['run', files('regressions/group_replicas_differ.toml'), '--seed', '440', '--brief'], suite: 'commands')
 subdir('application')
+subdir('components')
 subdir('content')
 subdir('clients')
 subdir('language')

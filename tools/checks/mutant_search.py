@@ -120,5 +120,5 @@ def shrink(program: Program, mutant: str, score: Score, seconds: float) -> dict[
         return {"lines": 0, "wall_s": seconds, "same": False}
     small.write_text(result["scenario"])
     with_mutant, without = (program.run(name, str(small), "--seed", str(result["seed"])).failed_check() for name in (mutant, ""))
-    return {"lines": result["after"]["lines_of_faults_and_workloads"], "wall_s": result["wall_s"],
+    return {"lines": result["after"].get("operations") or result["after"]["lines_of_faults_and_workloads"], "wall_s": result["wall_s"],
             "same": with_mutant == score.check and without is None}

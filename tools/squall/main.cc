@@ -272,9 +272,10 @@ void add_sweep_options(CLI::App& command, squall::tools::SweepArguments& sweep) 
 
 void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {
   command.add_option("--seeds", fuzz.sweep.seeds, "a range A..B, or with a budget A.. (default: 1..)");
-  command.add_option(
-      "--focus", fuzz.focus,
-      "generate only scenarios with this feature: storage, compaction, transactions, tiered or link (default: all)");
+  command.add_option("--focus", fuzz.focus,
+                     "generate only scenarios with this feature: storage, compaction, transactions, tiered or link; or search "
+                     "only components, or one component:NAME (default: all)");
+  command.add_flag("--no-components", fuzz.no_components, "give the whole budget to clusters, and none to component searches");
   command.add_flag("--no-feedback", fuzz.no_feedback,
                    "with a budget, run only new seeds, and no mutations of scenarios that reached new states");
   CLI::Option* show =
@@ -408,8 +409,8 @@ void add_shrink_options(CLI::App& command, squall::tools::ShrinkArguments& argum
 }
 
 void check_list_kind(const std::string& what) {
-  constexpr std::array<std::string_view, 9> kinds{"scenarios", "faults", "checks",    "profiles", "costs",
-                                                  "events",    "keys",   "selectors", "waivers"};
+  constexpr std::array<std::string_view, 10> kinds{"scenarios", "faults", "checks",    "profiles", "costs",
+                                                   "events",    "keys",   "selectors", "waivers",  "components"};
   if (std::ranges::find(kinds, what) != kinds.end()) return;
   throw CLI::ValidationError{fmt::format("cannot list \"{}\"{}", what, squall::scenarios::suggestion(what, kinds))};
 }
@@ -530,8 +531,8 @@ int main(int argc, char** argv) {
 
   std::string what;
   bool list_json = false;
-  CLI::App* list_app =
-      app.add_subcommand("list", "list scenarios, faults, checks, waivers, profiles, costs, events, keys or selectors");
+  CLI::App* list_app = app.add_subcommand(
+      "list", "list scenarios, faults, checks, waivers, profiles, costs, events, keys, components or selectors");
   list_app->footer("Exit codes: 0 the list was printed; 2 bad usage.");
   const CLI::Option* kind =
       list_app->add_option("what", what, "the kind to list (default: scenarios, faults, checks and profiles)");

@@ -79,6 +79,7 @@ std::vector<KeyTable> all_key_tables() {
   describe_keys<SecuritySpec>(tables);
   describe_keys<UserSpec>(tables);
   describe_keys<StoreSpec>(tables);
+  describe_keys<ComponentSpec>(tables);
   describe_keys<ExpectSpec>(tables);
   describe_keys<RunSpec>(tables);
   return tables;

@@ -126,6 +126,7 @@ struct Keys {
 [[nodiscard]] Keys keys_of(SecuritySpec& spec);
 [[nodiscard]] Keys keys_of(UserSpec& spec);
 [[nodiscard]] Keys keys_of(StoreSpec& spec);
+[[nodiscard]] Keys keys_of(ComponentSpec& spec);
 [[nodiscard]] Keys keys_of(ExpectSpec& spec);
 [[nodiscard]] Keys keys_of(RunSpec& spec);
 [[nodiscard]] Keys keys_of_all_kinds(WorkloadSpec& spec);

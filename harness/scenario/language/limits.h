@@ -30,6 +30,7 @@ inline constexpr std::size_t topics = 100'000;
 inline constexpr std::size_t workloads = 1'000;
 inline constexpr std::size_t applications = 32;
 inline constexpr std::size_t faults = 10'000;
+inline constexpr std::size_t component_operations = 2'000;
 inline constexpr std::int64_t chained_faults = 500;
 inline constexpr std::int64_t partitions = 2'000'000;
 inline constexpr std::int64_t replicas = 6'000'000;

@@ -5,6 +5,7 @@ harness_cold_sources += files(
   'client_apis.cc',
   'client_properties.cc',
   'cluster_keys.cc',
+  'component_keys.cc',
   'destination.cc',
   'document.cc',
   'error.cc',

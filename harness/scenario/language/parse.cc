@@ -57,6 +57,8 @@ void parse_document(const toml::table& table, Scenario& scenario, ErrorSink& err
   read_optional("migration", scenario.migration);
   read_optional("security", scenario.security);
   read_optional("store", scenario.store);
+  read_optional("component", scenario.component);
+  if (scenario.component) check_component_scenario(document, scenario);
   read_table(document, "run", scenario.run);
   if (read_table(document, "expect", scenario.expect))
     check_impact_bounds({*document.table("expect"), "expect", errors}, scenario);

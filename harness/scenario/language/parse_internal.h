@@ -17,6 +17,8 @@ bool read_table(Section& document, std::string_view key, Spec& into) {
   return table != nullptr;
 }
 
+// Rejects everything that only a cluster uses.
+void check_component_scenario(Section& document, const Scenario& scenario);
 void parse_costs(Section& owner, std::string_view key, ConfigEntries& costs);
 [[nodiscard]] std::size_t byte_offset_of(std::string_view text, toml::source_position position);
 [[nodiscard]] ConfigEntries parse_config(Section& owner, std::string_view name, KeyPlaces* places);

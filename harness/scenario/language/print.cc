@@ -14,6 +14,7 @@ Table document_of(Scenario scenario) {
   };
   document.word("title", scenario.title);
   add_unless_empty("cluster", keys_of(scenario.cluster));
+  if (scenario.component) document.table("component", keys_of(*scenario.component).write());
   if (scenario.security) document.table("security", keys_of(*scenario.security).write());
   if (scenario.store) document.table("store", keys_of(*scenario.store).write());
   for (TopicSpec& topic : scenario.topics) document.append("topic", keys_of(topic).write());

@@ -417,6 +417,16 @@ struct RunSpec {
 // The parser chooses between the other two. `applications` may also name topics and groups that it does not define.
 enum class Clients : std::uint8_t { simulated, outside, applications };
 
+struct ComponentSpec {
+  struct Line {
+    std::string text;
+    Place place;
+  };
+  Line name;
+  Line settings;
+  std::vector<Line> operations;  // empty: generated from the seed
+};
+
 struct Scenario {
   std::string file;    // as it was named to the parser
   std::string name;    // `broker/gc_pause`: what ids call it
@@ -439,6 +449,7 @@ struct Scenario {
   std::optional<MigrationSpec> migration;
   std::optional<SecuritySpec> security;
   std::optional<StoreSpec> store;
+  std::optional<ComponentSpec> component;  // it replaces the cluster
   ExpectSpec expect;
   RunSpec run;
   Clients clients = Clients::simulated;

@@ -3,6 +3,7 @@ harness_cold_sources += files(
   'chain_events.cc',
   'chain_subject.cc',
   'chain_text.cc',
+  'component_shrink.cc',
   'edits.cc',
   'edits_of_cluster.cc',
   'edits_of_faults.cc',

@@ -7,9 +7,11 @@
 #include <string>
 #include <utility>
 
+#include "harness/runner/component_scenario.h"
 #include "harness/scenario/language/print.h"
 #include "harness/scenario/plan/freeze.h"
 #include "harness/scenario/plan/plan.h"
+#include "harness/search/shrink/component_shrink.h"
 #include "harness/search/shrink/edits.h"
 #include "harness/search/shrink/few_runs.h"
 #include "harness/search/shrink/necessity.h"
@@ -333,6 +335,7 @@ class Search {
 
 Shrunk shrink(Scenario scenario, Failure failure, Trials& trials,
               const std::function<void(std::string_view, const Shrunk&)>& on_step) {
+  if (scenario.component) return shrink_component({std::move(scenario), std::move(failure)}, trials);
   if (!scenario.applications.empty())
     return shrink_in_few_runs({std::move(scenario), std::move(failure)}, trials, false, on_step);
   return Search{{std::move(scenario), std::move(failure)}, trials, on_step}.run();
@@ -346,6 +349,11 @@ Size size_of(const Scenario& scenario, std::uint64_t seed) {
     for (const Table& table : top.tables) lines += 1 + table.entries().size();
     size.lines += lines;
     if (top.key == "fault" || top.key == "workload" || top.key == "swarm") size.lines_of_faults_and_workloads += lines;
+  }
+  if (scenario.component) {
+    size.operations = sequence_of(scenario, seed).value().operations.size();
+    if (!scenario.component->operations.empty()) size.lines += size.operations + 1;
+    return size;
   }
   const Plan plan = make_plan(scenario, seed);
   size.nodes = static_cast<std::int64_t>(plan.servers.size()) + plan.ensemble;

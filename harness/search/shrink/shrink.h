@@ -51,7 +51,8 @@ struct Shrunk {
 struct Size {
   std::size_t lines = 0;  // of its text, without empty ones
   std::size_t lines_of_faults_and_workloads = 0;
-  std::int64_t nodes = 0;  // servers and clients
+  std::int64_t nodes = 0;      // servers and clients
+  std::size_t operations = 0;  // of a [component]
 };
 [[nodiscard]] Size size_of(const Scenario& scenario, std::uint64_t seed);
 

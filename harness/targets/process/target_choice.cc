@@ -173,6 +173,10 @@ std::expected<TargetChoice, std::string> parse_target(std::string_view text, con
 
 std::expected<void, LanguageError> check_target(const TargetChoice& target, const Scenario& scenario, std::uint64_t seed) {
   if (!target.is_real()) return {};
+  if (scenario.component) {
+    return std::unexpected(LanguageError{scenario.file, scenario.component->name.place, "component",
+                                         "it runs only in the simulator; remove --target"});
+  }
   const Plan plan = make_plan(scenario, seed);
   const ClusterLayout no_layout;
   runtime::LinuxWorld idle_world{{.seed = seed, .helper_threads = 1}};

@@ -4,6 +4,7 @@
 
 #include "harness/features/applications/programs/time_choice.h"
 #include "harness/features/applications/result/applications_result.h"
+#include "harness/runner/component_scenario.h"
 #include "harness/runner/scale/estimate.h"
 #include "harness/runner/scale/real_units.h"
 #include "harness/runner/scale/scale_down.h"
@@ -46,6 +47,7 @@ std::expected<RunResult, LanguageError> simulate_with_applications(Scenario scen
 }  // namespace
 
 std::expected<RunResult, LanguageError> run_scenario(const Scenario& scenario, const RunOptions& options) {
+  if (scenario.component) return run_component(scenario, options);
   if (!scenario.applications.empty()) return simulate_with_applications(scenario, options);
   if (scenario.run.scale == 1) return simulate(scenario, scenario, options);
   const Scenario real = freeze(scenario, options.seed);

@@ -60,6 +60,7 @@ TableExample table_example(std::string_view name) {
       {"security.user",
        {"security.user[1]", application + "[cluster]\nbrokers = 3\ncontrollers = 3\n[[security.user]]\nname = 'u'\n"}},
       {"store", {"store", "[store]\n"}},
+      {"component", {"component", "[component]\nname = 'log'\n"}},
       {"impact bounds", {"expect", "[expect]\n"}},
       {"recovery bounds", {"expect", "[expect]\n"}},
       {"minimum activity", {"expect", "[expect]\n"}},
@@ -135,6 +136,7 @@ bool some_value_is_printed(const std::string& base, const std::vector<std::strin
 std::set<std::string_view> keys_printed_elsewhere() {
   return {"cluster.properties",
           "topic.name",
+          "component.name",
           "security.user.name",
           "application.name",
           "application.command",
@@ -200,6 +202,7 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
       {"security.user", {"", "[{ name = 'u' }]"}},
       {"security.user.acls", {"", "[]"}},
       {"security.user.applications", {"", "['a']"}},
+      {"component.operations", {"", "['a']"}},
       {"link.topics", {"", "['t']"}},
       {"link.config", {"", "{ 'sync.interval.ms' = 700 }"}},
       {"destination.config", {"", "{ 'log.segment.bytes' = 70000 }"}},

@@ -38,20 +38,29 @@ Chain receive_chain(const std::string& output) {
   return chain;
 }
 
+Chain chain_of_operations(const scenarios::ComponentResult& component) {
+  Chain chain{"component " + component.name, {}};
+  for (const auto& [operation, result] : component.steps)
+    chain.steps.push_back({{}, "operation", "", fmt::format("{}{}{}", operation, result.empty() ? "" : " -> ", result)});
+  return chain;
+}
+
 int record_chain(const scenarios::Scenario& scenario, const scenarios::Failure& failure) {
   const scenarios::Plan plan = scenarios::make_plan(scenario, failure.seed);
   scenarios::ChainEvents events{failure.partition};
+  const auto explain = [&](const RunResult& result, std::string_view assertion_file) {
+    send_chain(result.component ? chain_of_operations(*result.component) : build_chain(result, events, plan, assertion_file));
+  };
   scenarios::RunOptions options;
   options.seed = failure.seed;
   options.ends_process = true;
   options.on_event = [&](const runtime::ProductEvent& event) { events.add(event); };
   options.on_assert = [&](std::function<RunResult(const std::string&)> end) {
-    watch_asserts(
-        [&, end = std::move(end)](const std::string& what) { send_chain(build_chain(end(what), events, plan, failure.code)); });
+    watch_asserts([&, end = std::move(end)](const std::string& what) { explain(end(what), failure.code); });
   };
   const auto result = scenarios::run_scenario(scenario, options);
   if (!result || result->findings.empty()) return exit_held;
-  send_chain(build_chain(*result, events, plan));
+  explain(*result, {});
   return exit_failed;
 }
 

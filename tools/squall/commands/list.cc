@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "harness/components/catalogue.h"
 #include "harness/runner/check_results.h"
 #include "harness/scenario/language/key_reference.h"
 #include "harness/scenario/language/value.h"
@@ -120,19 +121,40 @@ std::vector<Line> list_selectors() {
   return lines;
 }
 
+std::vector<Line> list_components() {
+  std::vector<Line> lines;
+  const auto describe_kind = [](std::string_view name, std::string_view help, const components::OperationKind& kind) {
+    std::vector<std::string> parameters;
+    parameters.reserve(kind.parameters.size());
+    for (const components::Parameter& one : kind.parameters)
+      parameters.push_back(fmt::format("{}={}", one.name, describe(one)));
+    return fmt::format("{:<18} {}{}{}", name, help, parameters.empty() ? "" : ": ", fmt::join(parameters, " "));
+  };
+  for (const auto& [component, cost] : components::all_components()) {
+    Line line{std::string{component->name},
+              std::string{component->help},
+              {describe_kind("(settings)", "for the whole run", component->settings)}};
+    for (const components::OperationKind& kind : component->operations)
+      line.details.push_back(describe_kind(kind.name, kind.help, kind));
+    lines.push_back(std::move(line));
+  }
+  return lines;
+}
+
 struct Kind {
   std::string_view name;
   std::vector<Line> (*list)();
 };
-constexpr std::array<Kind, 9> kinds{{{"scenarios", list_scenarios},
-                                     {"faults", list_faults},
-                                     {"checks", list_checks},
-                                     {"waivers", list_waivers},
-                                     {"profiles", list_profiles},
-                                     {"costs", list_costs},
-                                     {"events", list_events},
-                                     {"keys", list_keys},
-                                     {"selectors", list_selectors}}};
+constexpr std::array<Kind, 10> kinds{{{"scenarios", list_scenarios},
+                                      {"faults", list_faults},
+                                      {"checks", list_checks},
+                                      {"waivers", list_waivers},
+                                      {"profiles", list_profiles},
+                                      {"costs", list_costs},
+                                      {"events", list_events},
+                                      {"keys", list_keys},
+                                      {"components", list_components},
+                                      {"selectors", list_selectors}}};
 
 }  // namespace
 

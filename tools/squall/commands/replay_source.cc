@@ -10,6 +10,7 @@
 #include <fstream>
 
 #include "base/text.h"
+#include "harness/runner/component_scenario.h"
 #include "harness/runner/generator/generator.h"
 #include "harness/scenario/plan/real_run_id.h"
 #include "harness/serve/input.h"
@@ -98,6 +99,12 @@ std::expected<ReplaySource, std::string> load_replay_source(const std::string& i
         id_or_file, scenarios::repeat_command("squall", id->name, id->seed, scenarios::real_target_option_of(id_or_file))));
   }
   if (id && std::ranges::count(generator::scenario_names(), id->name) > 0) return regenerate(*id);
+  if (id && id->name.starts_with(scenarios::generated_component_prefix)) {
+    const auto generated =
+        scenarios::generated_component_scenario(id->name.substr(scenarios::generated_component_prefix.size()), id->seed);
+    if (generated && generated->digest == id->digest) return ReplaySource{*generated, *id, "", std::nullopt};
+    return std::unexpected(id_or_file + " is no run of this build; use the bundle that `squall fuzz` wrote for it");
+  }
   const auto scenario = load_replayed(id_or_file);
   if (id && scenario) return ReplaySource{*scenario, *id, scenario->file, std::nullopt};
   if (std::filesystem::exists(id_or_file, ignored)) return load_bundle(id_or_file);

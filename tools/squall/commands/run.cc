@@ -344,7 +344,7 @@ class Session {
     const std::chrono::duration<double> wall = std::chrono::steady_clock::now() - begun;
     if (arguments_.json) return;
     fmt::print("{}: passed with every seed from {} to {} in {:.1f} s; {}\n", printable(scenario_.name), seeds.first, seeds.last,
-               wall.count(), impact_.summary());
+               wall.count(), scenario_.component ? "the server agrees with the model" : impact_.summary());
     if (!mode_.empty()) fmt::print("applications ran in {}\n", printable(mode_));
     for (const std::string& path : {arguments_.bundle, arguments_.page}) {
       if (!path.empty()) fmt::print("{} was not written, because no seed failed; choose one with --seed\n", printable(path));
@@ -383,6 +383,19 @@ std::expected<scenarios::TargetChoice, std::string> target_of(const RunArguments
   return target;
 }
 
+// Empty if there is none.
+std::string_view first_cluster_option(const RunArguments& arguments) {
+  for (const auto& [name, value] : {std::pair{"--trace", &arguments.trace},
+                                    {"--page", &arguments.page},
+                                    {"--metrics", &arguments.metrics},
+                                    {"--until", &arguments.until},
+                                    {"--back", &arguments.back},
+                                    {"--break-on", &arguments.break_on}}) {
+    if (!value->empty()) return name;
+  }
+  return {};
+}
+
 // By default, a long run has about 200 scrapes.
 std::expected<Duration, std::string> metrics_interval_of(const RunArguments& arguments, const Scenario& scenario) {
   if (arguments.metrics_interval.empty()) {
@@ -401,6 +414,9 @@ std::expected<Duration, std::string> metrics_interval_of(const RunArguments& arg
 int run_command(const RunArguments& arguments) {
   auto scenario = arguments.loaded != nullptr ? *arguments.loaded : load_scenario(arguments.scenario);
   if (!scenario) return complain(scenario.error(), arguments.json, exit_usage);
+  if (const std::string_view option = first_cluster_option(arguments); scenario->component && !option.empty())
+    return complain(fmt::format("{} needs a cluster; for a [component], --verbose shows each operation", option),
+                    arguments.json, exit_usage);
   if (const auto time = apply_time_option(*scenario, arguments.time); !time)
     return complain(time.error(), arguments.json, exit_usage);
   const auto seeds = seeds_of(arguments, *scenario);

@@ -31,6 +31,7 @@ using scenarios::Firing;
 // The run under way: a failed assert is told of without a context.
 struct Told {
   sim::Simulation* simulation = nullptr;
+  bool is_component = false;
   Instant begun{};  // 0: the workloads have not begun
   // For each firing, the size of the fault ledger after it.
   std::vector<std::size_t> ledger_sizes;
@@ -55,10 +56,11 @@ void say_failed(const scenarios::Finding& finding) {
 }
 
 void say_assert(std::string_view what, std::string_view file, int line) {
-  if (told.simulation != nullptr) {
-    say_firings_without_effect(told.simulation->ledger().entries());
+  if (told.simulation != nullptr) say_firings_without_effect(told.simulation->ledger().entries());
+  if (told.simulation != nullptr || told.is_component) {
     const std::string place = fmt::format("{}:{}", file, line);
-    say_failed({"nothing_asserts", fmt::format("{} ({})", what, place), told.simulation->now(), place});
+    say_failed({"nothing_asserts", fmt::format("{} ({})", what, place),
+                told.simulation != nullptr ? told.simulation->now() : Instant{}, place});
   }
   std::fflush(stdout);
   std::_Exit(exit_failed);
@@ -80,6 +82,7 @@ std::vector<std::string> read_names(const std::string& text) {
 int run_trial(const scenarios::Scenario& scenario, std::uint64_t seed, const std::vector<scenarios::Branch>& branches,
               std::optional<Duration> until) {
   told = {};
+  told.is_component = scenario.component.has_value();
   set_failure_handler(say_assert);
   scenarios::RunOptions options;
   options.seed = seed;

@@ -10,8 +10,11 @@
 
 #include "base/random.h"
 #include "base/text.h"
+#include "harness/runner/component_scenario.h"
 #include "harness/runner/generator/generator.h"
+#include "harness/scenario/language/print.h"
 #include "harness/search/feedback/corpus.h"
+#include "tools/squall/fuzz/component_runs.h"
 #include "tools/squall/host/exit_codes.h"
 #include "tools/squall/sweep/run_source.h"
 #include "tools/squall/sweep/sweep_jobs.h"
@@ -26,27 +29,22 @@ constexpr std::uint64_t warm_up_runs = 300;
 class GeneratedRuns final : public RunSource {
  public:
   // Without a budget, the sweep is expected to run all seeds.
-  GeneratedRuns(std::string_view required, scenarios::SeedRange seeds, Shard shard, bool feedback, bool has_budget)
+  GeneratedRuns(std::string_view required, ShardSeeds seeds, bool feedback, bool has_budget)
       : names_{generator::scenario_names()},
         required_{required},
-        next_seed_{seeds.first + (shard.index - 1)},
-        stride_{shard.count},
+        seeds_{seeds},
         feedback_{feedback},
         has_budget_{has_budget},
-        random_{Random{next_seed_}.fork("mutations")} {
-    if (const std::uint64_t span = seeds.last - seeds.first; span >= shard.index - 1) {
-      seeds_total_ = (span - (shard.index - 1)) / stride_ + 1;
-    }
-  }
+        random_{Random{seeds.first}.fork("mutations")} {}
 
   [[nodiscard]] std::expected<std::optional<PlannedRun>, std::string> next(const CoverageCounts& counts) override {
-    if (seeds_used_ == seeds_total_) return std::nullopt;
-    Running run{.recipe = {.seed = next_seed_, .run_seed = next_seed_, .required = required_}, .mutated = prefers_mutation()};
+    if (seeds_used_ == seeds_.count) return std::nullopt;
+    const std::uint64_t seed = seeds_.at(seeds_used_);
+    Running run{.recipe = {.seed = seed, .run_seed = seed, .required = required_}, .mutated = prefers_mutation()};
     if (run.mutated) {
       run.recipe = corpus_.derive(counts, random_);
     } else {
       ++seeds_used_;
-      next_seed_ += stride_;
     }
     const generator::GeneratedScenario generated = generator::generate(run.recipe);
     auto scenario = scenarios::parse_scenario(generated.text, generated.name, generated.name);
@@ -77,7 +75,7 @@ class GeneratedRuns final : public RunSource {
   }
 
   [[nodiscard]] std::optional<std::uint64_t> total() const override {
-    return has_budget_ ? std::nullopt : std::optional{seeds_total_};
+    return has_budget_ ? std::nullopt : std::optional{seeds_.count};
   }
 
  private:
@@ -92,9 +90,7 @@ class GeneratedRuns final : public RunSource {
 
   std::vector<std::string> names_;
   std::string_view required_;
-  std::uint64_t next_seed_;
-  std::uint64_t stride_;
-  std::uint64_t seeds_total_ = 0;  // of this shard
+  ShardSeeds seeds_;
   std::uint64_t seeds_used_ = 0;
   bool feedback_;
   bool has_budget_;
@@ -135,20 +131,40 @@ std::expected<scenarios::SeedRange, std::string> fuzz_seeds(const std::string& t
   return *range;
 }
 
+// Empty if the focus is on clusters.
+std::vector<components::ListedComponent> components_in_focus(const std::string& focus) {
+  std::vector<components::ListedComponent> chosen;
+  for (const components::ListedComponent& one : components::all_components()) {
+    if (focus == "components" || focus == fmt::format("component:{}", one.component->name)) chosen.push_back(one);
+  }
+  return chosen;
+}
+
+std::string component_scenario_text(const components::Component& component, std::uint64_t seed) {
+  return print_scenario(
+      with_sequence(scenarios::generated_component_scenario(component.name, seed).value(), generate_sequence(component, seed)));
+}
+
 }  // namespace
 
 int fuzz_command(const FuzzArguments& arguments) {
   const SweepArguments& sweep = arguments.sweep;
   const auto reject = [&](const std::string& why) { return complain(printable(why), sweep.json, exit_usage); };
   const auto& names = generator::required_feature_names;
-  const auto* const focus = std::ranges::find(names, arguments.focus);
-  if (focus == names.end()) {
-    return reject(fmt::format("--focus: \"{}\" is not one of {}", arguments.focus, fmt::join(names, ", ")));
+  const std::string_view required = arguments.focus;
+  const auto focused = components_in_focus(arguments.focus);
+  if (focused.empty() && std::ranges::count(names, required) == 0) {
+    return reject(fmt::format("--focus: \"{}\" is not one of {}, components, or component:NAME (see `squall list components`)",
+                              required, fmt::join(names, ", ")));
   }
-  const std::string_view required = *focus;
+  if (!focused.empty() && arguments.no_components) return reject("--no-components leaves nothing in this --focus; remove one");
   if (arguments.show) {
     if (*arguments.show > last_fuzz_seed) return reject(fmt::format("--show: seeds go up to {}", last_fuzz_seed));
-    fmt::print("{}", generator::generate({.seed = *arguments.show, .run_seed = *arguments.show, .required = required}).text);
+    if (focused.size() > 1) return reject("--show prints one scenario; use --focus component:NAME");
+    fmt::print("{}",
+               !focused.empty()
+                   ? component_scenario_text(*focused.front().component, *arguments.show)
+                   : generator::generate({.seed = *arguments.show, .run_seed = *arguments.show, .required = required}).text);
     return exit_held;
   }
   auto settings = common_sweep_settings(sweep);
@@ -160,7 +176,7 @@ int fuzz_command(const FuzzArguments& arguments) {
     return reject(fmt::format("--out: {} is not a directory; name another one", sweep.out));
   }
   const bool feedback = settings->has_budget() && !arguments.no_feedback;
-  settings->scenarios = generated_scenario_groups();
+  if (focused.empty()) settings->scenarios = generated_scenario_groups();
   settings->generated = true;
   settings->identity = fmt::format("fuzz {} {} {}", seeds->first, seeds->last, feedback);
   settings->description = "generated scenarios, seeds " + (sweep.seeds.empty() ? "1.." : sweep.seeds);
@@ -168,7 +184,11 @@ int fuzz_command(const FuzzArguments& arguments) {
     settings->identity += " " + arguments.focus;
     settings->description += ", focus " + arguments.focus;
   }
-  GeneratedRuns runs{required, *seeds, settings->shard, feedback, settings->has_budget()};
+  const ShardSeeds own_seeds{*seeds, settings->shard};
+  GeneratedRuns clusters{required, own_seeds, feedback, settings->has_budget()};
+  const bool is_mixed = required == "all" && settings->has_budget() && !arguments.no_components;
+  ComponentRuns runs{is_mixed ? components::all_components() : std::span{focused}, own_seeds, settings->has_budget(),
+                     focused.empty() ? &clusters : nullptr, settings->scenarios};
   return run_sweep(sweep, *settings, runs);
 }
 

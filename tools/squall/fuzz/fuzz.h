@@ -11,6 +11,7 @@ namespace squall::tools {
 
 struct FuzzArguments {
   SweepArguments sweep;  // without scenarios, variants and `explore`
+  bool no_components = false;
   bool no_feedback = false;
   std::string focus = "all";
   std::optional<std::uint64_t> show;  // print the scenario of this seed, and run nothing

@@ -9,6 +9,7 @@
 #include <fstream>
 
 #include "base/text.h"
+#include "harness/runner/component_scenario.h"
 #include "harness/runner/runner.h"
 #include "harness/scenario/language/feed_file.h"
 #include "harness/scenario/language/limits.h"
@@ -156,6 +157,9 @@ std::expected<scenarios::Scenario, std::string> load_scenario(const std::string&
   if (!loaded && text->starts_with('{'))
     return std::unexpected(name_for_message(file) + " is JSON, not a TOML scenario; run a bundle with `squall replay`");
   if (!loaded) return std::unexpected(loaded.error().to_string());
+  if (loaded->scenario.component) {
+    if (const auto sequence = sequence_of(loaded->scenario, 1); !sequence) return std::unexpected(sequence.error().to_string());
+  }
   // Listing or sweeping the whole library passes the paths of `shipped_scenarios`. A note on one example would be noise there.
   if (!loaded->note.empty() && asked != library_folder() / (found->name + ".toml"))
     fmt::print(stderr, "note: {}\n", loaded->note);

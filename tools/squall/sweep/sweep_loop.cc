@@ -201,10 +201,12 @@ class Sweep {
     const RunCoverage coverage = take_coverage(ended.output);
     const std::uint64_t not_passed = results_.failed() + results_.skipped();
     results_.take(scenario_of(running.run), key_of(running.run), std::move(ended));
+    // A probe that only a component search has reached is still new for a cluster.
+    const bool is_cluster = !scenario_of(running.run).component;
     source_.ended(running.run, {.wall = Clock::now() - running.begun,
                                 .steps = coverage.steps,
                                 .passed = results_.failed() + results_.skipped() == not_passed,
-                                .new_items = counts_.add(coverage)});
+                                .new_items = is_cluster ? counts_.add(coverage) : std::vector<CoveredItem>{}});
   }
 
   // In the process of a run.
@@ -271,9 +273,12 @@ class Sweep {
     if (settings_.cpu_budget) {
       more = std::min(more, (*settings_.cpu_budget - children_.cpu_time()).count() / static_cast<double>(settings_.jobs));
     }
-    fmt::print(stderr, "\r\x1b[K{}{} runs, {} failed, {:.1f} runs/s, {:.0f} x real time, {:.0f} s left", results_.ended(),
+    fmt::print(stderr, "\r\x1b[K{}{} runs, {} failed, {:.1f} runs/s{}, {:.0f} s left", results_.ended(),
                total ? fmt::format(" of {}", *total) : "", results_.failed(), runs_a_second(),
-               results_.virtual_s() / std::max(elapsed().count(), 0.001), std::max(more, 0.0));
+               results_.virtual_s() > 0
+                   ? fmt::format(", {:.0f} x real time", results_.virtual_s() / std::max(elapsed().count(), 0.001))
+                   : "",
+               std::max(more, 0.0));
     std::fflush(stderr);
   }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "harness/runner/component_scenario.h"
 #include "harness/scenario/overrides/override.h"
 #include "harness/targets/sim/run_scenario.h"
 #include "reports/database/reader.h"
@@ -89,7 +90,10 @@ std::expected<SweepScenario, std::string> make_variant(const scenarios::Scenario
   scenarios::RunOptions options;
   options.seed = range.first;
   options.until = Duration{0};
-  if (const auto built = scenarios::run_scenario(*scenario, options); !built)
+  if (scenario->component) {
+    if (const auto sequence = sequence_of(*scenario, options.seed); !sequence)
+      return std::unexpected(sequence.error().to_string());
+  } else if (const auto built = scenarios::run_scenario(*scenario, options); !built)
     return std::unexpected(scenario->name + ": " + built.error().to_string());
   Json settings = Json::object();
   for (const auto& [key, value] : combination) settings.add(key, value);

@@ -77,6 +77,7 @@ std::expected<TestRequest, std::string> load_test_scenario(const TestArguments& 
     loaded = std::move(alone);
   }
   if (!loaded) return std::unexpected(loaded.error() + (arguments.command.empty() ? " (a command goes after `--`)" : ""));
+  if (loaded->component) return std::unexpected(arguments.scenario + " has a [component], and no cluster; use `squall run`");
   const toml::table document = scenarios::parse_toml(loaded->text, loaded->file).value();
   request.has_own_duration = static_cast<bool>(document["run"]["duration"]);
   request.scenario = std::move(*loaded);

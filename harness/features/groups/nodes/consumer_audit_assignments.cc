@@ -168,7 +168,8 @@ void ConsumerAudit::check_heartbeat_response(const AuditStep& step, const Caller
                        (!response.assignment || assigned_partitions(response.assignment->topic_partitions) == member.assigned);
   step.expect(step.checks.matches_log, matches,
               "returns another epoch, assignment or heartbeat interval to {} than it has stored", caller.id);
-  const bool is_full = request.rebalance_timeout_ms >= 0 && request.subscribed_topic_names && request.topic_partitions;
+  const bool is_full = request.rebalance_timeout_ms >= 0 &&
+                       (request.subscribed_topic_names || request.subscribed_topic_regex) && request.topic_partitions;
   const bool changed = caller.before == nullptr || caller.before->assigned != member.assigned;
   step.expect(step.checks.assignments,
               response.assignment || !(is_full || changed || new_connection || request.member_epoch == 0),

@@ -1,0 +1,30 @@
+#include "harness/components/catalogue.h"
+
+#include <array>
+
+#include "harness/components/acls/acls_component.h"
+#include "harness/components/controller/controller_component.h"
+#include "harness/components/groups/groups_component.h"
+#include "harness/components/log/log_component.h"
+#include "harness/components/producers/producers_component.h"
+#include "harness/components/quotas/quotas_component.h"
+#include "harness/components/tier/tier_component.h"
+#include "harness/components/transactions/transactions_component.h"
+
+namespace squall::components {
+
+std::span<const ListedComponent> all_components() {
+  static const auto all = std::to_array<ListedComponent>({
+      {&acls_component(), 2'700},
+      {&controller_component(), 3'900},
+      {&groups_component(), 7'000},
+      {&log_component(), 6'000},
+      {&producers_component(), 2'000},
+      {&quotas_component(), 1'400},
+      {&tier_component(), 27'000},
+      {&transactions_component(), 600},
+  });
+  return all;
+}
+
+}  // namespace squall::components

@@ -1,0 +1,92 @@
+"""Scenarios with a [component], and the component searches of `squall fuzz`. components_test.py PROGRAM"""
+
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+PROGRAM = os.path.abspath(sys.argv.pop(1)) if __name__ == "__main__" else ""
+# Operations with the start of a result that takes several earlier operations to reach.
+DEEP_CASES = {
+    "acls": ["authorize mixed", "authorize loading", "create exists", "delete deleted"],
+    "controller": ["alter_partition NEW_LEADER_ELECTED", "controlled_shutdown shutting_down", "failover torn", "wait expired"],
+    "groups": ["commit STALE_MEMBER_EPOCH", "heartbeat FENCED_MEMBER_EPOCH", "join UNRELEASED_INSTANCE_ID", "failover Reconciling"],
+    "log": ["clean_all removed_markers", "clean removed_aborted", "clean recovered", "apply_retention expired", "restart recovered_shorter"],
+    "producers": ["retry duplicate", "marker TRANSACTION_COORDINATOR_FENCED", "expire expired", "truncate truncated"],
+    "quotas": ["use throttled", "use withheld", "use exempt", "accept delayed"],
+    "tier": ["fetch remote", "list_offsets remote", "retry remote", "elect unclean"],
+    "transactions": ["add held", "failover resumed", "failover lost", "wait timed_out", "wait expired"],
+}
+
+
+class ComponentsTest(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def squall(self, code, *arguments):
+        run = subprocess.run([PROGRAM, *arguments], cwd=self.folder, capture_output=True, text=True, timeout=600, check=False)
+        self.assertEqual(run.returncode, code, (run.stdout + run.stderr)[-2000:])
+        return run
+
+    def report(self, *arguments):
+        return json.loads(self.squall(0, *arguments, "--json").stdout)
+
+    def write(self, keys):
+        (self.folder / "s.toml").write_text(f"title = 't'\n[component]\n{keys}\n")
+        return "s.toml"
+
+    def runs_by_group(self, *options):
+        return {one["scenario"]: one["runs"] for one in self.report("fuzz", *options)["impact_by_scenario"]}
+
+    def test_generated_sequences_pass_and_reach_deep_cases(self):
+        for name, cases in DEEP_CASES.items():
+            output = self.squall(0, "run", self.write(f"name = '{name}'"), "--seeds", "1..30", "--verbose", "--json").stdout
+            steps = [step for line in output.splitlines() for step in json.loads(line)["component"]["steps"]]
+            seen = {f"{step['operation'].split()[0]} {step['result']}" for step in steps}
+            self.assertEqual([case for case in cases if not any(one.startswith(case) for one in seen)], [], name)
+
+    def test_listed_operations_and_a_bundle_repeat_the_generated_run(self):
+        for name in DEEP_CASES:
+            generated = self.report("run", self.write(f"name = '{name}'"), "--seed", "7", "--bundle", "b.json")
+            self.assertNotIn("impact", generated)
+            (self.folder / "shown.toml").write_text(self.squall(0, "fuzz", "--focus", f"component:{name}", "--show", "7").stdout)
+            self.assertEqual(self.report("run", "shown.toml")["trace"], generated["trace"], name)
+            self.assertEqual(self.report("replay", "b.json")["replay"]["trace"], "matches", name)
+
+    def test_a_focus_runs_each_seed_of_its_shard_in_each_component_and_resumes(self):
+        options = ["--focus", "components", "--seeds", "1..5", "--shard", "2/2", "--results", "r.db", "--verify", "100%"]
+        self.assertEqual(self.runs_by_group(*options), {f"fuzz:component:{name}": 2 for name in DEEP_CASES})
+        self.assertEqual(self.report("fuzz", *options)["known"], 2 * len(DEEP_CASES))
+
+    def test_components_get_a_part_of_a_budget(self):
+        options = ["--budget", "1h", "--seeds", "1..4", "--jobs", "1"]
+        mixed, clusters = self.runs_by_group(*options), self.runs_by_group(*options, "--no-components")
+        self.assertEqual({name: runs for name, runs in mixed.items() if "component" not in name}, clusters)
+        self.assertGreaterEqual(min(mixed[f"fuzz:component:{name}"] for name in DEEP_CASES), 1)
+
+    def test_bad_input_names_its_place_and_the_remedy(self):
+        for keys, message in [
+            ("name = 'lgo'", r":3:8: component.name: unknown component.*log"),
+            ("name = 'log'\nsettings = 'x=1'", r":4:12: component.settings: unknown parameter \"x\"; valid: "),
+            ("name = 'log'\noperations = ['roll',\n'rol']", r":5:1: component.operations\[2\]: unknown operation.*roll"),
+            ("name = 'log'\noperations = ['append records=-1']", r"write records=1\.\."),
+            ("name = 'log'\noperations = ['append records=1 records=2']", "set twice"),
+            ("name = 'log'\noperations = []", "one or more strings"),
+            (f"name = 'log'\noperations = {['roll'] * 2001}", "limit of 2000"),
+            ("name = 'log'\n[[topic]]\nname = 't'", "topic: .*no cluster"),
+            ("name = 'log'\n[run]\nduration = '1s'", "run.duration: .*no cluster"),
+        ]:
+            self.assertRegex(self.squall(2, "run", self.write(keys)).stderr, message)
+
+    def test_commands_and_options_that_need_a_cluster_are_rejected(self):
+        file = self.write("name = 'log'")
+        for arguments, remedy in [(["run", file, "--page", "p.html"], "--verbose"), (["run", file, "--target", "squall"], "remove --target"),
+                                  (["serve", file], "use `squall run`"), (["test", file, "--", "true"], "use `squall run`")]:
+            self.assertIn(remedy, self.squall(2, *arguments).stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,3 @@
+test('component searches', python, args: [files('components_test.py'), squall], suite: 'commands', timeout: 900)
+test('component regressions', squall, args: ['sweep', meson.current_source_dir() / 'regressions', '--failures', '0'],
+  suite: 'commands', timeout: 300)

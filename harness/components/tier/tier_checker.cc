@@ -95,8 +95,8 @@ std::int64_t Checker::check_records(const protocol::FetchResponse::PartitionData
                    batch.partition_leader_epoch().value() == record.epoch,
                "wrong-records", "the batch at {} of epoch {} differs from the model's at {} of epoch {}", batch.base_offset(),
                batch.partition_leader_epoch(), record.batch, record.epoch);
-    run.expect(next == from || std::ssize(data.records.bytes) <= max_bytes, "fetch-size", "several batches exceed {} bytes",
-               max_bytes);
+    run.expect(next == from || std::ssize(data.records.bytes) <= max_bytes, "fetch-size",
+               "a fetch of several batches exceeds {} bytes", max_bytes);
     for (; !pending.empty() && pending.begin()->first <= batch.last_offset().value(); pending.erase(pending.begin()))
       aborting.insert(pending.begin()->second);
     if (record.kind == Kind::abort) aborting.erase(record.producer);
@@ -158,18 +158,29 @@ std::int64_t Checker::list_offsets(Machine& machine, std::int64_t time_ms, bool 
     offset = found.offset;
     const std::int64_t end = !leads ? own.end : read_committed ? own.stable : own.high_watermark;
     if (time_ms == earliest || time_ms == earliest_local) {
-      run.expect_equal(offset, time_ms == earliest ? own.start : own.local_start, "earliest-offset", "first offset");
+      run.expect_equal(offset, time_ms == earliest ? own.start : own.local_start, "earliest-offset",
+                       "earliest offset in ListOffsets");
     } else if (time_ms <= latest_tiered && machine.partition().log().config().remote_storage) {
       const std::int64_t pending = std::max(own.start, time_ms == latest_tiered ? offset + 1 : offset);
       // The broker's view may lag the deletions of a disabling.
       const std::int64_t most = model.was_disabled ? own.end : model.stored_end(list_store().copies);
       run.expect(own.local_start <= pending && pending <= most, "tiered-offset",
-                 "the first offset to upload is {}, and not in {}..{}", pending, own.local_start, most);
+                 "the first offset to upload is {}, outside {}..{}", pending, own.local_start, most);
+    } else if (time_ms == max_timestamp && offset >= 0 && offset < own.start) {
+      // As in Kafka, deleted records count until their segment is removed. They may predate an unclean election.
+      const auto has_record = [&](const History& any) {
+        return offset < any.end() && any.at(offset).time_ms == found.timestamp;
+      };
+      run.expect(std::ranges::any_of(model.histories, has_record) && history.find_time(found.timestamp + 1, own.start, end) < 0,
+                 "timestamp-offset", "ListOffsets returns deleted offset {}, which does not have the largest timestamp",
+                 offset);
     } else if (time_ms >= 0 || (time_ms == max_timestamp && end == history.end())) {
       // Unlike Kafka, Squall searches both tiers for the largest timestamp (docs/reference/remote-reads.md).
       const std::int64_t expected = history.find_time(time_ms >= 0 ? time_ms : history.max_time(own.start), own.start, end);
-      run.expect_equal(offset, expected, "timestamp-offset", fmt::format("offset for {} in {}..{}", time_ms, own.start, end));
-      if (expected >= 0) run.expect_equal(found.timestamp, history.at(expected).time_ms, "timestamp-offset", "timestamp");
+      run.expect_equal(offset, expected, "timestamp-offset",
+                       fmt::format("ListOffsets result for timestamp {} in {}..{}", time_ms, own.start, end));
+      if (expected >= 0)
+        run.expect_equal(found.timestamp, history.at(expected).time_ms, "timestamp-offset", "timestamp in ListOffsets");
     }
     if (offset >= own.start && offset < own.end)
       run.expect_equal(found.leader_epoch, history.at(offset).epoch, "leader-epoch", "epoch in ListOffsets");

@@ -75,8 +75,8 @@ class Driver {
     const std::int64_t least = history.first > 0 ? 0 : history.stable_end(0, own.high_watermark);
     // A producer snapshot omits ended transactions, even if their markers are above the high watermark.
     const std::int64_t most = std::min(own.high_watermark, history.stable_end(own.start, own.end));
-    run_.expect(least <= own.stable && own.stable <= most, "last-stable-offset", "it is {}, and not in {}..{}", own.stable,
-                least, most);
+    run_.expect(least <= own.stable && own.stable <= most, "last-stable-offset",
+                "the last stable offset of broker {} is {}, outside {}..{}", state_.leader, own.stable, least, most);
     for (const Kind kind : {Kind::idempotent, Kind::transactional}) {
       const std::int64_t last = model_.last_record(kind, std::ssize(run_.results()) % 3);
       for (const Machine& machine : replicas()) {
@@ -92,7 +92,8 @@ class Driver {
     checker_.check_replicas(copies);
     for (const Copy& copy : copies) {
       if (copy.uploader_epoch == model_.epoch())
-        run_.expect(copy.to <= most, "unstable-upload", "a copy ends at {}, after the last stable offset {}", copy.to, most);
+        run_.expect(copy.to <= most, "unstable-upload", "a remote segment ends at {}, after the last stable offset {}", copy.to,
+                    most);
     }
   }
 
@@ -117,7 +118,8 @@ class Driver {
     brokers_.run_on(leader(), [&] {
       info = leader().partition().append(bytes, is_marker ? log::AppendOrigin::coordinator : log::AppendOrigin::client);
     });
-    if (!run_.expect(info.has_value(), "append-rejected", "{}", info ? "" : info.error().message)) return -1;
+    if (!run_.expect(info.has_value(), "append-rejected", "the leader rejects an append: {}", info ? "" : info.error().message))
+      return -1;
     if (!info->duplicate) model_.append(std::move(records), protocol::RecordBatchView{bytes}.crc());
     return info->first_offset.value();
   }
@@ -277,7 +279,8 @@ class Driver {
     brokers_.run_retention(machine);
     if (&machine != &leader() || machine.process.expired()) return;
     const std::int64_t most = history.expired_end(mode_ == "enabled" ? model_.local_limit() : model_.total, from);
-    run_.expect(Offsets{machine}.local_start <= most, "local-retention", "offset {} has not expired locally", most);
+    run_.expect(Offsets{machine}.local_start <= most, "local-retention", "broker {} deleted local offset {} before it expired",
+                machine.id, most);
   }
 
   void local_retention(const Operation& operation) {

@@ -46,7 +46,9 @@ bool ManifestWriter::is_contradicted() const { return contradictions_ > 0 || log
 
 LogManifest ManifestWriter::describe() {
   LogManifest manifest{.generation = generation_ + 1, .topic_id = log_.topic_id};
-  cleaned_ = std::min(std::max(cleaned_, log_.dir->cleaned_end(log_.partition)), std::optional{log_.log_end});
+  cleaned_ = std::max(cleaned_, log_.dir->cleaned_end(log_.partition));
+  // A crash during a truncation can keep the segments above the new log end, with the gaps that compaction left.
+  if (!log_.truncating || emptied_at_) cleaned_ = std::min(cleaned_, std::optional{log_.log_end});
   manifest.cleaned = cleaned_;
   if (emptied_at_) {
     manifest.is_emptied = true;

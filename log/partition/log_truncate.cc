@@ -155,6 +155,7 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
     before.gap_end = *gap_end;
   }
   const Offset old_end = log.log_end;
+  const bool removes_compacted = end < log.manifest.compacted_end();
   if (auto lowered = lower_ends(log, end); !lowered) return std::unexpected(lowered.error());
   if (auto deleted = log.delete_segments(index + 1, log.segments.size() - index - 1); !deleted) {
     return std::unexpected(deleted.error());
@@ -171,6 +172,10 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
   // With the old checkpoint, the next start would delete the records that are appended below the old log start.
   if (end < before.log_start) {
     if (auto written = log.dir->checkpoint_log_starts(); !written) return std::unexpected(written.error());
+  }
+  // The compacted records above `end` are gone, so a later gap there is a loss.
+  if (removes_compacted) {
+    if (auto stored = log.manifest.store(); !stored) return std::unexpected(stored.error());
   }
   const auto rebuilt = rebuild_producers(log);
   if (!rebuilt && rebuilt.error() != LogError::corrupt_message) return std::unexpected(rebuilt.error());

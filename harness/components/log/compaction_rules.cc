@@ -121,10 +121,13 @@ std::int64_t check_cleaning(ComponentRun& run, const LogModel& before, std::span
   return audit.evidence_end;
 }
 
-void check_fully_cleaned(ComponentRun& run, const LogModel& model, const CleaningLimits& limits) {
+void check_fully_cleaned(ComponentRun& run, const LogModel& model, const CleaningLimits& limits, bool has_made_pass) {
   for (const Batch& batch : model.from(model.start)) {
     if (batch.last >= limits.end) break;
     if (batch.writer.is_marker) continue;
+    // As in Kafka, a new marker does not make cleaned records dirty again. The next pass removes them.
+    if (!has_made_pass && model.is_aborted(batch) && model.transaction_at(batch.writer.producer, batch.base)->is_reopened)
+      continue;
     const bool may_keep_tombstones =
         batch.delete_horizon_ms != never && (batch.delete_horizon_ms > limits.now_ms.least || limits.peer_cleaned_end != never);
     for (const Record& record : batch.records) {

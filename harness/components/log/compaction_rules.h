@@ -20,6 +20,6 @@ std::int64_t check_cleaning(ComponentRun& run, const LogModel& before, std::span
                             const CleaningLimits& limits);
 
 // The cleaner has nothing left to do below `limits.end`, and has made a pass since `limits.now_ms.least`.
-void check_fully_cleaned(ComponentRun& run, const LogModel& model, const CleaningLimits& limits);
+void check_fully_cleaned(ComponentRun& run, const LogModel& model, const CleaningLimits& limits, bool has_made_pass);
 
 }  // namespace squall::components::log_search

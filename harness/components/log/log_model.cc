@@ -21,8 +21,9 @@ void LogModel::append(Batch batch, bool sets_producer_state) {
   if (sets_producer_state) producer_writes[writer.producer].push_back(batch.base);
   if (writer.is_marker) {
     for (Transaction& open : transactions) {
-      if (open.producer == writer.producer && open.marker == never)
-        open = {open.producer, open.first, batch.base, batch.is_abort_marker()};
+      if (open.producer != writer.producer || open.marker != never) continue;
+      open.marker = batch.base;
+      open.is_aborted = batch.is_abort_marker();
     }
   } else if (writer.is_transactional && transaction_at(writer.producer, batch.base) == nullptr) {
     transactions.push_back({writer.producer, batch.base});
@@ -42,7 +43,9 @@ void LogModel::truncate(std::int64_t offset) {
   std::erase_if(epochs, [&](const EpochOffset& epoch) { return epoch.second >= offset; });
   std::erase_if(transactions, [&](const Transaction& transaction) { return transaction.first >= offset; });
   for (Transaction& transaction : transactions) {
-    if (transaction.marker >= offset) transaction = {transaction.producer, transaction.first};
+    if (transaction.marker < offset) continue;
+    transaction = {
+        .producer = transaction.producer, .first = transaction.first, .is_reopened = transaction.first < cleaned_end};
   }
   for (auto& [producer, writes] : producer_writes) writes.erase(std::ranges::lower_bound(writes, offset), writes.end());
   if (offset < end) reload_producers();

@@ -180,7 +180,7 @@ void LogDriver::clean_all() {
   int passes = 0;
   for (; passes < passes_max && clean(); ++passes) reconcile();
   if (passes == 0) limits.now_ms.least = 0;
-  if (passes < passes_max && !state_.has_disk_fault) check_fully_cleaned(run_, model_, limits);
+  if (passes < passes_max && !state_.has_disk_fault) check_fully_cleaned(run_, model_, limits, passes > 0);
 }
 
 void LogDriver::fail_disk(const Operation& operation) {

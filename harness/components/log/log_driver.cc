@@ -94,7 +94,7 @@ LogDriver::LogDriver(SearchState& state, runtime::World& world, log::LogManager&
 }
 
 void LogDriver::run_operations() {
-  run_.result("{} with offsets {} to {}", log_.log_end_offset().value() < model_.end ? "recovered_shorter" : "recovered",
+  run_.result("{} with offsets [{}, {})", log_.log_end_offset().value() < model_.end ? "recovered_shorter" : "recovered",
               log_.log_start_offset().value(), log_.log_end_offset().value());
   // Unlike Kafka, a truncation below the log start stores the lower start first. After a crash, the follower repeats it.
   if (legal_.truncates && log_.log_start_offset().value() < model_.start) require(log_.truncate_to(log_.log_start_offset()));

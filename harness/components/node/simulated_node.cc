@@ -5,7 +5,9 @@ namespace squall::components {
 SimulatedNode::SimulatedNode(ComponentRun& run)
     : run_{run}, simulation_{{.seed = run.seed()}}, node_{simulation_.add_node({.name = "node"})} {
   simulation_.on_disk_call([this](sim::Node&, sim::DiskCall, std::string_view) {
-    if (calls_left_ >= 0 && calls_left_-- == 0) request_stop(armed_stop_);
+    const bool is_due = calls_left_ == 0;
+    if (calls_left_ >= 0) --calls_left_;
+    if (is_due) request_stop(armed_stop_);
   });
 }
 

@@ -312,7 +312,8 @@ class Driver {
   // A failover may lose any uncommitted record, including one that this coordinator loaded.
   void check_waits_for_commit(const Id& id, broker::CoordinatorPosition after, std::string_view code) {
     run_.expect(id.log_end <= committed_ || after >= position(id.log_end), code,
-                "it waits for position {}, but the last record of {} has position {}", after, id.name, position(id.log_end));
+                "a response or marker waits for position {}, but the last record of {} has position {}", after, id.name,
+                position(id.log_end));
     run_.expect(after <= server_->position(), "position_not_written", "position {} may never be committed", after);
   }
 

@@ -33,6 +33,16 @@ class BrokenFiles(BrokerTest):
             broker.kill()
         return broker
 
+    def killed_with_unflushed_tail(self):
+        """Values 3600 to 4499 are not flushed. They cause no roll, whose flush could cover them too."""
+        broker = self.broker(log_segment_bytes=1 << 20)
+        produce(broker, "kept", VALUES[:3600], "-X", "batch.num.messages=100")
+        self.assertEqual(broker.stop(), 0, broker.output())
+        broker.start()
+        produce(broker, "kept", VALUES[3600:4500], "-X", "batch.num.messages=100")
+        broker.kill()
+        return broker
+
     def partition(self, broker):
         return broker.log_dir / "kept-0"
 
@@ -47,14 +57,14 @@ class BrokenFiles(BrokerTest):
         self.assertEqual(consume(broker, "kept"), VALUES + [b"and on"])
 
     def test_a_torn_last_batch_is_cut_off(self):
-        broker = self.filled(clean=False)
+        broker = self.killed_with_unflushed_tail()
         active = sorted(self.partition(broker).glob("*.log"))[-1]
         with open(active, "r+b") as file:
             file.truncate(max(active.stat().st_size - 7, 0))
         broker.start()
         left = consume(broker, "kept")
         self.assertEqual(left, VALUES[:len(left)])
-        self.assertGreaterEqual(len(left), len(VALUES) - 100)
+        self.assertIn(len(left), range(4400, 4500))
 
     def test_indexes_of_garbage_are_built_anew(self):
         for clean in (False, True):
@@ -90,16 +100,16 @@ class BrokenFiles(BrokerTest):
                 shutil.rmtree(broker.log_dir)
 
     def test_a_flipped_bit_in_a_segment_is_never_served(self):
-        broker = self.filled(clean=False)
+        broker = self.killed_with_unflushed_tail()
         segments = sorted(self.partition(broker).glob("*.log"))
         victim = segments[-1]
         data = bytearray(victim.read_bytes())
-        data[len(data) // 2] ^= 16
+        data[data.index(VALUES[4000])] ^= 16
         victim.write_bytes(data)
         broker.start()
         left = consume(broker, "kept")
         self.assertEqual(left, VALUES[:len(left)])
-        self.assertLess(len(left), len(VALUES))
+        self.assertIn(len(left), range(3901, 4001))
 
     def assert_refuses(self, broker, code, *words):
         broker.launch()

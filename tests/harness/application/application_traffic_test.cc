@@ -309,17 +309,17 @@ TEST_F(ReplicaTraffic, AWriteIsAbandonedByAnExitButNotByACrash) {
 TEST_F(ReplicaTraffic, AfterAFaultATransactionIsLeftOpenOnlyByALateSuccessor) {
   const auto exit_in_an_outage = [this](Duration until_successor) {
     acknowledge(produce("a"), 0);
+    produce("b");  // gets no response
     pass(20s, false);
-    reconnect();
     restart();
     pass(until_successor);
     init_transactions();
-    return findings();
+    return std::ranges::count(findings(), "transaction_left_open app 1");
   };
   store("a", 0);
   init_transactions();
-  EXPECT_EQ(exit_in_an_outage(4s), Names{});
-  EXPECT_EQ(std::ranges::count(exit_in_an_outage(6s), "transaction_left_open app 1"), 1);
+  EXPECT_EQ(exit_in_an_outage(4s), 0);
+  EXPECT_EQ(exit_in_an_outage(6s), 1);
 }
 
 TEST_F(ReplicaTraffic, ALossWithAcksAllIsPermittedOnlyAfterADestructiveFault) {

@@ -155,6 +155,9 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
     before.gap_end = *gap_end;
   }
   const Offset old_end = log.log_end;
+  // Without a manifest, recovery takes a deleted segment for the work of Kafka's cleaner, and accepts a gap after it.
+  if (log.manifest.generation() == 0 && index + 1 < log.segments.size() && !is_metadata_log(log.partition))
+    log.manifest.mark_contradicted();
   const bool removes_compacted = end < log.manifest.compacted_end();
   if (auto lowered = lower_ends(log, end); !lowered) return std::unexpected(lowered.error());
   if (auto deleted = log.delete_segments(index + 1, log.segments.size() - index - 1); !deleted) {

@@ -213,9 +213,11 @@ class LinkOperator {
     const OffsetsByGroup later = committed == mirrored ? committed : await_group_offsets(step_.admin().cluster(), is_overtaken);
     for (const auto& [key, offset] : committed) {
       const Offset copy = offset_in(mirrored, key);
-      link_.checks.promotion.during(asked).expect(is_drained_offset(copy, offset, later.contains(key) ? later.at(key) : offset),
-                                                  "group_offset", link_.mirrors.find(key.second)->subject(key.first),
-                                                  "after the promotion, {}", unmirrored_offset_text(key, offset, copy));
+      // An offset may also expire at the source during the drain. The source's own checks judge that.
+      link_.checks.promotion.during(asked).expect(
+          is_drained_offset(copy, offset, is_overtaken() && later.empty() ? offset : offset_in(later, key)), "group_offset",
+          link_.mirrors.find(key.second)->subject(key.first), "after the promotion, {}",
+          unmirrored_offset_text(key, offset, copy));
     }
     return {};
   }

@@ -89,13 +89,21 @@ void MirrorWatch::start() {
 
 void MirrorWatch::event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
-  const bool concerns_log = event.name == high_watermark_moved || event.name == leader_elected ||
-                            event.name == log_start_moved || event.name == log_truncated || event.name == log_recovered ||
-                            event.name == log_removed || event.name == log_moved ||
-                            (event.name == records_appended && source_.server_at(event.node) == nullptr);
+  const bool concerns_log =
+      event.name == high_watermark_moved || event.name == leader_elected || event.name == log_start_moved ||
+      event.name == log_truncated || event.name == log_recovered || event.name == log_removed || event.name == log_moved ||
+      ((event.name == records_appended || event.name == remote_copy_started) && source_.server_at(event.node) == nullptr);
   MirroredPartition* const partition = concerns_log ? partition_named(event.text("partition").value_or("")) : nullptr;
   if (partition == nullptr || !is_started_) return;
   if (source_.server_at(event.node) != nullptr) return source_event(event, *partition);
+  // Only the local files show which of the source's histories the mirror has, and they may soon be deleted.
+  if (event.name == remote_copy_started && !partition->own_from) {
+    for (const MirrorReplica& replica : replicas()) {
+      if (replica.server->node != event.node || partition_of(replica.status) != partition) continue;
+      const CommittedLog::Index last = compare_files(*partition, replica).last;
+      if (partition->source.end_of(last) > partition->source.end_of(partition->mirrored)) partition->mirrored = last;
+    }
+  }
   if (event.name == records_appended) {
     const Offset gap_end = std::min(Offset{event.number("first").value_or(0)}, partition->source_start);
     if (const CommittedLog& source = partition->source; gap_end > partition->appended_end && !partition->own_from) {
@@ -272,7 +280,9 @@ bool MirrorWatch::find_cutover_offsets() {
     partition->kept_end = partition->inherited_end = status.log_end;
     // Retention or compaction may have removed the last mirrored batches.
     const CommittedLog::Index of_head = source.cut(source.head(), *partition->own_from);
-    partition->mirrored = source.contains(of_head, found.last) ? of_head : found.last;
+    const bool is_uploaded = found.last == CommittedLog::none && status.local_start > status.log_start;
+    const CommittedLog::Index last = is_uploaded ? source.cut(partition->mirrored, *partition->own_from) : found.last;
+    partition->mirrored = source.contains(of_head, last) ? of_head : last;
   }
   return std::ranges::all_of(partitions_, [&](const auto& entry) {
     const MirroredPartition& partition = entry.second;

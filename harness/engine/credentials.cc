@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "harness/scenario/plan/security.h"
+#include "protocol/sasl/jwt.h"
 #include "sim/tls_store.h"
 
 namespace squall::scenarios {
@@ -37,9 +38,11 @@ client::SaslLogin client_login(const SecuritySpec& security, std::string_view us
   login.mechanism = user == super_user ? protocol::sasl::Mechanism::plain : sasl_mechanism_of(security);
   if (login.mechanism == protocol::sasl::Mechanism::oauthbearer) {
     // Far from the present, so that no clock fault changes whether it is valid.
-    constexpr Duration lifetime = std::chrono::days{3650};
-    login.token = client::UnsignedToken{fmt::format(R"({{"sub":"{}"}})", user),
-                                        flaw == CredentialFlaw::expired_token ? -lifetime : lifetime};
+    Json claims = Json::object();
+    claims.set("sub", user);
+    claims.set("iat", 1);
+    claims.set("exp", flaw == CredentialFlaw::expired_token ? std::int64_t{100'000'000} : std::int64_t{4'000'000'000});
+    login.token = [token = protocol::sasl::unsigned_jwt(claims)](runtime::World&) { return token; };
   } else {
     login.user = user;
     login.password = std::move(password);

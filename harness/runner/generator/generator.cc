@@ -17,6 +17,7 @@
 #include "harness/features/zookeeper/generator/zookeeper_generator.h"
 #include "harness/runner/generator/shared_parts.h"
 #include "harness/search/generator/faults.h"
+#include "harness/search/generator/script.h"
 
 namespace squall::generator {
 namespace {
@@ -52,6 +53,7 @@ constexpr auto features = std::to_array<Feature>({
     {"API", add_api_clients},
     {"security", add_security},
     {"link", add_link},
+    {"trimming", trim_scripted},
 });
 
 // By the value of Mode.

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "harness/runner/generator/shared_parts.h"
+#include "harness/search/generator/script.h"
 
 namespace squall::generator {
 namespace {
@@ -16,8 +17,9 @@ Focus sample_focus(Mode mode, std::string_view required, const Choices& choices)
   if (required == "tiered") {
     return choices.weighted<Focus>("focus", {{replication, mode == Mode::kraft ? 6 : 0}, {storage, 2}, {transactions, 2}});
   }
-  if (required == "link")
-    return choices.weighted<Focus>("focus", {{groups, 7}, {transactions, 7}, {compaction, 3}, {replication, 3}});
+  if (required == "link" || required == "security")
+    return choices.weighted<Focus>(
+        "focus", {{groups, 3}, {transactions, 3}, {compaction, required == "link" ? 4 : 1}, {replication, 3}});
   if (mode != Mode::migration && mode != Mode::ensemble) {
     if (choices.percent("on transactions", 12)) return transactions;
     if (choices.percent("on compaction", 10)) return compaction;
@@ -58,18 +60,36 @@ void sample_nodes(Draft& draft, const Choices& choices) {
   draft.dynamic_voters = draft.controllers >= 3 && choices.percent("dynamic", on_metadata ? 35 : 10);
 }
 
+// The smallest cluster that the episodes of the required feature need.
+void fit_to_script(Draft& draft, const Choices& choices) {
+  draft.calm = true;
+  draft.damages_storage = draft.dynamic_voters = draft.combined = false;
+  draft.brokers = draft.required == "tiered" ? choices.one_of("script brokers", {1, 2, 2, 3, 3, 3})
+                                             : choices.one_of("script brokers", {1, 1, 2});
+  draft.controllers = draft.brokers > 1 || (draft.required != "link" && choices.percent("script controller", 50)) ? 1 : 0;
+  draft.ensemble = 0;
+  draft.mode = draft.controllers > 0 ? Mode::kraft : Mode::single_node;
+}
+
 void sample_time_scale(Draft& draft, const Choices& choices) {
   // Long runs reach the timers that cannot be shortened, such as the retention of offsets.
   const bool slow = choices.percent("slow", draft.focus == Focus::groups ? 20 : 4);
   const std::int64_t shortest = draft.focus == Focus::groups || draft.focus == Focus::transactions ? 600 : 200;
   draft.unit =
       slow ? milliseconds{choices.between("unit", 5000, 15'000)} : milliseconds{choices.scaled("unit", shortest, 2000)};
-  draft.calm = draft.mode != Mode::migration && !draft.damages_storage && choices.percent("calm", 12);
+  const bool scripted = draft.calm;
+  if (!has_episodes(draft.required))
+    draft.calm = draft.mode != Mode::migration && !draft.damages_storage && choices.percent("calm", 12);
   if (draft.calm) draft.unit = std::max<Duration>(draft.unit, milliseconds{choices.between("calm unit", 1500, 3000)});
-  draft.only_stops = draft.calm && choices.percent("only stops", 45);
+  draft.only_stops = draft.calm && !scripted && choices.percent("only stops", 45);
   draft.producer_ids_expire = draft.only_stops && choices.percent("producer ids expire", 50);
   draft.duration = draft.unit * choices.scaled("duration", draft.calm ? 10 : 5, draft.mode == Mode::migration ? 30 : 16);
-  draft.has_late_requests = draft.focus == Focus::transactions && !draft.calm && choices.percent("late requests", 35);
+  if (scripted) {
+    draft.unit = milliseconds{choices.between("unit", 1000, 1600)};
+    draft.duration = draft.unit * (draft.required == "security" ? 8 : 13);
+  }
+  draft.has_late_requests = draft.focus == Focus::transactions && !draft.calm && !has_episodes(draft.required) &&
+                            choices.percent("late requests", 35);
   if (draft.has_late_requests) draft.duration = draft.unit * choices.between("long duration", 25, 40);
   const Duration heal = seconds{40} + draft.unit * 40;
   draft.run.time("duration", draft.duration).time("heal", heal);
@@ -112,11 +132,13 @@ void add_topology(Draft& draft, const Choices& choices) {
   if (must_tier) draft.mode = choices.weighted<Mode>("mode", {{kraft, 9}, {single_node, 1}});
   if (draft.required == "link")
     draft.mode = choices.weighted<Mode>("mode", {{kraft, 20}, {single_node, 6}, {zookeeper_mode, 3}, {migration, 1}});
+  if (draft.required == "security") draft.mode = choices.weighted<Mode>("mode", {{kraft, 3}, {single_node, 1}});
   draft.focus = sample_focus(draft.mode, draft.required, choices);
   sample_nodes(draft, choices);
   const std::int64_t damage_percent = draft.required == "all" ? 12 : 25;
   draft.damages_storage =
       must_damage || ((draft.mode == kraft || draft.mode == zookeeper_mode) && choices.percent("damage", damage_percent));
+  if (has_episodes(draft.required) && choices.percent("scripted", draft.ensemble > 0 ? 60 : 92)) fit_to_script(draft, choices);
   if (draft.damages_storage) draft.brokers = std::max<std::int64_t>(draft.brokers, 3);
   if (draft.brokers > 0) draft.cluster.number("brokers", draft.brokers);
   if (draft.controllers > 0) draft.cluster.number("controllers", draft.controllers);

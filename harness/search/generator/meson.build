@@ -3,4 +3,5 @@ harness_cold_sources += files(
   'draft.cc',
   'fault_actions.cc',
   'fault_schedule.cc',
+  'script.cc',
 )

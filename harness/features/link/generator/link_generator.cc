@@ -1,6 +1,9 @@
 #include "harness/features/link/generator/link_generator.h"
 
 #include <algorithm>
+#include <array>
+
+#include "harness/search/generator/script.h"
 
 namespace squall::generator {
 namespace {
@@ -17,6 +20,9 @@ void sample_destination(Draft& draft, std::int64_t brokers, const Choices& choic
     config.millis("broker.session.timeout.ms", draft.unit).millis("broker.heartbeat.interval.ms", draft.share(20));
   Table& destination = draft.tables["destination"].number("brokers", brokers);
   destination.number("controllers", brokers == 2 || draft.damages_storage ? 1 : choices.between("dedicated", 0, 1));
+  if (is_scripted(draft) && brokers == 1) destination.number("controllers", 0);
+  if (brokers > 1 && choices.percent("racks", 15)) destination.number("racks", 2);
+  if (choices.percent("disks", 15)) destination.number("disks", 2);
   if (!config.empty()) destination.table("config", config);
 
   // The destination gets about half of the sampled faults. A network fault between the clusters is one of the WAN.
@@ -34,15 +40,21 @@ void sample_destination(Draft& draft, std::int64_t brokers, const Choices& choic
 }
 
 void sample_link_settings(Draft& draft, const Choices& choices) {
-  Table& wan = draft.tables["wan"].time("latency", draft.timer(choices, "latency", 0, 10));
+  Table& wan = draft.tables["wan"].time("latency", draft.timer(choices, "latency", 0, draft.calm ? 4 : 10));
   if (choices.percent("narrow", 35))
     wan.number("bandwidth", choices.scaled("bandwidth", 20'000, 400'000) * 1000 / to_ms(draft.unit));
   Table settings;
-  settings.millis("sync.interval.ms", draft.timer(choices, "sync", 15, 60));
+  settings.millis("sync.interval.ms", draft.timer(choices, "sync", draft.calm ? 35 : 15, 60));
   settings.number("num.fetchers", choices.between("fetchers", 1, 3));
   settings.millis("request.timeout.ms", draft.timer(choices, "timeout", 150, 400));
-  settings.millis("fetch.max.wait.ms", draft.timer(choices, "wait", 5, 30));
+  settings.millis("fetch.max.wait.ms", draft.timer(choices, "wait", 20, 50));
   if (choices.percent("small fetches", 35)) settings.number("max.partition.fetch.bytes", choices.scaled("fetch", 1000, 8000));
+  if (choices.percent("small responses", 20)) settings.number("fetch.max.bytes", choices.scaled("response", 4096, 65'536));
+  if (choices.percent("filters", 30)) {
+    set_fields(settings, {{"topics.exclude.pattern", "order|orders-.*"},
+                          {"groups.exclude.pattern", "bill|illing"},
+                          {"topic.settings.exclude", "segment.jitter.ms"}});
+  }
   if (!draft.calm && choices.percent("backlog", 30)) {
     // After a long outage the mirror copies one batch per round trip, so a cutover finds it far behind.
     wan.time("latency", std::min(draft.duration / 100, draft.share(10)));
@@ -106,15 +118,129 @@ void add_link_patterns(Draft& draft, std::int64_t brokers, const Choices& choice
   draft.faults.push_back(Table{}.time("at", at).table("partition", outage));
 }
 
+// ---- episodes ----
+
+constexpr std::string_view mirror_leader = "destination(leader(orders/0))";
+
+Table over_wan() { return table_of({{"from", "all.brokers"}, {"to", "destination(all.brokers)"}}); }
+
+// The source goes on without the mirror.
+void suspend_mirroring(Script& script, std::int64_t lasts) {
+  const int cause = script.choices.one_of("cause", {0, 0, 1, 2});
+  if (cause == 1) script.at(0, "partition", over_wan(), lasts);
+  if (cause == 2) script.at(0, "restart", Table{}.word("node", "destination(all.brokers)"), lasts);
+  if (cause != 0) return;
+  script.at(0, "pause_link", {});
+  script.then(lasts, "resume_link", {});
+}
+
+// The source loses mirrored records. Its log may grow past the mirror's end before the next fetch.
+void truncate_source(Script& script) {
+  Draft& draft = script.draft;
+  draft.topics.front().config.erase("flush.messages").erase("flush.ms");
+  draft.config.erase("log.flush.interval.messages");
+  if (script.choices.percent("hidden", 80)) suspend_mirroring(script, 500);
+  script.at(20, "power_cut", table_of({{"node", "all.brokers"}, {"kept", "0"}, {"torn", "0"}}), 5);
+}
+
+void expire_unmirrored_records(Script& script) {
+  Draft& draft = script.draft;
+  Table& config = draft.topics.front().config;
+  if (!config.has("remote.storage.enable")) config.millis("retention.ms", draft.unit).millis("segment.ms", draft.unit);
+  draft.config.millis("log.retention.check.interval.ms", draft.share(50));
+  suspend_mirroring(script, 300);
+}
+
+// The source's cleaner removes tombstones and markers that the mirror has not copied.
+void compact_unmirrored_records(Script& script) {
+  Draft& draft = script.draft;
+  Table& config = std::ranges::find(draft.topics, "users", &Topic::name)->config;
+  config.millis("delete.retention.ms", draft.timer(script.choices, "horizon", 60, 150)).millis("segment.ms", draft.share(70));
+  config.word("min.cleanable.dirty.ratio", "0.01").erase("min.compaction.lag.ms");
+  draft.config.millis("log.cleaner.backoff.ms", draft.share(50));
+  for (Table& workload : draft.workloads) {
+    if (workload.has("table"))
+      set_fields(workload, {{"keys", "uniform(1, 30)"}, {"deletes", "45%"}, {"clients", "1"}, {"rate", draft.rate(10)}});
+  }
+  script.start += draft.unit;
+  suspend_mirroring(script, 450);
+}
+
+// Responses of the source and reports to the controller arrive after their leader has changed.
+void change_link_leaders(Script& script) {
+  script.at(0, "latency", over_wan().time("add", script.draft.timer(script.choices, "WAN delay", 10, 40)), 200);
+  script.interrupt(30, mirror_leader, script.choices.one_of("away", {10, 140}));
+  script.interrupt(
+      100, script.choices.one_of("other", {"leader(orders/0)", "destination(controller.active)", "destination(any.broker)"}),
+      60);
+}
+
+void change_source_topics(Script& script) {
+  Draft& draft = script.draft;
+  draft.topics.push_back({.name = "audit"});
+  const Table topic = table_of({{"topic", "audit"}, {"records", "2"}});
+  script.at(0, "add_partitions", Table{topic}.number("count", script.choices.between("count", 1, 2)));
+  script.at(0, "alter_config", Table{}.word("topic", "audit").table("config", table_of({{"max.message.bytes", "500000"}})));
+  if (script.maybe("re-created"))
+    script.at(60, "recreate_topic", Table{topic}.time("pause", draft.timer(script.choices, "pause", 5, 100)));
+}
+
+void reassign_mirror(Script& script) {
+  const Table move = Table{}.word("partition", "orders/0").numbers("to", {2, 1});
+  script.at(0, "reassign", move).word("cluster", "destination");
+}
+
+void cut_over(Script& script) {
+  const int ending = script.choices.weighted<int>("ending", {{0, 20}, {1, 36}, {2, 20}, {3, 18}, {4, 6}});
+  if (ending == 0) return;
+  if (script.maybe("lag")) script.at(-80, "clog", over_wan(), 130);
+  if (script.choices.percent("late reports", 30)) {
+    const Table reports =
+        table_of({{"node", "destination(all.brokers)"}, {"rate", "30%"}, {"max", time_text(script.draft.share(60))}});
+    script.at(0, "connection_delay", reports, 200);
+  }
+  if (ending == 1 || ending == 4) script.at(0, "promote", {});
+  if (ending == 3) script.at(0, "lose_region", {});
+  if (ending >= 2) script.at(script.choices.between("failover", 10, 80), "fail_over", {});
+  if (script.maybe("interrupted end"))
+    script.interrupt_on("mirror-stopped", 2, 1);
+  else if (script.maybe("absent broker"))
+    script.interrupt(-20, "destination(any.broker)", 140);
+}
+
+void script_link(Draft& draft, std::int64_t brokers, const Choices& choices) {
+  draft.workloads.front().word("rate", draft.rate(4)).erase("stop").time("retry_backoff_max", draft.share(20));
+  Table& link = draft.tables["link"];
+  link.find("config")->tables.front().number("replication.factor", brokers);
+  const auto episodes = std::to_array<Episode>({
+      {"truncation", 5, 500, truncate_source},
+      {"expiry", 4, 350, expire_unmirrored_records},
+      {"tombstones", 40 * std::ranges::count(draft.topics, "users", &Topic::name), 600, compact_unmirrored_records},
+      {"leaders", 4, 250, change_link_leaders},
+      {"topics", 3, 250, change_source_topics},
+      {"move", brokers > 1 ? 1 : 0, 200, reassign_mirror},
+  });
+  Script ending{
+      .draft = draft, .choices = choices.in("cutover"), .name = "cutover", .start = draft.duration - draft.share(350)};
+  play_episodes(draft, episodes, draft.share(150), ending.start, choices);
+  cut_over(ending);
+  draft.expect.number("acked_min", 0).number("read_min", 0).number("committed_min", 0);
+}
+
 }  // namespace
 
 void add_link(Draft& draft, const Choices& choices) {
   if (draft.required != "link") return;
-  const std::int64_t brokers = draft.damages_storage ? 3 : choices.one_of("destination brokers", {1, 2, 3, 3});
+  const std::int64_t brokers =
+      draft.damages_storage ? 3 : choices.between("destination brokers", 1, is_scripted(draft) ? 2 : 3);
   sample_destination(draft, brokers, choices.in("destination"));
   sample_link_settings(draft, choices.in("settings"));
+  if (is_scripted(draft)) {
+    script_link(draft, brokers, choices.in("script"));
+    return;
+  }
   if (draft.mode != Mode::migration) add_link_steps(draft, choices.in("steps"));
-  if (!draft.calm) add_link_patterns(draft, brokers, choices.in("patterns"));
+  add_link_patterns(draft, brokers, choices.in("patterns"));
 }
 
 }  // namespace squall::generator

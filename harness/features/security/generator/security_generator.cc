@@ -1,30 +1,91 @@
 #include "harness/features/security/generator/security_generator.h"
 
+#include <algorithm>
+#include <array>
+#include <string>
+
+#include "harness/search/generator/script.h"
+
 namespace squall::generator {
+namespace {
+
+constexpr auto security_settings = std::to_array<Setting>({
+    {"connection.failed.authentication.delay.ms", 70, Range::number, 0, 50},
+    {"quota.window.num", 70, Range::number, 2, 4},
+    {"quota.window.size.seconds", 15, Range::number, 1, 2},
+    {"controller.quota.window.num", 50, Range::number, 1, 4},
+    {"controller.quota.window.size.seconds", 15, Range::number, 1, 2},
+    {"max.connection.creation.rate", 15, Range::number, 200, 1000},
+    {"sasl.server.max.receive.size", 30, Range::number, 2048, 65'536},
+    {"squall.sasl.authentication.timeout.ms", 40, Range::timer, 300, 800},
+    {"squall.ssl.handshake.timeout.ms", 40, Range::timer, 300, 800},
+});
+
+// Each user gets only the ACLs that Kafka requires for its workload.
+void assign_users(Draft& draft, const Choices& choices) {
+  // The group monitor resolves regular expressions without ACLs.
+  const bool has_regex = std::ranges::any_of(draft.workloads, [](const Table& one) { return one.has("regex"); });
+  for (std::size_t index = 0; index < draft.workloads.size(); ++index) {
+    Table& workload = draft.workloads[index];
+    const Choices own = choices.in("workload", index);
+    if (workload.has("admin") || (workload.has("group") ? has_regex : !own.percent("has user", 75))) continue;
+    // A group's leader needs the metadata of all its members' topics, so they are one user.
+    workload.word("user", workload.has("group") ? "members" : "user_" + std::to_string(index));
+    if (workload.has("group") || !own.percent("has quota", 35)) continue;
+    // Bursts exceed these rates, but the clients keep up.
+    const std::int64_t rate = std::max<std::int64_t>(draft.produced_bytes, 4096) * 1000 / to_ms(draft.unit);
+    Table quota;
+    for (const char* key : {"producer_byte_rate", "consumer_byte_rate"}) quota.number(key, 1024 + rate * own.scaled(key, 2, 8));
+    workload.table("quota", quota.number("request_percentage", own.scaled("request time", 2, 50)));
+  }
+}
+
+void expire_certificates(Script& script) {
+  const std::string_view node = script.choices.one_of("node", {"any.broker", "all.brokers", "all.servers"});
+  script.at(0, "expire_certificate", Table{}.word("node", node), script.choices.scaled("expired", 10, 80));
+  if (script.maybe("reconnects")) script.at(70, "reconnect_storm", {});
+}
+
+// The server must rebuild its ACLs, credentials and quotas before it serves anyone.
+void reload_access_state(Script& script) {
+  if (script.maybe("from a snapshot")) script.draft.config.number("metadata.log.max.record.bytes.between.snapshots", 2048);
+  const Table node = Table{}.word("node", script.choices.one_of("node", {"any.broker", "any.server"}));
+  script.at(100, script.choices.one_of("stop", {"restart", "restart", "crash"}), node, 10);
+}
+
+}  // namespace
 
 void add_security(Draft& draft, const Choices& choices) {
   const bool has_kraft = draft.mode == Mode::kraft || draft.mode == Mode::single_node;
-  if (!has_kraft || !choices.percent("present", 8)) return;
-  const std::string_view protocol = choices.one_of("protocol", {"SASL_SSL", "SASL_PLAINTEXT", "SSL"});
-  draft.tables["security"].word("protocol", protocol);
-  if (protocol != "SSL")
-    draft.tables["security"].word("mechanism",
-                                  choices.one_of("mechanism", {"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"}));
-  if (protocol != "SSL" && choices.percent("re-authentication", 30)) {
-    draft.config.number("connections.max.reauth.ms", to_ms(draft.timer(choices, "session", 1000, 3000)));
+  const bool is_focus = draft.required == "security";
+  if (!has_kraft || (!is_focus && !choices.percent("present", 8))) return;
+  const std::string_view protocol =
+      choices.one_of("protocol", {"SASL_SSL", "SASL_SSL", "SASL_PLAINTEXT", "SASL_PLAINTEXT", "SSL"});
+  const std::string_view mechanism =
+      choices.one_of("mechanism", {"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "PLAIN", "OAUTHBEARER", "OAUTHBEARER"});
+  Table& security = draft.tables["security"].word("protocol", protocol);
+  if (protocol != "SSL") security.word("mechanism", mechanism);
+  if (protocol != "SSL" && choices.percent("re-authentication", 50)) {
+    // A broker accepts one re-authentication per second.
+    const Duration session =
+        draft.calm ? draft.timer(choices, "session", 200, 400) : draft.timer(choices, "session", 1000, 3000);
+    draft.config.millis("connections.max.reauth.ms", session);
   }
-  if (choices.percent("immediate rejection", 30)) draft.config.number("connection.failed.authentication.delay.ms", 0);
-  if (choices.percent("short quota window", 50)) draft.config.number("quota.window.num", choices.between("samples", 2, 4));
+  draft.sample(security_settings, choices, draft.config);
+  assign_users(draft, choices.in("users"));
 
   Table client;
   client.word("admin", draft.topics.front().name).words("operations", {"test-access"}).word("name", "access client");
-  client.word("rate", draft.rate(4)).time("stop", draft.duration);
+  client.word("rate", draft.rate(is_focus && draft.calm ? 20 : 2)).time("stop", draft.duration);
   client.time("request_timeout", draft.timer(choices, "request timeout", 100, 500));
   draft.workloads.push_back(std::move(client));
 
-  if (protocol == "SASL_PLAINTEXT" || !draft.only_stops) return;
-  const Table expiry = Table{}.word("node", "any.broker").time("for", draft.timer(choices, "expired", 20, 200));
-  draft.faults.push_back(Table{}.word("name", "expiry").time("at", draft.duration / 4).table("expire_certificate", expiry));
+  if (!is_focus && !draft.only_stops) return;
+  const auto episodes = std::to_array<Episode>({
+      {"expiry", protocol != "SASL_PLAINTEXT" && draft.calm ? 1 : 0, 250, expire_certificates},
+      {"reload", 1, 250, reload_access_state},
+  });
+  play_episodes(draft, episodes, draft.duration / 3, draft.duration * 3 / 4, choices.in("episodes"));
 }
 
 }  // namespace squall::generator

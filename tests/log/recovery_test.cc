@@ -460,5 +460,30 @@ TEST_F(RecoveryTest, NoByteThatIsFlippedAnywhereLosesAFlushedRecordOrStopsTheLoa
   }
 }
 
+// A truncation has deleted segment 0 and the log has grown again. The power cut keeps segment 6, but not all of segment 0.
+TEST_F(RecoveryTest, DeletedMetadataSegmentExcusesNoGap) {
+  const TopicPartition metadata{"__cluster_metadata", PartitionIndex{0}};
+  boot([&](LogManager& manager) { ASSERT_TRUE(append(*manager.create_log(metadata, orders_id).value())); }, End::crash);
+  const std::string directory = "/d1/__cluster_metadata-0/";
+  disk_.put(directory + first_log + ".deleted", {});
+  disk_.put(directory + second_log, make_batch({.base_offset = Offset{6}, .leader_epoch = LeaderEpoch{0}}));
+  boot([&](LogManager& manager) { EXPECT_EQ(manager.create_log(metadata, orders_id).value()->log_end_offset(), Offset{1}); });
+  EXPECT_FALSE(open_error_);
+}
+
+TEST_F(RecoveryTest, SegmentThatRecoveryDeletedExcusesNoGap) {
+  const auto put_segment = [&](const char* name, std::int64_t base) {
+    disk_.put(path(name), make_batch({.base_offset = Offset{base}, .leader_epoch = LeaderEpoch{0}}));
+  };
+  with_log([&](Log& log) { ASSERT_TRUE(append(log)); }, End::crash);
+  put_segment(second_log, 6);
+  with_log([&](Log& log) { EXPECT_EQ(append(log, {.records = 5}).value().end_offset(), Offset{6}); }, End::crash);
+  // The log rolls twice, and a power cut loses the end of the middle segment.
+  disk_.put(path(second_log) + ".deleted", {});
+  put_segment(second_log, 6);
+  put_segment(third_log, 12);
+  with_log([&](Log& log) { EXPECT_EQ(log.log_end_offset(), Offset{7}); });
+}
+
 }  // namespace
 }  // namespace squall::log

@@ -230,10 +230,16 @@ std::expected<AppendInfo, AppendError> append_validated(Log& self, MutableBytes 
     reached<"log: a directory fails while an append to it is written">();
     return refuse(usable.error());  // another log of the directory failed meanwhile
   }
+  const bool follows_segment_gap = log.active().base_offset() > log.log_end;
   apply(log, bytes, now_ms);
   const AppendInfo info = info_of(log, origin, now_ms);
   log.world.emit(EventName::records_appended,
                  {{"partition", log.name()}, {"first", info.first_offset.value()}, {"last", info.last_offset.value()}});
+  // Recovery takes a gap between segments for a lost write, unless it lies below the stored recovery point.
+  if (follows_segment_gap) {
+    if (auto flushed = log.flush_until(log.log_end); !flushed) return refuse(flushed.error());
+    if (auto stored = log.manifest.store(); !stored) return refuse(stored.error());
+  }
   return info;
 }
 

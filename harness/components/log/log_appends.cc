@@ -65,7 +65,8 @@ void LogDriver::append_records(const Operation& operation, std::int64_t producer
   const std::int32_t records = operation.int32("records");
   protocol::BatchOptions options = next_batch_options(log_, model_, producer);
   options.codec = static_cast<protocol::Codec>(operation.number("codec"));
-  // Not covered: a wider gap leaves one between two segments, which recovery takes for a lost write.
+  // The wider gap fits in no segment, so it lies between two.
+  if (has_gaps && operation.flag("gap_of_32_bits")) options.base_offset = options.base_offset + std::int64_t{UINT32_MAX};
   if (has_gaps && operation.flag("gap_of_31_bits")) options.base_offset = options.base_offset + (INT32_MAX - 30);
   for (std::int64_t count = 0; count < operation.number("batches"); ++count) {
     if (has_gaps) options.base_offset = options.base_offset + operation.number("gap");

@@ -49,8 +49,8 @@ std::vector<OperationKind> log_operations() {
       {"end_transaction", 12, "appends a marker, for an open transaction if there is one",
        concurrent(2, {transactional_producer(), flag("abort"), flag("bump_epoch", 20), flag("as_follower", 20)})},
       {"replicate", 8, "appends batches as a follower, with gaps if the topic is compacted",
-       record_parameters(
-           {number("producer", 0, 4, 30), number("epoch_step", 0, 2, 20), number("gap", 0, 3, 25), flag("gap_of_31_bits", 2)})},
+       record_parameters({number("producer", 0, 4, 30), number("epoch_step", 0, 2, 20), number("gap", 0, 3, 25),
+                          flag("gap_of_31_bits", 2), flag("gap_of_32_bits", 2)})},
       {"become_leader", 3, "starts a leader epoch at the log end", concurrent(5, {number("epoch_step", 1, 2)})},
       {"commit", 10, "raises the high watermark", {number("back", 0, 12, 40)}},
       {"roll", 3, "starts a segment", concurrent(8)},

@@ -218,8 +218,10 @@ void rebuild_discarded_indexes(LogState& log) {
 RepairResult finish_and_report(Log& log) {
   if (!log.state().needs_replay) rebuild_discarded_indexes(log.state());
   const std::optional<Damage> repaired = finish_repair(log.state());
-  if (repaired) report_repaired(log, *repaired);
-  return repaired ? RepairResult::repaired : RepairResult::postponed;
+  // While the end of the repair was being stored, the directory may have failed, or a reader may have found new damage.
+  if (!repaired || log.is_offline() || !damage_of(log).value_or(Damage{}).is_at_end()) return RepairResult::postponed;
+  report_repaired(log, *repaired);
+  return RepairResult::repaired;
 }
 
 // Retention runs on each replica by itself. Records that all others have deleted for that cause need no repair.

@@ -160,8 +160,8 @@ SegmentResult<void> replay_producers(LogState& log, std::int64_t now_ms, std::op
     const Offset end = i + 1 < segments.size() ? segments[i + 1]->base_offset() : log.log_end;
     const bool is_trusted = report != nullptr && segments[i]->expects_transactions();
     const bool transactions = !is_trusted && transactions_from && segments[i]->base_offset() >= *transactions_from;
-    if (report != nullptr && segments[i]->base_offset() > *from) {
-      // A full disk must not prevent the start.
+    if (segments[i]->base_offset() > *from) {
+      // A full disk must not prevent a start, a repair or a truncation.
       const auto restored = restore_snapshot(log, segments[i]->base_offset());
       if (!restored && restored.error() != runtime::IoError::no_space) return segment_error(restored.error());
     }

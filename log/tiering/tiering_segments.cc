@@ -6,6 +6,7 @@
 #include "log/damage/transaction_check.h"
 #include "log/files.h"
 #include "log/partition/log_state.h"
+#include "log/producers/producer_reset.h"
 #include "log/producers/producer_snapshot.h"
 #include "log/tiering/tiering.h"
 
@@ -22,6 +23,7 @@ SegmentResult<void> apply_producer_batches(Segment& segment, ProducerStateManage
     if (!*more) return {};
     if (batch.base_offset < producers.end()) return std::unexpected(SegmentError{.code = LogError::corrupt_message});
     if (batch.has_producer_data()) producers.update(batch.producer_batch(), now_ms);
+    if (is_producer_reset(batch)) producers.forget_producers();
     if (!batch.control || batch.producer_id <= no_producer) continue;
     bytes.resize(batch.bytes);
     const auto read = runtime::pread_full(*segment.file(), bytes, batch.position);

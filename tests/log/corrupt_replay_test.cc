@@ -3,6 +3,10 @@
 
 #include "log/damage/repair.h"
 #include "log/damage/scrub.h"
+#include "log/producers/producer_reset.h"
+#include "log/producers/producer_snapshot.h"
+#include "log/tiering/tiering.h"
+#include "runtime/events.h"
 #include "tests/log/cleaner_fixture.h"
 #include "tests/log/memory_source.h"
 
@@ -84,6 +88,56 @@ TEST_F(CorruptReplayTest, AcceptsAnIntactBatchThatNeedsSeveralReads) {
     put(log, "a=" + std::string(600'000, 'x'), by(7, 0, false));
     put(log, "b=truncated");
     EXPECT_EQ(log.truncate_to(Offset{1}).value_or(no_offset), Offset{1});
+  });
+}
+
+TEST_F(CorruptReplayTest, RepairRestoresTheSnapshotThatOutlivesItsSegment) {
+  with_table([&](Log& log) {
+    write_transactions(log);
+    close_segment(log);
+  });
+  disk_.erase(path(segment_file_name(Offset{7}, snapshot_suffix)));
+  position_ = intact_.size() - 1;
+  mask_ = 1;
+  flip();
+  with_table(
+      [&](Log& log) {
+        expect_original_state(log);
+        ASSERT_TRUE(log.delete_records_before(Offset{7}));
+      },
+      End::crash);
+  with_table([&](Log& log) { EXPECT_NE(log.producers().find(ProducerId{8}), nullptr); });
+}
+
+TEST_F(CorruptReplayTest, RebuiltSnapshotOmitsTheProducersBeforeAReset) {
+  with_table([&](Log& log) {
+    put(log, "a=1", by(7, 0, false));
+    protocol::RecordBatchBuilder builder;
+    ASSERT_TRUE(log.append(build_producer_reset(builder, to_ms(world_->wall_now())), epoch_, AppendOrigin::coordinator));
+    put(log, "b=1", by(8, 0, false));
+    close_segment(log);
+    wait_ms(1);
+    disk_.erase(path(segment_file_name(Offset{3}, snapshot_suffix)));
+    const auto producers = decode_producer_snapshot(producer_snapshot_at(log, Offset{3}).value());
+    ASSERT_EQ(producers.value().size(), 1U);
+    EXPECT_EQ(producers->front().producer_id, ProducerId{8});
+  });
+}
+
+TEST_F(CorruptReplayTest, RepairIsNotReportedIfNewDamageIsFoundWhileItIsStored) {
+  with_table([&](Log& log) {
+    write_transactions(log);
+    const Damage damage{.kind = DamageKind::corrupt_batch, .from = Offset{0}, .to = Offset{7}};
+    list_damage(log, damage);
+    world_->fault = [&](std::string_view, const std::string&) -> std::optional<runtime::IoError> {
+      if (!damage_of(log)) log.state().dir->add_damage(orders, damage);
+      return std::nullopt;
+    };
+    EXPECT_EQ(repair(log, intact_), RepairResult::postponed);
+    world_->fault = nullptr;
+    EXPECT_EQ(world_->count(runtime::EventName::log_repaired), 0U);
+    EXPECT_EQ(repair(log, intact_), RepairResult::repaired);
+    EXPECT_EQ(world_->count(runtime::EventName::log_repaired), 1U);
   });
 }
 

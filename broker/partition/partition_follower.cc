@@ -104,7 +104,11 @@ FollowerEffects Partition::obey(const LogOrder& order, MutableBytes records) {
   std::expected<void, log::LogError> done;
   if (order.kind == LogOrderKind::truncate) log::check_truncation_of_cleaned(*log_, order.offset);
   if (observer_ != nullptr && order.kind != LogOrderKind::append) observer_->truncating(*this, order.offset);
-  switch (order.kind) {
+  // The logs may also differ below the log start, where no epochs are left to compare. Producer state from there could
+  // keep a transaction open whose marker never comes.
+  const bool keeps_only_deleted =
+      order.kind == LogOrderKind::truncate && order.offset > Offset{0} && order.offset <= log_->log_start_offset();
+  switch (keeps_only_deleted ? LogOrderKind::start_afresh : order.kind) {
     case LogOrderKind::append: done = append_fetched(records, order.tag.leader_epoch); break;
     case LogOrderKind::truncate: done = done_or_error(log_->truncate_to(order.offset)); break;
     case LogOrderKind::start_afresh: done = log_->truncate_fully_and_start_at(order.offset); break;

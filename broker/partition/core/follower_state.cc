@@ -66,7 +66,10 @@ FollowerEffects FollowerState::step(Instant now, const FetchAnswered& event) {
   FollowerEffects effects;
   if (event.diverging) {
     // The leader's high watermark is of its log, not of what we still hold: it waits for the next answer (KAFKA-14704).
-    order_cut(LogOrderKind::truncate, truncation_offset(*event.diverging, event.own_epoch_end), effects);
+    const Offset offset = truncation_offset(*event.diverging, event.own_epoch_end);
+    // After an unclean election, committed records may also differ below the leader's log start.
+    const bool may_differ_below = offset == event.log_start && log_start_ < offset && offset < high_watermark_;
+    order_cut(may_differ_below ? LogOrderKind::start_afresh : LogOrderKind::truncate, offset, effects);
   } else if (may_diverge_below(event.log_start)) {
     order_cut(LogOrderKind::start_afresh, log_end_, effects);
   } else if (event.has_records) {

@@ -187,6 +187,18 @@ TEST_F(Follower, DiscardsUncommittedRecordsThatTheLeaderCannotCompare) {
   EXPECT_EQ(next.order->kind, LogOrderKind::append);
 }
 
+TEST_F(Follower, EmptiesALogThatLosesCommittedRecordsDownToTheLeadersStart) {
+  for (const std::int32_t start : {39, 40}) {
+    (void)follow(start);
+    FetchAnswered event = answer(80, start);
+    event.diverging = epoch_end(4, 40);
+    event.own_epoch_end = epoch_end(4, 100);
+    const LogOrder order = follower.step(at_ms(0), event).order.value_or(LogOrder{});
+    EXPECT_EQ(order.kind, start == 40 ? LogOrderKind::start_afresh : LogOrderKind::truncate);
+    EXPECT_EQ(order.offset, Offset{40});
+  }
+}
+
 TEST_F(Follower, KeepsALogThatEndsAtTheLeadersStartIfItCannotHaveDiverged) {
   log.latest_epoch = LeaderEpoch{5};
   (void)follow(5);

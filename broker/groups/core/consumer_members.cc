@@ -107,7 +107,7 @@ void GroupCoordinator::resume_consumers(const GroupMoment& at, Group& group) {
     }
     // A classic member could neither join nor sync while writes were rejected.
     for (Instant* const ends : {&member.join_ends, &member.sync_ends}) {
-      if (*ends <= at.now) *ends = at.now + std::chrono::milliseconds{std::max(member.metadata.rebalance_timeout_ms, 1)};
+      *ends = std::max<Instant>(*ends, at.now + std::chrono::milliseconds{std::max(member.metadata.rebalance_timeout_ms, 1)});
     }
     arm(group, member.deadline());
   }

@@ -29,9 +29,9 @@ void GroupCoordinator::resume(const GroupMoment& at) {
     for (auto& [name, member] : classic.members) {
       if (!member.is_new) renew_session(at, group, member);
     }
-    const bool joins = classic.join_ends <= at.now && !classic.initial;
-    if (joins) classic.join_ends = at.now + classic.rebalance_timeout();
-    if (classic.sync_ends <= at.now) classic.sync_ends = at.now + classic.rebalance_timeout();
+    const Instant restarted = at.now + classic.rebalance_timeout();
+    if (!classic.initial) classic.join_ends = std::max(classic.join_ends, restarted);
+    classic.sync_ends = std::max(classic.sync_ends, restarted);
     if (group.consumer) resume_consumers(at, group);
   }
 }

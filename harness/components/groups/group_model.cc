@@ -283,12 +283,12 @@ void Model::run_timers() {
 // Documented difference: an outage of the coordinator evicts no member.
 void Model::resume() {
   for (auto& [name, group] : groups) {
-    if (group.join_ends <= now && !group.initial_delay_left) group.join_ends = now + group.rebalance_timeout();
-    if (group.sync_ends <= now) group.sync_ends = now + group.rebalance_timeout();
+    if (!group.initial_delay_left) group.join_ends = std::max(group.join_ends, now + group.rebalance_timeout());
+    group.sync_ends = std::max(group.sync_ends, now + group.rebalance_timeout());
     for (auto& [id, member] : group.members) {
       if (!member.is_new) member.session_ends = now + member.session;
-      if (member.rebalance_ends <= now) member.rebalance_ends = now + member.rebalance;
-      if (member.sync_ends <= now) member.sync_ends = now + member.rebalance;
+      member.rebalance_ends = std::max(member.rebalance_ends, now + member.rebalance);
+      member.sync_ends = std::max(member.sync_ends, now + member.rebalance);
       if (!member.revoking.empty() && !member.is_classic()) member.rebalance_ends = now + member.rebalance;
     }
   }

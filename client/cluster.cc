@@ -192,7 +192,8 @@ void Cluster::take_over(const protocol::MetadataResponse& response, const runtim
 }
 
 // Without topic ids, a re-created topic looks like stale metadata, because its epochs start again. The client takes it for a
-// new topic if a partition's own leader keeps reporting an older epoch and no node confirms the known one.
+// new topic if a partition's own leader keeps reporting an older epoch and no node confirms the known one. If that
+// leader is gone, the reports of any node count.
 void Cluster::forget_if_recreated(const protocol::MetadataResponse::MetadataResponseTopic& from,
                                   const runtime::Endpoint& source) {
   constexpr int reports_needed = 4;
@@ -206,7 +207,7 @@ void Cluster::forget_if_recreated(const protocol::MetadataResponse::MetadataResp
     const auto leader = nodes_.find(known.leader);
     if (epoch == no_epoch || epoch >= known.leader_epoch) {
       known.older_epoch_reports = 0;
-    } else if (leader != nodes_.end() && leader->second.endpoint == source && ++known.older_epoch_reports >= reports_needed) {
+    } else if ((leader == nodes_.end() || leader->second.endpoint == source) && ++known.older_epoch_reports >= reports_needed) {
       return partitions.clear();
     }
   }

@@ -44,6 +44,12 @@ TEST_F(RecreatedTopicTest, OlderEpochFromAnotherNodeIsIgnored) {
   EXPECT_EQ(epoch_after(10), LeaderEpoch{5});
 }
 
+TEST_F(RecreatedTopicTest, OlderEpochFromAnyNodeIsAdoptedIfTheLeaderIsGone) {
+  remove_topic_id();
+  cluster.partition("orders", 0).leader = NodeId{99};
+  EXPECT_EQ(epoch_after(4), LeaderEpoch{0});
+}
+
 TEST_F(RecreatedTopicTest, OlderEpochOfTheSameTopicIdIsIgnored) { EXPECT_EQ(epoch_after(10), LeaderEpoch{5}); }
 
 }  // namespace

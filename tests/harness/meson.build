@@ -1,6 +1,6 @@
 test('scenarios', executable('scenarios_test',
   files('atlas_flush_test.cc', 'atlas_repair_test.cc', 'atlas_test.cc', 'atlas_waivers_test.cc', 'recovery_waivers_test.cc', 'checks_test.cc', 'cluster_checks_test.cc', 'cluster_test.cc', 'damage_run_test.cc', 'ensemble_test.cc', 'failover_test.cc', 'false_alarms_test.cc', 'generator_test.cc', 'group_checks_test.cc', 'group_run_test.cc', 'language_test.cc', 'measures_test.cc', 'message_log_test.cc', 'metadata_waivers_test.cc', 'migration_test.cc', 'print_test.cc', 'quorum_checks_test.cc', 'rare_states_test.cc', 'runner_test.cc', 'selector_test.cc',
-    'serve_check_test.cc', 'settle_deadline_test.cc', 'group_drain_test.cc', 'struck_test.cc', 'table_checks_test.cc', 'table_run_test.cc', 'timeline_test.cc', 'value_test.cc', 'waiver_ledger_test.cc', 'znode_checks_test.cc', 'zookeeper_mode_test.cc'),
+    'serve_check_test.cc', 'generated_patterns_test.cc', 'settle_deadline_test.cc', 'group_drain_test.cc', 'struck_test.cc', 'table_checks_test.cc', 'table_run_test.cc', 'timeline_test.cc', 'value_test.cc', 'waiver_ledger_test.cc', 'znode_checks_test.cc', 'zookeeper_mode_test.cc'),
   implicit_include_directories: false, override_options: test_options, link_with: build_stamp, dependencies: [commands, gtest, gmock]),
   env: {'SQUALL_SCENARIOS': meson.project_source_root() / 'scenarios'}, suite: 'unit', timeout: 900, priority: 1)
 test('tiered scenarios', python, args: [files('tiered_test.py'), squall], depends: squall_broker, suite: 'clients', timeout: 600)
@@ -13,6 +13,7 @@ foreach name : [
   'compaction_poll_to_a_dead_peer',
   'deletion_before_announcement',
   'corrupt_metadata_epoch_is_not_copied', 'deletion_by_late_leader',
+  'directory_fails_at_end_of_repair',
   'early_listing',
   'evicted_before_upgrade',
   'flush_after_slowed_requests',
@@ -31,6 +32,7 @@ foreach name : [
   'lost_active_segment_and_crash_in_its_roll',
   'min_isr_raised_on_stale_leader',
   'power_cut_after_a_repeated_format',
+  'power_cut_at_end_of_repair',
   'reassigned_leader_serves_deleted',
   'remote_cleanup_with_one_busy_worker',
   'repair_of_divergent_tail_with_short_timeout',
@@ -38,7 +40,6 @@ foreach name : [
 ]
   test(name, squall, args: ['run', files('regressions' / name + '.toml'), '--brief'], suite: 'commands')
 endforeach
-test('generated acks=1 producer has no churn', squall, args: ['fuzz', '--seeds', '680000090..680000090'], suite: 'commands')
 test('group audit accepts tombstones of stale records', squall,
   args: ['run', files('regressions/group_replicas_differ.toml'), '--seed', '440', '--brief'], suite: 'commands')
 subdir('application')

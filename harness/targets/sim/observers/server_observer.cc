@@ -239,6 +239,7 @@ void ServerObserver::renaming(const std::string& from, const std::string& to) {
 
 void ServerObserver::event(const runtime::ProductEvent& event) {
   using runtime::EventName;
+  if (!unstored_repairs_.empty()) end_stored_repairs();
   switch (event.name) {
     case EventName::records_appended:
     case EventName::log_flushed:
@@ -272,8 +273,8 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
           replica->files.load(log.local_log_start_offset(), replica->monitor.log(id_).end);
         }
       }
-      claims_.repaired(event.text("partition").value_or(""));
-      return;
+      unstored_repairs_.emplace(event.text("partition").value_or(""));
+      return end_stored_repairs();
     case EventName::log_removed:
       if (!are_directories_checked() || !failed_directories_.empty()) return;
       for (const std::string& path : broker_->config().log_dirs) {
@@ -296,6 +297,7 @@ void ServerObserver::log_damaged(const runtime::ProductEvent& event) {
   if (!is_checked()) return;
   lifecycle_->damage_found();
   const std::string_view name = event.text("partition").value_or("");
+  unstored_repairs_.erase(std::string{name});
   const std::string_view reason = event.text("reason").value_or("");
   const Offset to{event.number("to").value_or(-1)};
   if (reason == log::diverged_copies_reason) return claims_.reported_diverged_copies(name, paths_of_log(name).size(), to);

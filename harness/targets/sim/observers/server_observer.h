@@ -109,6 +109,8 @@ class ServerObserver final : public broker::NodeObserver {
   Replica& track(const broker::Partition& partition, Offset end);
   void log_recovered(const runtime::ProductEvent& event);
   void log_damaged(const runtime::ProductEvent& event);
+  // A broker stores the end of a repair later. Until then, its next start would report the damage again.
+  void end_stored_repairs();
   // The directories on the disks that hold a log of this name.
   [[nodiscard]] std::vector<std::string> paths_of_log(std::string_view name) const;
   void log_moved(const runtime::ProductEvent& event);
@@ -144,6 +146,7 @@ class ServerObserver final : public broker::NodeObserver {
   std::optional<LifecycleMonitor> lifecycle_;
   const broker::Broker* broker_ = nullptr;  // null while there is no process
   int wipes_ = 0;                           // before the last process started
+  std::set<std::string> unstored_repairs_;  // by directory name
   std::vector<std::string> failed_directories_;
   std::set<std::string> recovered_logs_;    // the paths of those that this process has recovered and not given a role yet
   std::map<std::string, Damaged> damaged_;  // by directory name

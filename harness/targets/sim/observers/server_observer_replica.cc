@@ -9,6 +9,8 @@
 #include "harness/targets/sim/observers/server_observer.h"
 #include "log/damage/damage.h"
 #include "log/damage/repair.h"
+#include "log/files.h"
+#include "log/manifest/manifest.h"
 #include "sim/simulation.h"
 
 namespace squall::scenarios {
@@ -33,6 +35,26 @@ void ServerObserver::check_epoch_cache(Replica& replica) {
 }
 
 // The state is rebuilt from a snapshot and the later batches when a log is loaded or truncated.
+void ServerObserver::end_stored_repairs() {
+  if (broker_ == nullptr) return;
+  const auto may_contain = [&](const std::string& directory, std::string_view file, const std::string& line) {
+    const std::string path = fmt::format("{}/{}", directory, file);
+    sim::Disk& disk = machine_.disk(path);
+    return !disk.names().is_durable(path) || as_text(disk.peek(path).value_or(ByteBuffer{})).contains(line);
+  };
+  std::erase_if(unstored_repairs_, [&](const std::string& name) {
+    const log::TopicPartition partition = log::parse_directory_name(name).value_or(log::TopicPartition{});
+    const std::string key = fmt::format("{} {} ", partition.topic, partition.partition);
+    for (const std::string& directory : broker_->config().log_dirs) {
+      if (may_contain(directory, log::damage_list_name, "\n" + key) ||
+          may_contain(directory, log::directory_manifest_name, "\ndamage " + key))
+        return false;
+    }
+    claims_.repaired(name);
+    return true;
+  });
+}
+
 void ServerObserver::check_producers(const Replica& replica) const {
   const log::Log& log = replica.partition.log();
   if (const auto damage = log::damage_of(log); damage && log::rejects_appends(log)) {

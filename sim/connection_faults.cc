@@ -50,6 +50,31 @@ void Network::delay_request(Stream& stream, ByteView bytes) {
   }
 }
 
+// Held bytes have the arrival time `end_of_time`.
+std::function<void()> Network::hold_write(ByteView bytes) {
+  for (const auto& stream : streams_) {
+    for (std::size_t side = 0; stream && side < 2; ++side) {
+      Pipe& pipe = stream->pipes[side];
+      if (pipe.last_arrival == end_of_time || pipe.bytes.size() < bytes.size()) continue;
+      if (pipe.bytes.view(pipe.bytes.size() - bytes.size(), bytes.size()).data() != bytes.data()) continue;
+      const Instant earliest = std::max(std::exchange(pipe.last_arrival, end_of_time), now() + pipe.link->latency);
+      return [this, slot = stream->slot, serial = stream->serial, side, earliest] {
+        Stream* same = streams_[slot].get();
+        if (same == nullptr || same->serial != serial) return;
+        Pipe& held = same->pipes[side];
+        const auto resume = [&](Instant& arrival) {
+          if (arrival == end_of_time) arrival = std::max({now(), earliest, held.delayed_until});
+        };
+        for (Pipe::Segment& segment : held.segments) resume(segment.arrival);
+        resume(held.last_arrival);
+        resume(held.end_arrival);
+        if (!held.held) arm_next(*same, side);
+      };
+    }
+  }
+  return nullptr;
+}
+
 std::uint64_t Network::stall_within(Stream& stream, std::size_t side, std::uint64_t count) {
   for (const StreamSide& end : stream.sides) {
     TimedFault* fault = end.node->sample(TimedFaultKind::connection_stall);
@@ -75,7 +100,7 @@ void Network::release_connections(const Node& node) {
     for (std::size_t side = 0; side < 2; ++side) {
       Pipe& pipe = stream->pipes[side];
       end_stall(pipe);
-      if (std::exchange(pipe.delayed_until, {}) <= now()) continue;
+      if (std::exchange(pipe.delayed_until, {}) <= now() || pipe.last_arrival == end_of_time) continue;
       const Instant latest = now() + pipe.link->latency;
       for (Pipe::Segment& segment : pipe.segments) segment.arrival = std::min(segment.arrival, latest);
       pipe.last_arrival = std::min(pipe.last_arrival, latest);

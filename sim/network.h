@@ -34,6 +34,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -91,6 +92,9 @@ class Network {
   void reset_connections(Node& from, Node& to, FaultId fault);  // as a part of it
   // Every connection between the two goes silent, now, until `heal_all` resets it.
   FaultId forget_connections(Node& from, Node& to);
+  // Holds a write, and all later ones in its direction, until the returned function is called. A `ConnectionObserver` calls it
+  // from `written`, with those bytes. Returns nothing if that direction is already held. Costs O(connections).
+  [[nodiscard]] std::function<void()> hold_write(ByteView bytes);
 
   // Lifts partitions, flapping and clogging between the two; `heal_all` lifts every network fault everywhere, NIC limits and
   // slow links included.

@@ -21,7 +21,16 @@ enum class Weight : std::uint8_t { node, replica, routine };
 inline constexpr std::size_t weights = 3;
 
 // Marks the entries that code looks for.
-enum class EntryCode : std::uint8_t { other, workloads_start, healed, core_isolated, no_target, fatal_error, start_failed };
+enum class EntryCode : std::uint8_t {
+  other,
+  workloads_start,
+  healed,
+  core_isolated,
+  no_target,
+  fatal_error,
+  start_failed,
+  request_affected
+};
 
 struct TimelineEntry {
   Instant at;

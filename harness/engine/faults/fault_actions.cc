@@ -170,16 +170,20 @@ void FaultScheduler::inject_on_requests(const FaultSpec& spec, std::vector<NodeI
     return node != cluster_.control && cluster_.server_at(node) == nullptr && cluster_.ensemble_at(node) == nullptr &&
            cluster_.has_node(node);
   };
+  const bool is_hold = spec.kind == FaultKind::message_hold;
   scope.from = by_prefix                             ? spec.from->to_string()
                : !all_clients && clients.size() == 1 ? first_->firing_.from.front()
-                                                     : "clients";
-  scope.to = scope.servers.size() == 1 ? first_->firing_.to.front() : "brokers";
-  scope.on_effect = [this, name = spec.name, shown = std::size_t{0}](NodeIndex client, NodeIndex server,
-                                                                     std::optional<protocol::ErrorCode> error,
-                                                                     const std::string& effect) mutable {
+               : spec.from->is_client()              ? "clients"
+                                                     : "nodes";
+  scope.to = scope.servers.size() == 1 ? first_->firing_.to.front() : is_hold ? "servers" : "brokers";
+  scope.on_effect = [this, is_hold, name = spec.name, shown = std::size_t{0}](NodeIndex client, NodeIndex server,
+                                                                              std::optional<protocol::ErrorCode> error,
+                                                                              const std::string& effect) mutable {
     if (error) model_.quiet.error_injected(client, *error);
+    if (is_hold) first_->follow(name, /*end=*/shown > 0);
     if (shown++ >= Timeline::recent_kept) return;
-    cluster_.timeline.add(cluster_.now(), EntryKind::event, fmt::format("{} ({})", effect, name), cluster_.node_names[server]);
+    cluster_.timeline.add(cluster_.now(), EntryKind::event, fmt::format("{} ({})", effect, name), cluster_.node_names[server])
+        .code = EntryCode::request_affected;
   };
   if (auto fault = injector_->inject_on_requests(spec, scope, random)) add_injected(*std::move(fault), into);
 }

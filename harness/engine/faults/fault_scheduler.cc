@@ -135,10 +135,12 @@ bool FaultScheduler::fire(std::size_t index, EventNode event_node) {
   }
   firing_.lasts = longest;
   if (on_fire_ && !strikes.empty()) on_fire_(firing_);
-  follow(spec.name, false);
-  start_after(longest, [this, &armed] {
-    if (!armed.withdrawn) follow(armed.spec->name, true);
-  });
+  if (spec.kind != FaultKind::message_hold) {  // its followers wait for the message
+    follow(spec.name, false);
+    start_after(longest, [this, &armed] {
+      if (!armed.withdrawn) follow(armed.spec->name, true);
+    });
+  }
   if (spec.every) schedule(index, spec.every->draw_duration(armed.random), event_node);
   return !strikes.empty();
 }

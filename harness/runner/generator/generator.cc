@@ -48,6 +48,7 @@ constexpr auto features = std::to_array<Feature>({
     {"patterns", add_fault_patterns},
     {"disk patterns", add_disk_patterns},
     {"stale epochs", add_stale_epoch_patterns},
+    {"held messages", add_held_messages},
     {"storage faults", add_storage_faults},
     {"operator", add_operator_steps},
     {"API", add_api_clients},

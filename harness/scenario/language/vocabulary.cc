@@ -8,6 +8,8 @@
 #include "base/assert.h"
 #include "harness/scenario/language/application_spec.h"
 #include "harness/scenario/language/client_apis.h"
+#include "harness/scenario/language/hold_words.h"
+#include "protocol/api.h"
 
 namespace squall::scenarios {
 namespace schema::fault_rows {
@@ -73,10 +75,20 @@ ValueType delayed_apis() {
   return type;
 }
 
+ValueType held_apis() {
+  ValueType type = words({"any", metadata_fetch_word});
+  for (const protocol::ApiInfo& api : protocol::all_apis()) type.words.push_back(api.name);
+  return type;
+}
+
+ParameterInfo client_id() {
+  return value("client_id", any_text(), "*", "the `client.id` of the requests; `*` matches any characters");
+}
+
 std::vector<ParameterInfo> on_nth_request(ParameterInfo effect) {
   return {target("from", ParameterKind::client, "all.clients", "the clients that send the requests"),
           target("to", ParameterKind::broker, "all.brokers", "the brokers that receive them"),
-          value("client_id", any_text(), "*", "the `client.id` of the requests; `*` matches any characters"),
+          client_id(),
           value("api", one_of(client_api_names), "Produce", "a client API such as Fetch or OffsetCommit, or any"),
           value("nth", count(1), "1", "the first affected request, counting the matching ones from the injection"),
           value("count", count(), "1", "number of affected requests; 0: all from the nth on"),
@@ -253,6 +265,20 @@ void add_request_and_store_faults(Faults& faults) {
       FaultKind::response_drop, "response_drop", Harm::none, {on_requests},
       "the nth request of an API is applied, and its connection is closed without a response",
       on_nth_request(value("close_after", duration(), "0s", "how long the connection is silent before the broker closes it")));
+  faults.add(
+      FaultKind::message_hold, "message_hold", Harm::none, {on_requests},
+      "one request or response is held in the network with the rest of its connection, until a related state change",
+      {target("from", ParameterKind::node, "all.nodes", "the clients or servers that send the request"),
+       target("to", ParameterKind::broker, "all.servers", "the servers that receive it"), client_id(),
+       value("api", held_apis(), "Produce", "a Kafka API such as AlterPartition, MetadataFetch (of the metadata log), or any"),
+       value("message", words({"request", "response"}), "request", "request or response"),
+       value("nth", count(1), "1", "the held message, counting the matching ones from the injection"),
+       value("until", one_of(hold_until_words), "related",
+             "the change: related (by the API), leader, isr, registration, fencing, quorum_epoch, controller, transaction, "
+             "group or coordinator"),
+       value("changes", count(1), "1", "number of such changes to wait for"),
+       value("lag", duration(), "0s", "time from the last change to the release"),
+       value("for", duration(), "10s", "time limit, from the injection; 0s: none")});
   faults.add(FaultKind::store_outage, "store_outage", Harm::none, {keeps_packets, on_store},
              "every request to the object store fails",
              {store_users(),

@@ -83,6 +83,7 @@ enum class FaultKind : std::uint8_t {
   recreate_topic,
   deploy,
   scale,
+  message_hold,
 };
 
 // What a fault may cost, when no other replica holds what the node that it strikes held. The atlas turns it into what the
@@ -135,7 +136,7 @@ enum class FaultTrait : std::uint8_t {
   slows_disk,      // flushes take longer
   fails_disk,      // disk calls can fail or return wrong data
   fails_syncs,     // a flush can fail
-  on_requests,     // it counts client requests, and affects single ones
+  on_requests,     // it counts requests, and affects single ones
   on_store,        // it needs a [store]
   voter_change,    // it needs dynamic voters
   operator_step,   // it runs until it is done, not for a given time

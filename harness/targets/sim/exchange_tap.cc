@@ -30,6 +30,7 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
 
   void written(std::size_t side, ByteView bytes, Instant at) override {
     next_->written(side, bytes, at);
+    written_ = bytes;
     bytes = handshake_.skip(side, bytes);
     while (!bytes.empty()) bytes = side == 0 ? take_request(bytes, at) : take_response(bytes, at);
   }
@@ -109,8 +110,15 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
     return bytes.subspan(count);
   }
 
+  void offer_to_faults(const Request& request, bool is_response) const {
+    if (tap_.faults_ != nullptr && tap_.faults_->has_rules()) tap_.faults_->offer(exchange_of(request), is_response, written_);
+  }
+
   void finish_request() {
-    if (protocol::api_info(request_.key()) != nullptr && !is_one_way(request_)) pending_.push_back(request_);
+    if (protocol::api_info(request_.key()) != nullptr) {
+      if (!is_one_way(request_)) pending_.push_back(request_);
+      offer_to_faults(request_, false);
+    }
     request_seen_ = request_.captured = 0;
   }
 
@@ -150,6 +158,7 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
     exchange.injected = tap_.faults_ != nullptr && tap_.faults_->take_replaced(client_, server_, pending_.front().key(),
                                                                                static_cast<std::int32_t>(correlation));
     if (listener_ != nullptr) listener_->answered(exchange);
+    offer_to_faults(pending_.front(), true);
     pending_.pop_front();
     last_response_ = at;
   }
@@ -162,7 +171,8 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
   ExchangeListener* const& listener_ = std::prev(tap_.listeners_.upper_bound(server_))->second;
   std::list<const Tapped*>::iterator entry_;
   Fifo<Request> pending_;
-  Request request_;  // the one that is being written
+  ByteView written_;  // valid during `written`
+  Request request_;   // the one that is being written
   std::size_t request_seen_ = 0;
   ByteBuffer response_;
   std::size_t response_seen_ = 0;

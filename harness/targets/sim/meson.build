@@ -9,6 +9,7 @@ harness_sources += files(
   'hardware.cc',
   'link_faults.cc',
   'loss_acceptance.cc',
+  'message_hold.cc',
   'message_log.cc',
   'replica_files.cc',
   'request_faults.cc',

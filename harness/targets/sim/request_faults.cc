@@ -8,6 +8,7 @@
 #include "broker/network/request_pipeline.h"
 #include "harness/scenario/language/client_apis.h"
 #include "harness/targets/sim/error_responses.h"
+#include "harness/targets/sim/message_hold.h"
 #include "protocol/api.h"
 #include "sim/node.h"
 #include "sim/simulation.h"
@@ -26,9 +27,12 @@ struct RequestFaults::Rule {
   bool is_unlimited = false;  // `count` is 0
   Duration delay{};
   Instant until = end_of_time;
-  int waiting = 0;  // requests whose response is held
+  int waiting = 0;                       // requests whose response is held
+  std::shared_ptr<MessageHold> message;  // if set, the other members are unused
 
-  [[nodiscard]] bool is_over(Instant now) const { return now >= until || (left == 0 && waiting == 0); }
+  [[nodiscard]] bool is_over(Instant now) const {
+    return message ? message->is_over() : now >= until || (left == 0 && waiting == 0);
+  }
 
   // A rule without a count would otherwise hide every newer rule for as long as it lasts.
   [[nodiscard]] bool yields_to(const Rule& newer) const {
@@ -128,8 +132,28 @@ AppliedFault RequestFaults::inject(const FaultSpec& spec, RequestScope scope, si
           .is_over = [rule, &simulation] { return rule->is_over(simulation.now()); }};
 }
 
+AppliedFault RequestFaults::inject(std::shared_ptr<MessageHold> hold) {
+  rules_.emplace_back(std::make_shared<Rule>())->message = std::move(hold);
+  return rules_.back()->message->inject();
+}
+
+void RequestFaults::offer(const Exchange& exchange, bool is_response, ByteView written) {
+  for (const auto& rule : rules_) {
+    if (rule->message) rule->message->offer(exchange, is_response, written);
+  }
+}
+
+void RequestFaults::event(const runtime::ProductEvent& event) {
+  for (const auto& rule : rules_) {
+    if (rule->message) rule->message->event(event);
+  }
+}
+
 void RequestFaults::heal() {
-  for (const auto& rule : rules_) rule->until = {};
+  for (const auto& rule : rules_) {
+    rule->until = {};
+    if (rule->message) rule->message->release("at the heal");
+  }
   rules_.clear();
 }
 

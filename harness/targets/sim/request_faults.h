@@ -2,6 +2,7 @@
 //
 // They act between a broker's connection and its request handlers, so they see whole requests and their client ids.
 // Invariant: no delay outlasts its fault, the heal, or the start of the broker's controlled shutdown, by more than `recheck`.
+// The rules also include each message_hold, which acts in the network.
 #pragma once
 
 #include <chrono>
@@ -9,6 +10,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/bytes.h"
 #include "harness/targets/fault_injector.h"
 
 namespace squall::broker {
@@ -17,6 +19,10 @@ struct ApiHandler;
 struct RequestContext;
 }  // namespace squall::broker
 
+namespace squall::runtime {
+struct ProductEvent;
+}
+
 namespace squall::sim {
 class Node;
 class Simulation;
@@ -24,12 +30,21 @@ class Simulation;
 
 namespace squall::scenarios {
 
+class MessageHold;
+struct Exchange;
+
 class RequestFaults {
  public:
   static constexpr Duration recheck = std::chrono::milliseconds{10};
 
   [[nodiscard]] AppliedFault inject(const FaultSpec& spec, RequestScope scope, sim::Simulation& simulation, Random& random);
+  [[nodiscard]] AppliedFault inject(std::shared_ptr<MessageHold> hold);
   void heal();
+  [[nodiscard]] bool has_rules() const { return !rules_.empty(); }
+
+  // Both pass their arguments to each `MessageHold`.
+  void offer(const Exchange& exchange, bool is_response, ByteView written);
+  void event(const runtime::ProductEvent& event);
 
   // Handles one request to a client listener of `server`, on its connection's fiber. May wait.
   [[nodiscard]] broker::Disposition handle(sim::Node& server, broker::RequestContext& context,

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "harness/scenario/language/trigger_words.h"
+#include "harness/targets/sim/message_hold.h"
 
 namespace squall::scenarios {
 namespace {
@@ -94,6 +95,8 @@ std::optional<AppliedFault> SimulatedFaults::inject_on_node(const FaultSpec& spe
 
 std::optional<AppliedFault> SimulatedFaults::inject_on_requests(const FaultSpec& spec, const RequestScope& scope,
                                                                 Random& random) {
+  if (spec.kind == FaultKind::message_hold)
+    return nodes_.request_faults().inject(std::make_shared<MessageHold>(spec, scope, nodes_, random));
   return nodes_.request_faults().inject(spec, scope, simulation_, random);
 }
 

@@ -49,6 +49,7 @@ void SimulatorTarget::set_up_simulation() {
     const SimulatedNode& node = nodes_[event.node];
     if (node.invariants != nullptr) node.invariants->event(event);
     node.setup->on_event(event);
+    if (nodes_.request_faults().has_rules()) nodes_.request_faults().event(event);
   });
   if (const std::optional<StoreSpec>& store = setup_->plan.store) {
     simulation_.add_object_store(

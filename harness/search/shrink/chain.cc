@@ -58,8 +58,10 @@ class EventChainBuilder {
 
   Chain build() && {
     if (subject_.kind == ChainSubject::Kind::partition) add_history_of_records();
+    if (subject_.kind == ChainSubject::Kind::transaction) locate_transaction();
     if (subject_.kind == ChainSubject::Kind::group) add_commits();
     add_events();
+    add_deciding_controllers();
     add_journal();
     add_timeline();
     merge_repeats();
@@ -76,9 +78,9 @@ class EventChainBuilder {
   void add(std::size_t index, Relevance relevance) {
     if (relevance == Relevance::none || events_[index].at > violation_.at) return;
     const ChainEvent& event = events_[index];
-    // A group's chain names its partition of the offsets topic, or a reader would take it for the consumed one.
+    // A coordinator's partition is named, or a reader would take it for the one with the records.
     const bool moves_coordinator = event.name == EventName::coordinator_loaded || event.name == EventName::coordinator_unloaded;
-    const bool names_storage = subject_.kind == ChainSubject::Kind::group && !moves_coordinator;
+    const bool names_storage = subject_.kind != ChainSubject::Kind::partition && !moves_coordinator;
     steps_.push_back({chain_step_of(event, names_storage ? std::string{} : subject_.storage), relevance, index + 1});
     if (relevance == Relevance::essential) key_times_.push_back(event.at);
   }
@@ -120,6 +122,35 @@ class EventChainBuilder {
     std::set<std::size_t> history;
     for (const std::int64_t offset : offsets) history.merge(history_of(offset));
     for (const std::size_t index : history) add(index, Relevance::essential);
+  }
+
+  // A final read may find the violation many transactions later, so the transaction is the one that wrote the record.
+  void locate_transaction() {
+    if (subject_offsets().empty()) return;
+    add_history_of_records();
+    if (steps_.empty()) return;
+    key_times_ = {steps_.front().step.at};
+    begun_ = std::min(begun_, key_times_.front());
+  }
+
+  // A controller's election counts as a cause if the subject gets a new leader before the next fault or election.
+  void add_deciding_controllers() {
+    std::optional<std::size_t> election;
+    for (std::size_t index = 0; index < events_.size() && events_[index].at <= violation_.at; ++index) {
+      const ChainEvent& event = events_[index];
+      if (event.at < begun_ || (event.name != EventName::controller_elected && event.name != EventName::leader_elected))
+        continue;
+      const bool is_shown = relevance_of(event, subject_) != Relevance::none;
+      if (event.name == EventName::controller_elected) {
+        election = is_shown ? std::nullopt : std::optional{index};
+      } else if (election && is_shown && event.number("epoch") > 0) {
+        const auto is_between = [&](const InjectedFault& fault) {
+          return events_[*election].at < fault.at && fault.at < event.at;
+        };
+        if (std::ranges::none_of(faults_, is_between)) add(*election, Relevance::context);
+        election.reset();
+      }
+    }
   }
 
   // The appends and acknowledgements of an offset, and its first commit and read.
@@ -194,9 +225,9 @@ class EventChainBuilder {
       const ExplanationStep& step = entry.step;
       if (step.at < begun_) continue;
       if (is_isr_of_subject(entry)) {
-        const bool is_group = subject_.kind == ChainSubject::Kind::group;
+        const bool is_storage = subject_.kind != ChainSubject::Kind::partition;
         steps_.push_back({{step.at, "isr", step.node, fmt::format("sees that the {}", step.text)},
-                          is_group ? Relevance::context : Relevance::important,
+                          is_storage ? Relevance::context : Relevance::important,
                           SIZE_MAX});
       } else if (entry.subject == subject_.title && step.node.starts_with("client-")) {
         steps_.push_back({{step.at, "eviction", step.node, step.text}, Relevance::important, 0});
@@ -204,10 +235,12 @@ class EventChainBuilder {
     }
   }
 
-  // Phases such as the heal or a step of a migration, and processes that gave up.
+  // Phases such as the heal or a step of a migration, processes that gave up, and requests that a fault affected.
   void add_timeline() {
     bool healed = false;
     for (const TimelineEntry& entry : result_.timeline) {
+      if (entry.code == EntryCode::request_affected && entry.at <= violation_.at && subject_.nodes.contains(entry.node))
+        steps_.push_back({{entry.at, "request", entry.node, entry.text}, Relevance::important, 0});
       if (entry.at <= begun_ || std::ranges::count(faults_, entry.at, &InjectedFault::at) > 0) continue;
       const bool gave_up = entry.code == EntryCode::fatal_error || entry.code == EntryCode::start_failed;
       if (entry.kind == EntryKind::phase) {

@@ -22,7 +22,7 @@ struct ChainStep {
 };
 
 struct Chain {
-  std::string subject;  // `orders/0`, `group "billing"`, `topic orders`, `quorum`, `controller`, `ensemble` or `cluster`
+  std::string subject;  // `orders/0`, `group "billing"`, `transactional id "a"`, `topic orders`, or a subsystem
   std::vector<ChainStep> steps;
   std::size_t omitted = 0;  // faults and events of the subject that did not fit
 };

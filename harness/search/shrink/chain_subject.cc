@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "harness/scenario/plan/plan.h"
+#include "harness/verdict/impact/journal.h"
+#include "protocol/internal_topics.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
@@ -14,11 +16,18 @@ using SubjectKind = ChainSubject::Kind;
 constexpr std::string_view metadata_partition = "__cluster_metadata/0";
 
 SubjectKind kind_of_source(std::string_view file) {
+  if (file.contains("transactions/") || file.contains("participant/")) return SubjectKind::transaction;
   for (const std::string_view part : {"controller/", "zk_mode/", "migration", "quorum/", "raft/", "metadata/"}) {
     if (file.contains(part)) return SubjectKind::quorum;
   }
   if (file.contains("zookeeper/")) return SubjectKind::ensemble;
   return file.contains("groups/") ? SubjectKind::group : SubjectKind::cluster;
+}
+
+// These findings are about the controller, though the files of their checks are not.
+bool is_about_controller(const Finding& finding) {
+  return finding.check == "migration_ends" || finding.check == "stale_controller_rejected" || finding.check == "voters_agree" ||
+         finding.code == "controller_failover" || finding.code == "no_metadata";
 }
 
 std::string storage_of_group(std::string_view group, const Plan& plan) {
@@ -76,6 +85,18 @@ Relevance relevance_to_group(const ChainEvent& event, const ChainSubject& subjec
   return changes_data && event.partition == subject.partition ? Relevance::context : Relevance::none;
 }
 
+// A state change is reported twice, and takes effect when it is durable.
+bool is_transaction_event(const ChainEvent& event) {
+  return !event.text("transactional_id").empty() && event.number("durable") != 0;
+}
+
+Relevance relevance_to_transaction(const ChainEvent& event, const ChainSubject& subject) {
+  if (is_transaction_event(event))
+    return event.text("transactional_id") == subject.name ? Relevance::important : Relevance::none;
+  const bool is_used = !event.partition.empty() && (event.partition == subject.storage || event.partition == subject.partition);
+  return is_used ? relevance_to_partition(event) : Relevance::none;
+}
+
 Relevance relevance_to_quorum(const ChainEvent& event, const ChainSubject& subject) {
   using enum runtime::EventName;
   const Relevance if_named = subject.named_nodes.contains(event.node) ? Relevance::important : Relevance::context;
@@ -108,20 +129,31 @@ bool is_process_event(runtime::EventName name) {
 }
 
 Relevance relevance_to_subject(const ChainEvent& event, const ChainSubject& subject) {
+  // The violation does not say which transaction it involves.
+  if (subject.involves_transactions && subject.kind != SubjectKind::transaction && is_transaction_event(event))
+    return Relevance::context;
   switch (subject.kind) {
+    case SubjectKind::transaction: return relevance_to_transaction(event, subject);
     case SubjectKind::partition: return event.partition == subject.partition ? relevance_to_partition(event) : Relevance::none;
     case SubjectKind::group: return relevance_to_group(event, subject);
     case SubjectKind::topic:
       if (event.partition.empty() && (event.text("topic") == subject.name || event.text("name") == subject.name))
         return Relevance::important;
-      return relevance_to_quorum(event, subject);
+      if (subject.involves_quorum) return relevance_to_quorum(event, subject);
+      return event.partition.starts_with(subject.name + "/") ? relevance_to_partition(event) : Relevance::none;
     case SubjectKind::quorum: return relevance_to_quorum(event, subject);
     case SubjectKind::ensemble: return relevance_to_ensemble(event, subject);
     case SubjectKind::cluster: break;
   }
   if (!subject.named_nodes.empty() && !subject.named_nodes.contains(event.node)) return Relevance::none;
+  if (const Relevance relevance = relevance_to_quorum(event, subject); relevance != Relevance::none) {
+    // These two say that the node itself cannot work.
+    const bool blocks =
+        event.name == runtime::EventName::controller_missing || event.name == runtime::EventName::registration_refused;
+    return blocks || subject.involves_quorum ? relevance : Relevance::none;
+  }
   if (!event.partition.empty()) return std::max(Relevance::context, relevance_to_partition(event));
-  return event.text("group").empty() ? relevance_to_quorum(event, subject) : Relevance::context;
+  return event.text("group").empty() ? Relevance::none : Relevance::context;
 }
 
 }  // namespace
@@ -135,17 +167,23 @@ ChainSubject find_subject(const Finding& violation, std::string_view file, const
   ChainSubject subject;
   subject.name = about.group.empty() ? about.topic : about.group;
   subject.partition = partition_name_of(about);
-  // These checks are about the controller, though their files are not.
-  const bool of_controller = violation.check == "migration_ends" || violation.check == "stale_controller_rejected" ||
-                             violation.check == "voters_agree";
+  const bool of_controller = is_about_controller(violation);
+  subject.involves_quorum = kind_of_source(file) == SubjectKind::quorum;
+  subject.involves_transactions = about.transaction >= 0 || kind_of_source(file) == SubjectKind::transaction;
   subject.kind = !about.group.empty()                                       ? SubjectKind::group
                  : of_controller || subject.partition == metadata_partition ? SubjectKind::quorum
                  : !subject.partition.empty()                               ? SubjectKind::partition
                  : !about.topic.empty()                                     ? SubjectKind::topic
                                                                             : kind_of_source(file);
+  const auto has_id = [&](const ChainEvent& event) { return event.text("transactional_id") == about.item; };
+  if (!about.item.empty() && std::ranges::any_of(events.all(), has_id)) {
+    subject.kind = SubjectKind::transaction;
+    subject.name = about.item;
+  }
   if (!about.node.empty()) subject.named_nodes.insert(about.node);
   for (const ServerPlan& server : plan.servers) {
     if (server.id == about.server && violation.cluster.empty()) subject.named_nodes.insert(server.name);
+    subject.involves_quorum |= !server.is_broker && subject.named_nodes.contains(server.name);
   }
   // A group check may name only the partition that stores the group.
   if (subject.kind == SubjectKind::partition && kind_of_source(file) == SubjectKind::group) {
@@ -156,9 +194,10 @@ ChainSubject find_subject(const Finding& violation, std::string_view file, const
       subject.partition.clear();
     }
   }
-  if (subject.kind == SubjectKind::group && subject.name.empty()) {
+  if ((subject.kind == SubjectKind::group || subject.kind == SubjectKind::transaction) && subject.name.empty()) {
+    const std::string_view key = subject.kind == SubjectKind::group ? "group" : "transactional_id";
     for (const ChainEvent& event : events.all()) {
-      if (!event.text("group").empty()) subject.name = event.text("group");  // the one that was active last
+      if (event.at <= violation.at && !event.text(key).empty()) subject.name = event.text(key);  // the one that was active last
     }
     if (subject.name.empty()) subject.kind = SubjectKind::cluster;
   }
@@ -168,6 +207,11 @@ ChainSubject find_subject(const Finding& violation, std::string_view file, const
       subject.title = fmt::format("group \"{}\"", subject.name);
       subject.storage = storage_of_group(subject.name, plan);
       subject.topics = topics_of_group(subject.name, plan);
+      break;
+    case SubjectKind::transaction:
+      subject.title = transaction_subject(subject.name);
+      subject.storage =
+          fmt::format("{}/{}", protocol::transaction_state_topic_name, plan.transaction_state_partition_of(subject.name));
       break;
     case SubjectKind::topic: subject.title = "topic " + subject.name; break;
     case SubjectKind::quorum: subject.title = plan.controller_count() > 0 ? "quorum" : "controller"; break;
@@ -186,8 +230,8 @@ Relevance relevance_of(const ChainEvent& event, const ChainSubject& subject) {
   if (is_record_event(event.name) || event.name == offset_committed) return Relevance::none;
   if (is_process_event(event.name)) return subject.nodes.contains(event.node) ? Relevance::important : Relevance::none;
   const Relevance relevance = relevance_to_subject(event, subject);
-  // A new controller decides on the leaders of partitions.
-  const bool decides = event.name == controller_elected && subject.kind == SubjectKind::partition;
+  // The violation is a controller's decision about the partition.
+  const bool decides = event.name == controller_elected && subject.kind == SubjectKind::partition && subject.involves_quorum;
   return decides ? Relevance::context : relevance;
 }
 

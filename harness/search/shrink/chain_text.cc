@@ -8,6 +8,7 @@
 
 #include "base/plural.h"
 #include "protocol/error_code.h"
+#include "protocol/internal_topics.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
@@ -67,8 +68,11 @@ constexpr auto event_wordings = std::to_array<EventWording>({
     {EventName::quorum_role_changed, "election", "is {role} in quorum epoch {epoch}"},
     {EventName::zab_role_changed, "election", "is {role} in ZAB epoch {epoch}"},
     {EventName::session_expired, "eviction", "expires ZooKeeper session {session}"},
-    {EventName::coordinator_loaded, "coordinator", "becomes the group coordinator{:for}"},
-    {EventName::coordinator_unloaded, "coordinator", "stops being the group coordinator{:for}"},
+    {EventName::coordinator_loaded, "coordinator", "becomes the {coordinated} coordinator{:for}"},
+    {EventName::coordinator_unloaded, "coordinator", "stops being the {coordinated} coordinator{:for}"},
+    {EventName::transaction_state_changed, "transaction",
+     "moves \"{transactional_id}\" to {state}, with producer {producer_id} in epoch {epoch}"},
+    {EventName::transaction_timed_out, "transaction", "finds that the transaction of \"{transactional_id}\" has timed out"},
     {EventName::group_rebalancing, "rebalance", "starts a rebalance in generation {generation}: {reason}"},
     {EventName::group_stable, "rebalance", "completes generation {generation} with {members}"},
     {EventName::partitions_assigned, "assignment", "is assigned {partitions} in generation {generation}"},
@@ -103,6 +107,8 @@ std::string placeholder_text(std::string_view key, const ChainEvent& event, std:
   if (key == "error" && event.name == EventName::client_retried) {
     return std::string{protocol::to_string(static_cast<protocol::ErrorCode>(event.number(key)))};
   }
+  if (key == "coordinated")
+    return event.partition.starts_with(protocol::transaction_state_topic_name) ? "transaction" : "group";
   if (key == "session") return fmt::format("{:#x}", event.number(key));
   if (key == "members") return counted(event.number(key), "member");
   if (key != "records") return std::string{event.text(key)};

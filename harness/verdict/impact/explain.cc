@@ -120,13 +120,23 @@ class ChainBuilder {
   std::span<const FaultEntry> ledger_;
 };
 
-Explanation explain_violation(const Finding& finding, const Impact& impact, const ChainBuilder& chains) {
+Explanation explain_violation(const Finding& finding, const Impact& impact, const Journal& journal,
+                              const ChainBuilder& chains) {
   ChainQuery query{{}, finding.at, finding.at, finding.check == "expired_max" || finding.check == "delivered_at_least_once"};
   std::string subject = "cluster";
   if (!finding.subject.group.empty()) query.subjects.insert(subject = group_subject(finding.subject.group));
   if (finding.subject.partition >= 0) {
     subject = fmt::format("{}/{}", finding.subject.topic, finding.subject.partition);
     query.subjects.insert(with_dashes(subject));
+  }
+  if (const std::string id = transaction_subject(finding.subject.item);
+      std::ranges::count(journal.entries(), id, &Journal::Entry::subject) > 0)
+    query.subjects.insert(subject = id);
+  if (query.subjects.empty() && !finding.subject.topic.empty()) {
+    query.subjects.insert(subject = "topic " + finding.subject.topic);
+    for (const Journal::Entry& entry : journal.entries()) {
+      if (log_subject(entry.subject).topic == finding.subject.topic) query.subjects.insert(entry.subject);
+    }
   }
   if (query.subjects.empty()) query.subjects.insert(subject);
   std::string text = finding.what;
@@ -208,7 +218,7 @@ std::vector<Explanation> explain(const Impact& impact, std::span<const Finding> 
   std::vector<Explanation> all;
   const std::string_view violated = findings.empty() ? "" : findings.front().check;
   // The chain of the loss itself explains lost_max.
-  if (!violated.empty() && violated != "lost_max") all.push_back(explain_violation(findings.front(), impact, chains));
+  if (!violated.empty() && violated != "lost_max") all.push_back(explain_violation(findings.front(), impact, journal, chains));
 
   std::vector<Loss> losses = impact.losses;
   stable_sort_by(losses, &Loss::records, std::greater{});

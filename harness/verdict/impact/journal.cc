@@ -7,12 +7,17 @@
 namespace squall::scenarios {
 
 std::string group_subject(std::string_view group) { return fmt::format("group \"{}\"", group); }
+std::string transaction_subject(std::string_view transactional_id) {
+  return fmt::format("transactional id \"{}\"", transactional_id);
+}
 
-// Retention goes on for as long as records arrive, and must not push out the elections of an incident.
+// Retention and transactions go on for as long as records arrive, and must not push out the elections of an incident.
 void Journal::make_room() {
   constexpr std::size_t room = entries_max / 10;
   const Instant recent = entries_[entries_max - room].step.at;
-  std::erase_if(entries_, [recent](const Entry& one) { return one.step.kind == "retention" && one.step.at < recent; });
+  std::erase_if(entries_, [recent](const Entry& one) {
+    return (one.step.kind == "retention" || one.step.kind == "transaction") && one.step.at < recent;
+  });
   std::size_t excess = entries_.size() - std::min(entries_.size(), entries_max - room);
   std::erase_if(entries_, [&excess](const Entry& one) {
     if (one.subject == full_disks || excess == 0) return false;
@@ -31,7 +36,10 @@ void Journal::event(const runtime::ProductEvent& event) {
   const auto number = [&](std::string_view key) { return event.number(key).value_or(0); };
   const auto keep = [&](std::string_view kind, std::string text) {
     const auto group = event.text("group");
-    add(group ? group_subject(*group) : std::string{event.text("partition").value_or("cluster")},
+    const auto id = event.text("transactional_id");
+    add(group ? group_subject(*group)
+        : id  ? transaction_subject(*id)
+              : std::string{event.text("partition").value_or("cluster")},
         {event.at, kind, std::string{event.node_name}, std::move(text)});
   };
   switch (event.name) {
@@ -50,6 +58,11 @@ void Journal::event(const runtime::ProductEvent& event) {
     case log_start_moved: return keep("retention", fmt::format("deletes the records below offset {}", number("offset")));
     case log_dir_failed: return keep("node", fmt::format("log directory {} fails", event.text("dir").value_or("")));
     case controller_elected: return keep("election", fmt::format("elected controller in epoch {}", number("epoch")));
+    case transaction_timed_out: return keep("transaction", "the transaction times out");
+    case transaction_state_changed:
+      if (number("durable") == 0) return;
+      return keep("transaction",
+                  fmt::format("state {} in producer epoch {}", event.text("state").value_or(""), number("epoch")));
     case group_rebalancing: return rebalance(event);
     case group_stable:
       return keep("rebalance", fmt::format("generation {} is stable, group size {}", number("generation"), number("members")));

@@ -1,5 +1,5 @@
-// The server events that explanations are made of, by partition or group. The timeline cannot serve: in a busy run it drops
-// most events.
+// The server events that explanations are made of, by partition, transactional id or group. The timeline cannot serve: in a
+// busy run it drops most events.
 #pragma once
 
 #include <deque>
@@ -15,7 +15,7 @@ namespace squall::scenarios {
 class Journal {
  public:
   struct Entry {
-    std::string subject;  // `orders-0`, `group "billing"` or `cluster`
+    std::string subject;  // `orders-0`, `group "billing"`, `transactional id "a"` or `cluster`
     ExplanationStep step;
     bool is_unclean_election = false;
   };
@@ -41,5 +41,6 @@ class Journal {
 };
 
 [[nodiscard]] std::string group_subject(std::string_view group);
+[[nodiscard]] std::string transaction_subject(std::string_view transactional_id);
 
 }  // namespace squall::scenarios

@@ -9,6 +9,7 @@
 #include "harness/search/shrink/chain_events.h"
 #include "harness/search/shrink/chain_subject.h"
 #include "harness/search/shrink/chain_text.h"
+#include "harness/verdict/impact/explain.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
@@ -23,7 +24,7 @@ class MadeUpRun {
   explicit MadeUpRun(StoredSubject subject = {}) : subject_{std::move(subject)}, events_{partition_name_of(subject_)} {
     plan_.servers.push_back({NodeId{1}, "broker-1"});
     plan_.ensemble = 3;
-    plan_.config = {{"offsets.topic.num.partitions", "1"}};
+    plan_.config = {{"offsets.topic.num.partitions", "1"}, {"transaction.state.log.num.partitions", "1"}};
   }
 
   void event(std::string_view node, runtime::EventName name, runtime::EventFields fields) {
@@ -144,6 +145,57 @@ TEST(EventChain, ShowsPartitionsAddedToTheTopicsOfAGroup) {
   run.event("broker-1", partitions_added, {{"topic", "other"sv}, {"partitions", 2}});
   run.event("broker-1", partitions_added, {{"topic", "orders"sv}, {"partitions", 4}});
   EXPECT_THAT(run.lines(), testing::ElementsAre(testing::_, "broker-1 learns that topic orders has 4 partitions", testing::_));
+}
+
+TEST(EventChain, FollowsTheTransactionThatWroteTheRecord) {
+  MadeUpRun run{StoredSubject{.topic = "orders", .partition = 0, .offsets = {3, 4}, .transaction = 4, .item = "own"}};
+  run.event("broker-1", coordinator_loaded, {{"partition", "__transaction_state-0"sv}});
+  for (std::int64_t epoch = 0; epoch < 50; ++epoch) {
+    run.event("broker-1", records_appended, {{"partition", "orders-0"sv}, {"first", epoch}, {"last", epoch}});
+    run.event("broker-1", quorum_role_changed, {{"role", "leader"sv}, {"epoch", epoch}});
+    for (const std::string_view id : {"own", "stranger"}) {
+      for (const std::string_view state : {"PrepareAbort", "CompleteAbort"}) {
+        run.event("broker-1", transaction_state_changed,
+                  {{"transactional_id", id}, {"state", state}, {"durable", 1}, {"producer_id", 7}, {"epoch", epoch}});
+      }
+    }
+  }
+  EXPECT_EQ(run.chain().subject, "transactional id \"own\"");
+  EXPECT_THAT(run.lines(),
+              testing::IsSupersetOf({"broker-1 becomes the transaction coordinator", "broker-1 appends offset 3 to orders/0",
+                                     "broker-1 moves \"own\" to PrepareAbort, with producer 7 in epoch 3"}));
+  EXPECT_THAT(run.lines(), testing::Each(testing::Not(testing::ContainsRegex("quorum|stranger|epoch 49"))));
+}
+
+TEST(EventChain, ShowsOnlyTheControllerThatElectedTheSubjectsLeader) {
+  for (const StoredSubject& subject :
+       {StoredSubject{.topic = "orders", .partition = 0}, StoredSubject{.topic = "orders"}, StoredSubject{}}) {
+    MadeUpRun run{subject};
+    run.event("controller-1", controller_elected, {{"epoch", 1}});
+    run.event("controller-2", quorum_role_changed, {{"role", "leader"sv}, {"epoch", 2}});
+    run.event("controller-2", controller_elected, {{"epoch", 2}});
+    run.event("broker-1", leader_elected, {{"partition", "orders-0"sv}, {"epoch", 1}, {"log_end", 0}});
+    run.event("controller-3", controller_elected, {{"epoch", 3}});
+    EXPECT_THAT(run.lines(), testing::ElementsAre("controller-2 becomes the active controller in epoch 2",
+                                                  testing::StartsWith("broker-1 becomes leader"), testing::_));
+  }
+}
+
+TEST(EventChain, TheExplanationOfARunFollowsATransactionOrTopic) {
+  Journal journal;
+  const auto add = [&](runtime::EventName name, runtime::EventFields fields) {
+    journal.event({Instant{}, 0, "broker-1", name, {fields.begin(), fields.size()}});
+  };
+  add(controller_elected, {{"epoch", 1}});
+  add(transaction_timed_out, {{"transactional_id", "own"sv}});
+  add(log_truncated, {{"partition", "orders-1"sv}});
+  for (const auto& [subject, kind] : {std::pair{StoredSubject{.item = "own"}, "transaction"sv},
+                                      std::pair{StoredSubject{.topic = "orders"}, "truncation"sv}}) {
+    const std::vector<Finding> findings{{"a_new_check", "", Instant{}, "code", subject}};
+    const auto steps = explain({}, findings, journal, {}, {}).front().steps;
+    ASSERT_EQ(steps.size(), 2U);
+    EXPECT_EQ(steps.front().kind, kind);
+  }
 }
 
 TEST(EventChain, FindsTheSubjectOfAViolationThatNamesNone) {

@@ -380,9 +380,12 @@ void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSum
     const std::string partition = fmt::format("{}-{}", topic->name, records.partition);
     const Progress* const found = partitions.find(partition);
     if (found == nullptr || may_have_queued_for_cache(exchange, partition)) continue;
+    Subject subject = subject_of(exchange);
+    subject.topic = topic->name;
+    subject.partition = records.partition;
     for (const Mark& mark : {found->older, found->newer}) {
       const bool was_late = mark.end > records.last_offset && mark.at < now - allowed;
-      timely_.expect(!was_late, "fetch_waited", subject_of(exchange), [&] {
+      timely_.expect(!was_late, "fetch_waited", subject, [&] {
         return fmt::format("{} waited for {} although offset {} of {}/{} was available", text_of(exchange),
                            show_rounded(now - std::max(mark.at, exchange.first_in_line)), records.last_offset, topic->name,
                            records.partition);

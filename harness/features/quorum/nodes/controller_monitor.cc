@@ -47,7 +47,8 @@ void ControllerMonitor::check_response(const raft::MetadataImage& image, const p
       const auto change = changes.find(key);
       const raft::PartitionImage after = change == changes.end() ? *before : raft::changed_by(*before, *change->second);
       check_.expect(LeaderEpoch{result.leader_epoch} == after.leader_epoch && result.partition_epoch == after.partition_epoch,
-                    "response_epochs", {.server = controller_},
+                    "response_epochs",
+                    {.topic = image.find(key.topic)->name, .partition = key.partition, .server = controller_},
                     "controller {} responds with leader epoch {} and partition epoch {} for {}-{}, which has {} and {}",
                     controller_, result.leader_epoch, result.partition_epoch, image.find(key.topic)->name, key.partition,
                     after.leader_epoch, after.partition_epoch);
@@ -67,7 +68,7 @@ void ControllerMonitor::check_isr_change(const raft::MetadataImage& image, const
     check_.expect(NodeId{request.broker_id} == partition->leader &&
                       LeaderEpoch{wanted->leader_epoch} == partition->leader_epoch &&
                       wanted->partition_epoch == partition->partition_epoch,
-                  "stale_isr_change", {.server = controller_},
+                  "stale_isr_change", {.topic = name, .partition = key.partition, .server = controller_},
                   "controller {} let broker {} change the ISR of {}-{} with leader epoch {} and partition epoch {}, but broker "
                   "{} leads it with {} and {}",
                   controller_, request.broker_id, name, key.partition, wanted->leader_epoch, wanted->partition_epoch,
@@ -75,7 +76,8 @@ void ControllerMonitor::check_isr_change(const raft::MetadataImage& image, const
     for (const Request::BrokerState& member : wanted->new_isr_with_epochs) {
       if (partition->in_sync_replicas.contains(NodeId{member.broker_id})) continue;
       const std::int64_t epoch = registered_epoch(image, member.broker_id);
-      check_.expect(member.broker_epoch == -1 || member.broker_epoch == epoch, "isr_member_epoch", {.server = controller_},
+      check_.expect(member.broker_epoch == -1 || member.broker_epoch == epoch, "isr_member_epoch",
+                    {.topic = name, .partition = key.partition, .server = controller_},
                     "controller {} added broker {} to the ISR of {}-{} with broker epoch {}, but that broker has epoch {}",
                     controller_, member.broker_id, name, key.partition, member.broker_epoch, epoch);
     }

@@ -46,6 +46,14 @@ Subject TransactionChecks::subject_of(TransactionId transaction) const {
   return {.transaction = transaction + 1, .item = instances_[transactions_[transaction].instance].start.transactional_id};
 }
 
+Subject TransactionChecks::subject_of(const Record& record) const {
+  Subject subject = subject_of(record.transaction);
+  subject.topic = history_->partition(record.tag.partition).topic();
+  subject.partition = history_->partition(record.tag.partition).partition();
+  if (record.offset >= 0) subject.offsets = {record.offset, record.offset + 1};
+  return subject;
+}
+
 Subject TransactionChecks::subject_of(const PipelineOffset& input, std::optional<TransactionId> by) const {
   Subject subject = history_->partition(input.partition).subject({input.offset, input.offset + 1});
   subject.group = input.group;
@@ -113,12 +121,12 @@ void TransactionChecks::became_visible(Record& record, Instant at) {
   if (instances_[transactions_[record.transaction].instance].may_be_fenced) waive_if_unverified(record.transaction);
   record.visible = true;
   const Transaction& transaction = transactions_[record.transaction];
-  reads_.at(at).expect(transaction.may_be_committed(), "uncommitted_read", subject_of(record.transaction), [&] {
+  reads_.at(at).expect(transaction.may_be_committed(), "uncommitted_read", subject_of(record), [&] {
     return fmt::format("a read_committed consumer got {}, which {}", name_of(record),
                        transaction.outcome == Outcome::aborted ? "was aborted" : "its producer has not committed");
   });
   if (transaction.by_zombie) {
-    zombies_.at(at).expect(false, "zombie_visible", subject_of(record.transaction), [&] {
+    zombies_.at(at).expect(false, "zombie_visible", subject_of(record), [&] {
       return fmt::format("{} is visible, although a successor had fenced its producer before the commit", name_of(record));
     });
   }
@@ -197,11 +205,11 @@ void TransactionChecks::check_atomicity(TransactionId id, bool is_final) {
   counts_.torn += is_final && is_torn ? 1 : 0;
   counts_.lost += is_final && is_lost ? 1 : 0;
   if (is_torn) {
-    atomic_.fail("torn", subject_of(id),
+    atomic_.fail("torn", subject_of(*missing),
                  fmt::format("a transaction is torn: a consumer got {}, but another read lacked {}", name_of(*visible),
                              name_of(*missing)));
   } else if (is_lost) {
-    atomic_.fail("lost", subject_of(id), name_of(*missing) + " is invisible, although the commit was acknowledged");
+    atomic_.fail("lost", subject_of(*missing), name_of(*missing) + " is invisible, although the commit was acknowledged");
   } else if (unread != nullptr) {
     if (is_final) (void)atomic_.skips("unread", history_->partition(unread->tag.partition).subject());
   } else if (!transaction.records.empty()) {
@@ -209,7 +217,7 @@ void TransactionChecks::check_atomicity(TransactionId id, bool is_final) {
   }
   // A consumer may have read it between a failed commit and the abort.
   if (!is_final || transaction.outcome != Outcome::aborted || (visible == nullptr && missing == nullptr)) return;
-  reads_.expect(visible == nullptr, "aborted_read", subject_of(id),
+  reads_.expect(visible == nullptr, "aborted_read", subject_of(visible != nullptr ? *visible : *missing),
                 [&] { return fmt::format("a read_committed consumer got {}, which was aborted", name_of(*visible)); });
 }
 

@@ -254,6 +254,7 @@ class TransactionChecks {
   [[nodiscard]] std::string name_of(const Record& record) const;
   [[nodiscard]] std::string name_of(const PipelineOffset& input) const;
   [[nodiscard]] Subject subject_of(TransactionId transaction) const;
+  [[nodiscard]] Subject subject_of(const Record& record) const;
   [[nodiscard]] Subject subject_of(const PipelineOffset& input, std::optional<TransactionId> by = {}) const;
   void note_duration(Instance& instance, Instant at);
   void became_visible(Record& record, Instant at);

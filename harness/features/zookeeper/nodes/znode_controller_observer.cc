@@ -128,7 +128,7 @@ void ZnodeControllerObserver::check_epochs(const zookeeper::Cluster& cluster,
       const zookeeper::LeaderAndIsr& state = *partition->state;
       controller_decisions_.expect(
           LeaderEpoch{result.leader_epoch} == state.leader_epoch && result.partition_epoch == state.partition_epoch,
-          "response_epochs", {.server = controller_},
+          "response_epochs", {.topic = topic->name, .partition = result.partition_index, .server = controller_},
           "controller {} responds with leader epoch {} and partition epoch {} for {}-{}, which has {} and {}", controller_,
           result.leader_epoch, result.partition_epoch, topic->name, result.partition_index, state.leader_epoch,
           state.partition_epoch);

@@ -29,4 +29,7 @@ void probe_mirrors(LinkRunState& link, runtime::World& world);
 // Reads every mirrored partition with read_committed, when no client writes any more. `limit` is for each partition.
 void read_destination(LinkRunState& link, runtime::World& world, Duration limit);
 
+// May wait. Describes and alters the link, and deletes it if all its mirrors are writable.
+void audit_link_administration(LinkRunState& link, runtime::World& world, Instant deadline);
+
 }  // namespace squall::scenarios

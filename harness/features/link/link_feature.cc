@@ -260,6 +260,10 @@ void LinkFeature::finish() {
                            [this, limit](runtime::World& world, Instant) { read_destination(state_, world, limit); });
   if (impact().records_mirrored == 0) state_.to.run.hooks.add_unmet_requirement("the link mirrored no record");
   final_image_ = state_.mirrors.image();
+  if (driver_.stopped()) return;
+  driver_.run_control_task("the link is administered", 2 * stop_limit, [this](runtime::World& world, Instant) {
+    audit_link_administration(state_, world, world.now() + stop_limit);
+  });
 }
 
 LinkImpact LinkFeature::impact() const {

@@ -1,5 +1,6 @@
 subdir('generator')
 harness_cold_sources += files(
+  'admin_audit.cc',
   'committed_log.cc',
   'destination_audit.cc',
   'link_feature.cc',

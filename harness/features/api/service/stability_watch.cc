@@ -87,6 +87,11 @@ void StabilityWatch::event(const runtime::ProductEvent& event) {
       // A node that lags behind the metadata log's start replaces its log by a snapshot. Any other truncation of that log
       // follows an election, which is reported itself.
       if (event.text("partition") == raft::metadata_log_name) return;
+      // A mirror's replicas skip records that the source deleted before they were copied. The link's checks judge the new
+      // start.
+      if (cluster_.scenario.cluster.name == "destination" && event.number("restarted") == 1 &&
+          event.number("offset") > event.number("high_watermark"))
+        return;
       if (!may_move && event.at > leader_changed_ + model_.quiet.allowances().replication)
         forbid_when_quiet(event, "log_truncated");
       return;

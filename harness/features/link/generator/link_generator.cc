@@ -211,7 +211,10 @@ void cut_over(Script& script) {
 void script_link(Draft& draft, std::int64_t brokers, const Choices& choices) {
   draft.workloads.front().word("rate", draft.rate(4)).erase("stop").time("retry_backoff_max", draft.share(20));
   Table& link = draft.tables["link"];
-  link.find("config")->tables.front().number("replication.factor", brokers);
+  link.find("config")
+      ->tables.front()
+      .number("replication.factor", brokers)
+      .number("topic.config.min.insync.replicas", choices.between("min ISR", 1, brokers));
   const auto episodes = std::to_array<Episode>({
       {"truncation", 5, 500, truncate_source},
       {"expiry", 4, 350, expire_unmirrored_records},
@@ -224,6 +227,12 @@ void script_link(Draft& draft, std::int64_t brokers, const Choices& choices) {
       .draft = draft, .choices = choices.in("cutover"), .name = "cutover", .start = draft.duration - draft.share(350)};
   play_episodes(draft, episodes, draft.share(150), ending.start, choices);
   cut_over(ending);
+  if (choices.percent("unmirrored topic", 20)) {
+    std::vector<std::string> names;
+    for (const Topic& topic : draft.topics) names.push_back(topic.name);
+    link.words("topics", names);
+    draft.topics.push_back({.name = "local"});
+  }
   draft.expect.number("acked_min", 0).number("read_min", 0).number("committed_min", 0);
 }
 

@@ -28,7 +28,7 @@ void sample_store(Draft& draft, const Choices& choices) {
   config.millis("rsm.config.storage.s3.retry.backoff.ms", draft.timer(choices, "retry backoff", 1, 20));
   config.number("rsm.config.storage.s3.max.attempts", choices.one_of("attempts", {1, 2, 4}));
   if (choices.percent("multipart", 40)) {
-    config.number("rsm.config.storage.s3.multipart.upload.part.size", choices.scaled("part size", 1024, 4096));
+    config.number("rsm.config.storage.s3.multipart.upload.part.size", choices.scaled("part size", 1024, 2048));
   }
 }
 

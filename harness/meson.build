@@ -16,7 +16,7 @@ subdir('search')
 subdir('serve')
 harness_cold_lib = static_library('squall_harness_cold', harness_cold_sources, override_options: cold_options,
   implicit_include_directories: false, include_directories: root,
-  dependencies: [base, runtime, protocol, log, raft, raft_shell, broker, client, zookeeper, sim, supervisor, tomlplusplus, xxhash, re2])
+  dependencies: [base, runtime, protocol, log, raft, raft_shell, broker, client, zookeeper, sim, supervisor, tomlplusplus, xxhash, re2, openssl])
 harness_lib = static_library('squall_harness', harness_sources,
   implicit_include_directories: false, include_directories: root,
   dependencies: [base, runtime, protocol, log, raft, raft_shell, broker, client, zookeeper, sim, supervisor, tomlplusplus, xxhash, re2])

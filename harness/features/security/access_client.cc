@@ -11,12 +11,14 @@
 #include "harness/scenario/plan/security.h"
 #include "harness/targets/node_inspector.h"
 #include "protocol/compression.h"
+#include "protocol/messages/create_topics.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "protocol/messages/metadata.h"
 #include "protocol/messages/produce.h"
 #include "protocol/record_batch_builder.h"
 #include "runtime/deadline.h"
+#include "sim/tls_store.h"
 
 namespace squall::scenarios::conformance {
 namespace {
@@ -24,18 +26,34 @@ namespace {
 constexpr std::int16_t last_version_with_topic_names = 12;  // of Produce and Fetch
 constexpr std::int64_t metered_bytes_per_second = 100;
 
-client::Result<protocol::ProduceResponse> produce_one_record(client::Connection& connection, const std::string& topic,
-                                                             std::size_t bytes, runtime::World& world, Instant deadline) {
+std::int64_t quota_window_seconds(const broker::BrokerConfig& config, const std::string& prefix) {
+  return config.integer(prefix + ".window.num") * config.integer(prefix + ".window.size.seconds");
+}
+
+bool all_done(const client::Result<std::vector<client::Outcome>>& outcomes) {
+  return outcomes && std::ranges::all_of(*outcomes, [](const client::Outcome& one) {
+           return one.done() || one.code == protocol::ErrorCode::topic_already_exists;
+         });
+}
+
+ByteBuffer one_record(std::size_t bytes, runtime::World& world) {
   protocol::RecordBatchBuilder builder;
   builder.start({});
   builder.append(to_ms(world.wall_now().time_since_epoch()), as_bytes("key"), ByteBuffer(bytes));
   protocol::Compressor compressor;
+  const ByteView batch = builder.finish(compressor);
+  return {batch.begin(), batch.end()};
+}
+
+client::Result<protocol::ProduceResponse> produce_one_record(client::Connection& connection, const std::string& topic,
+                                                             std::size_t bytes, runtime::World& world, Instant deadline) {
+  const ByteBuffer batch = one_record(bytes, world);
   protocol::ProduceRequest request;
   request.acks = 1;
   request.timeout_ms = 1000;
   auto& data = request.topic_data.emplace_back();
   data.name = topic;
-  data.partition_data.push_back({.index = 0, .records = protocol::Records::of(builder.finish(compressor))});
+  data.partition_data.push_back({.index = 0, .records = protocol::Records::of(batch)});
   client::ResponseBody body;
   return connection.call(request, body, deadline, last_version_with_topic_names);
 }
@@ -58,11 +76,20 @@ AccessClient::AccessClient(Cluster& cluster, ClusterModel& model, CheckList& che
       is_first_process_{node.incarnations == 1} {
   // A rotation by the previous process may still be in flight.
   if (!is_first_process_) access_.doubt_password(-1);
+  tenant_.user = user_ + "-tenant";
+  tenant_.name = "tenant-" + topic_.substr(0, topic_.rfind('-')) + "-own";
+  tenant_.topics = {tenant_.name + "-a", tenant_.name + "-b"};
+  if (!cluster.plan.topics.empty()) tenant_.replication = cluster.plan.topics.front().replication;
+  const broker::BrokerConfig& config = broker_config();
+  tenant_.allows_everyone = config.boolean("allow.everyone.if.no.acl.found");
+  // The first request creates the internal topics, whose default of 50 partitions is expensive.
+  tenant_.uses_coordinators =
+      config.integer("offsets.topic.num.partitions") + config.integer("transaction.state.log.num.partitions") < 10;
 }
 
 void AccessClient::run_round() {
   if (prepared_at_ == no_offset && !prepare()) return;
-  if (security_.uses_scram() && random_.below(5) == 0) {
+  if (security_.uses_scram() && random_.below(8) == 0) {
     const std::int64_t old = access_.current().password;
     if (random_.below(2) == 0) {
       if (!delete_password()) return;
@@ -79,7 +106,15 @@ void AccessClient::run_round() {
   for (const protocol::AclOperation operation : tested_operations) {
     if (cluster_.sending) try_operation(operation);
   }
-  if (cluster_.sending && random_.below(3) == 0) try_bad_credential();
+  if (cluster_.sending && random_.below(2) == 0) try_bad_credential();
+  if (cluster_.sending && oldest_metadata() >= prepared_at_) {
+    if (security_.uses_sasl() && random_.below(2) == 0) try_session();
+    if (++rounds_ <= 3 || rounds_ % 5 == 0) try_all_apis();
+    if (rounds_ == 4) try_mutation_quota();
+    if (rounds_ == 6) try_fetch_quota();
+    if (rounds_ == 7 && security_.uses_tls()) try_trust_store_change();
+    if (rounds_ == 12) try_connection_limit();
+  }
   if (cluster_.sending && !quota_tested_ && random_.below(10) == 0) try_quota();
   ++model_.tally.operations;
 }
@@ -110,19 +145,34 @@ AccessClient::Change AccessClient::change(const std::function<bool()>& send, Acc
   return Change::maybe_repeated;
 }
 
+bool AccessClient::prepare_tenant() {
+  // Another user's ACLs keep allow.everyone.if.no.acl.found from applying to the tested resources.
+  Tenant other = tenant_;
+  other.user = "other";
+  std::vector<client::Acl> acls = sample_grants(other, 100, random_);
+  acls.push_back({.name = topic_, .principal = "User:other"});
+  if (!all_done(admin_.create_acls(acls, deadline()))) return false;
+  if (!security_.uses_scram()) return true;
+  const auto connection = admin_.cluster().controller_connection(deadline());
+  if (!connection) return false;
+  const auto changed =
+      (*connection)->call(scram_change(security_, tenant_.user, first_password_of(security_, tenant_.user)), deadline());
+  return changed && changed->results.size() == 1 && changed->results.front().error_code == 0;
+}
+
 bool AccessClient::prepare() {
-  const auto create = [&] {
-    client::NewTopic topic;
-    topic.name = topic_;
-    topic.partitions = 1;
-    topic.replication_factor = cluster_.plan.topics.empty() ? std::int16_t{1} : cluster_.plan.topics.front().replication;
-    const auto created = admin_.create_topics(std::array{topic}, deadline());
-    if (!created || (!created->front().done() && created->front().code != protocol::ErrorCode::topic_already_exists)) {
-      return false;
-    }
-    const auto limited = admin_.alter_quota({{"user", user_}, {"client-id", "metered"}}, "producer_byte_rate",
-                                            metered_bytes_per_second, deadline());
+  const auto limit = [&](std::string_view user, const std::string& client_id, const std::string& key, double rate) {
+    const auto limited = admin_.alter_quota({{"user", std::string{user}}, {"client-id", client_id}}, key, rate, deadline());
     return limited && limited->done();
+  };
+  const auto create = [&] {
+    std::vector<client::NewTopic> topics;
+    for (const std::string& name : {topic_, tenant_.topics[0], tenant_.topics[1]})
+      topics.push_back({.name = name, .partitions = 1, .replication_factor = tenant_.replication, .configs = {}});
+    return all_done(admin_.create_topics(topics, deadline())) && prepare_tenant() &&
+           limit(user_, "metered", "producer_byte_rate", metered_bytes_per_second) &&
+           limit(super_user, topic_, "consumer_byte_rate", metered_bytes_per_second) &&
+           limit(super_user, topic_, "controller_mutation_rate", 1);
   };
   if (change(create, access_.current()) == Change::abandoned) return false;
   prepared_at_ = access_.current().end;
@@ -251,30 +301,125 @@ void AccessClient::try_password(std::int64_t password) {
   judge(access_.accepts(password, oldest), link.has_value(), fmt::format("log in with password {}", password));
 }
 
-void AccessClient::try_bad_credential() {
-  using enum CredentialFlaw;
-  constexpr std::array of_certificates{std::pair{no_certificate, "no certificate"},
-                                       std::pair{untrusted_certificate, "an untrusted certificate"},
-                                       std::pair{expired_certificate, "an expired certificate"}};
-  std::pair<CredentialFlaw, const char*> flaw{none, "a wrong password"};
-  if (!security_.uses_sasl()) {
-    flaw = of_certificates.at(random_.below(of_certificates.size()));
-  } else if (security_.mechanism == "OAUTHBEARER") {
-    flaw = {expired_token, "an expired token"};
+void AccessClient::try_all_apis() {
+  if (!knows_grants_) return;
+  if (tenant_.topic_ids[0] == Uuid{} || tenant_.topic_ids[1] == Uuid{}) {
+    for (const client::TopicInfo& topic : admin_.list_topics(deadline()).value_or(std::vector<client::TopicInfo>{})) {
+      if (topic.name == tenant_.topics[0]) tenant_.topic_ids[0] = topic.id;
+      if (topic.name == tenant_.topics[1]) tenant_.topic_ids[1] = topic.id;
+    }
+    return;
   }
-  // A prefix of the right password, and the right one with more, catch comparisons that ignore the length.
-  std::string password = password_text(access_.current().password);
-  password = random_.below(2) == 0 ? password.substr(0, user_.size()) : password + "x";
-  const auto link = connect(client_security(world_, security_, user_, password, flaw.first), "intruder");
-  const bool served = link && (*link)->call(protocol::MetadataRequest{}, deadline()).has_value();
-  judge(Permitted::never, served, fmt::format("log in with {}", flaw.second));
+  tenant_.acls = sample_grants(tenant_, 10 + random_.below(50), random_);
+  const auto revoke = [&] { return admin_.delete_acls({.principal = "User:" + tenant_.user}, deadline()).has_value(); };
+  const auto grant = [&] { return tenant_.acls.empty() || all_done(admin_.create_acls(tenant_.acls, deadline())); };
+  knows_grants_ =
+      change(revoke, access_.current()) == Change::done_once && change(grant, access_.current()) == Change::done_once;
+  for (const Instant limit = deadline(); oldest_metadata() < access_.current().end;) {
+    if (world_.now() >= limit) return;
+    runtime::sleep_for(world_, std::chrono::milliseconds{20});
+  }
+  if (!knows_grants_) return;
+  const ByteBuffer batch = one_record(1, world_);
+  const auto goes_on = [this] { return cluster_.sending; };
+  if (const auto link = connect(login_of(tenant_.user), "tenant"))
+    test_broker_permissions({tenant_, **link, granted_, random_, goes_on, batch});
+  // Controller listeners accept only PLAIN.
+  const ServerNode& server = cluster_.servers[random_.below(cluster_.servers.size())];
+  if (!cluster_.plan.is_cluster() || !server.plan->is_controller || (security_.uses_sasl() && security_.mechanism != "PLAIN"))
+    return;
+  const client::ConnectionOptions options{
+      .setup_timeout = timeout_, .request_timeout = timeout_, .security = login_of(tenant_.user)};
+  if (const auto link =
+          client::Connection::open(world_, cluster_.target.endpoint(server.node, ListenerKind::controller), options))
+    test_controller_permissions({tenant_, **link, granted_, random_, goes_on, batch});
+}
+
+// An operator pastes a broken trust store, and then adds the next authority.
+void AccessClient::try_trust_store_change() {
+  const auto link = connect(login_of(super_user), "operator");
+  if (!link) return;
+  protocol::IncrementalAlterConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = static_cast<std::int8_t>(client::ConfigResource::broker);
+  resource.resource_name =
+      std::to_string(std::ranges::find(cluster_.servers, broker_name_, &ServerNode::name)->plan->id.value());
+  for (const bool is_valid : {false, true}) {
+    const std::string store = is_valid ? sim::trust_store_text({std::string{cluster_authority}, "next-ca"}) : "broken";
+    resource.configs = {{.name = "listener.name.client.ssl.truststore.certificates", .config_operation = 0, .value = store}};
+    const auto response = (*link)->call(request, deadline());
+    if (response && !is_valid) judge(Permitted::never, response->responses.at(0).error_code == 0, "store a broken trust store");
+  }
+}
+
+// ---- limits ----
+
+void AccessClient::try_connection_limit() {
+  const std::size_t limit = broker_config().max_connections_per_ip;
+  if (limit > 64) return;
+  const auto first = connect(login_of(super_user), "leaky");
+  if (!first) return;
+  const client::ConnectionOptions options{
+      .setup_timeout = timeout_, .request_timeout = timeout_, .security = login_of(super_user)};
+  std::vector<Link> links{*first};
+  while (links.size() <= limit && cluster_.sending) {
+    const auto link = client::Connection::open(world_, (*first)->endpoint(), options);
+    if (!link) break;
+    links.push_back(*link);
+  }
+  const bool exceeds =
+      links.size() > limit && std::ranges::all_of(links, [this](const Link& link) { return is_served(*link); });
+  quotas_.expect(!exceeds, "too_many_connections", {.node = broker_name_, .item = user_},
+                 "{} serves more than {} connections from one address", broker_name_, limit);
+}
+
+// The first topic empties the bucket (KIP-599).
+void AccessClient::try_mutation_quota() {
+  const std::int64_t burst = quota_window_seconds(broker_config(), "controller.quota");
+  const auto link = connect(login_of(super_user), topic_);
+  if (!link || burst > 100) return;
+  protocol::CreateTopicsRequest request;
+  request.validate_only = true;
+  for (const char* suffix : {"-first", "-second"})
+    request.topics.push_back({topic_ + suffix, static_cast<std::int32_t>(burst + 1), 1, {}, {}});
+  const auto response = (*link)->call(request, deadline());
+  if (!response) return;
+  quotas_.expect(std::ranges::any_of(response->topics, [](const auto& topic) { return topic.error_code != 0; }),
+                 "not_throttled", {.node = broker_name_, .item = user_}, "{} let {} exceed its controller_mutation_rate twice",
+                 broker_name_, topic_);
+}
+
+// A batch that is larger than the window's allowance cannot be fetched twice within a sample without a throttle.
+void AccessClient::try_fetch_quota() {
+  const std::int64_t window = quota_window_seconds(broker_config(), "quota");
+  const auto link = connect(login_of(super_user), topic_);
+  if (!link || window > 1000) return;
+  const auto written =
+      produce_one_record(**link, topic_, static_cast<std::size_t>(window * metered_bytes_per_second), world_, deadline());
+  if (!written || written->responses.at(0).partition_responses.at(0).error_code != 0) return;
+  protocol::FetchRequest request;
+  request.min_bytes = 1;
+  request.max_wait_ms = 100;
+  request.topics.emplace_back().topic = topic_;
+  request.topics[0].partitions.emplace_back().fetch_offset = written->responses[0].partition_responses[0].base_offset;
+  request.topics[0].partitions[0].partition_max_bytes = 1;
+  const Instant sent = cluster_.now();
+  bool is_throttled = false;
+  for (int count = 0; count < 2 && !is_throttled; ++count) {
+    client::ResponseBody body;
+    const auto response = (*link)->call(request, body, deadline(), last_version_with_topic_names);
+    if (!response || cluster_.now() > sent + std::chrono::milliseconds{500}) return;
+    is_throttled = response->throttle_time_ms > 0;
+    if (!is_throttled && (response->responses.empty() || response->responses[0].partitions.at(0).records.bytes.empty())) return;
+  }
+  quotas_.expect(is_throttled, "not_throttled", {.node = broker_name_, .item = user_},
+                 "{} let {} exceed its consumer_byte_rate twice", broker_name_, topic_);
 }
 
 // One request uses more than the window's allowance. Its response must say so, and the next request must wait.
 void AccessClient::try_quota() {
   if (!is_first_process_ || oldest_metadata() < prepared_at_) return;
-  const broker::BrokerConfig& config = *cluster_.servers.front().config;
-  const std::int64_t window = config.integer("quota.window.num") * config.integer("quota.window.size.seconds");
+  const std::int64_t window = quota_window_seconds(broker_config(), "quota");
   const auto link = connect(credentials(access_.current().password), "metered");
   if (!link || window > 1000) return;
   quota_tested_ = true;
@@ -295,6 +440,10 @@ void AccessClient::try_quota() {
 }
 
 // ---- connections ----
+
+const broker::BrokerConfig& AccessClient::broker_config() const {
+  return *std::ranges::find_if(cluster_.servers, [](const ServerNode& one) { return one.plan->is_broker; })->config;
+}
 
 const ServerNode* AccessClient::choose_broker() {
   const auto partition = random_.below(4) == 0 ? std::nullopt : cluster_.view().partition(topic_, 0);
@@ -317,7 +466,7 @@ client::Result<AccessClient::Link> AccessClient::connect(std::shared_ptr<client:
 }
 
 std::shared_ptr<client::Security> AccessClient::credentials(std::int64_t password) {
-  return client_security(world_, security_, user_, password_text(password));
+  return login_of(user_, password_text(password));
 }
 
 std::string AccessClient::password_text(std::int64_t password) const {

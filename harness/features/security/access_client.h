@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +13,7 @@
 #include "harness/engine/credentials.h"
 #include "harness/features/api/history/service_checks.h"
 #include "harness/features/security/access_model.h"
+#include "harness/features/security/api_permissions.h"
 #include "harness/model/cluster_model.h"
 
 namespace squall::scenarios::conformance {
@@ -40,12 +42,30 @@ class AccessClient {
   // ---- attempts ----
   void try_operation(protocol::AclOperation operation);
   void try_password(std::int64_t password);
-  void try_bad_credential();
   void try_quota();
+  void try_fetch_quota();
+  void try_mutation_quota();
+  void try_connection_limit();
+  void try_trust_store_change();
   [[nodiscard]] std::optional<std::int16_t> fetch();
   [[nodiscard]] std::optional<std::int16_t> alter_config();
   void judge(Permitted permitted, bool succeeded, const std::string& action);
 
+  // ---- logins ----
+  void try_bad_credential();
+  void try_bad_token(std::uint64_t turn);
+  void try_session();
+  void expect_rejection(std::shared_ptr<client::Security> security, std::string_view credential);
+  [[nodiscard]] std::shared_ptr<client::Security> login_of(const std::string& user, const std::string& password);
+  [[nodiscard]] std::shared_ptr<client::Security> login_of(std::string_view user);
+  [[nodiscard]] bool is_served(client::Connection& connection);
+  [[nodiscard]] bool uses_tokens() const { return security_.uses_sasl() && security_.mechanism == "OAUTHBEARER"; }
+
+  // ---- a second user, whose ACLs are all replaced before it tries every API ----
+  [[nodiscard]] bool prepare_tenant();
+  void try_all_apis();
+
+  [[nodiscard]] const broker::BrokerConfig& broker_config() const;
   [[nodiscard]] const ServerNode* choose_broker();
   [[nodiscard]] client::Result<Link> connect(std::shared_ptr<client::Security> security, const std::string& client_id);
   [[nodiscard]] std::shared_ptr<client::Security> credentials(std::int64_t password);
@@ -66,6 +86,7 @@ class AccessClient {
   std::string topic_;
   AccessModel access_;
   Offset prepared_at_ = no_offset;  // the metadata end from which the topic and the quota exist
+  std::uint64_t rounds_ = 0;
   bool quota_tested_ = false;
   bool is_first_process_;
   std::string broker_name_;  // of the last connection
@@ -74,6 +95,12 @@ class AccessClient {
   std::string link_broker_;
   std::int32_t session_id_ = 0;
   std::int32_t session_epoch_ = 0;
+  Tenant tenant_;
+  bool knows_grants_ = is_first_process_;  // no change of the tenant's ACLs can still arrive
+  std::uint64_t next_mistake_ = random_.below(1000);
+  std::map<std::pair<std::string, std::string>, std::shared_ptr<client::Security>> logins_;  // by user and password
+  Link old_session_;
+  Instant old_session_ends_{};
 };
 
 }  // namespace squall::scenarios::conformance

@@ -17,7 +17,10 @@ std::string plain_login_module(const Plan& plan, const SecuritySpec& security) {
     if (security.mechanism != "PLAIN") break;
     if (!workload.user.empty()) users.insert(workload.user);
     if (std::ranges::count(workload.operations, AdminOperation::test_access) == 0) continue;
-    for (std::size_t client = 0; client < workload.clients; ++client) users.insert(access_tester_name(workload.index, client));
+    for (std::size_t client = 0; client < workload.clients; ++client) {
+      const std::string tester = access_tester_name(workload.index, client);
+      users.insert({tester, tester + "-tenant"});
+    }
   }
   for (const UserSpec& user : real_client_users(plan, security)) {
     if (security.mechanism == "PLAIN") users.insert(user.name);

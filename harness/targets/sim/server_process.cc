@@ -13,6 +13,7 @@
 #include "broker/storage/repair_metadata.h"
 #include "harness/scenario/plan/node_config.h"
 #include "harness/scenario/plan/security.h"
+#include "harness/scenario/plan/token_keys.h"
 #include "harness/targets/sim/observers/server_observer.h"
 #include "harness/targets/sim/request_faults.h"
 #include "log/damage/damage.h"
@@ -25,8 +26,8 @@
 namespace squall::scenarios {
 namespace {
 
-bool write_key_store(runtime::World& world, const std::string& text) {
-  const std::string path{server_key_store_path};
+bool write_key_store(runtime::World& world, std::string_view text, std::string_view location = server_key_store_path) {
+  const std::string path{location};
   const auto file = world.open(path + ".new", runtime::OpenMode::create);
   return file && (*file)->truncate(0) && runtime::pwrite_all(**file, as_bytes(text), 0) && (*file)->sync() &&
          world.rename(path + ".new", path);
@@ -239,6 +240,8 @@ class ServerProcess final : public broker::NodeHost {
 
   // An operator formats a node before its first start. A single node and a ZooKeeper-mode broker format themselves.
   std::expected<void, broker::StartError> before_start() override {
+    while (verifies_tokens(setup_.plan) && !write_key_store(world_, token_key_set, token_key_set_path))
+      runtime::sleep_for(world_, key_store_check_interval);
     if (replaces_certificates(setup_.plan)) {
       key_store_writer_ = start_key_store_writer(setup_.processes, *server_.plan, node_, world_);
     }

@@ -73,6 +73,32 @@ TEST(SecuredRun, AUserWhoNeedsNoGrantFailsTheCheck) {
   EXPECT_THAT(result.findings.front().what, HasSubstr("without a grant"));
 }
 
+TEST(SecuredRun, AnApiThatIgnoresTheAclsFailsTheCheck) {
+  const RunResult result = run_secured("[security]\n[cluster.config]\n'super.users' = 'User:admin;User:tester-1-1-tenant'");
+  ASSERT_FALSE(result.findings.empty());
+  EXPECT_THAT(result.findings.front().what, HasSubstr("had no grant"));
+}
+
+TEST(SecuredRun, ATokenForAnotherAudienceMustBeRejected) {
+  const auto scenario = parse_scenario(R"toml(
+title = 't'
+topic = [{ name = 'orders' }]
+workload = [{ admin = 'orders', operations = ['test-access'], rate = '20/s' }]
+security.mechanism = 'OAUTHBEARER'
+run.duration = '15s'
+[cluster.config]
+'sasl.server.callback.handler.class' = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler'
+'sasl.oauthbearer.jwks.endpoint.url' = 'file:/jwks.json'
+'sasl.oauthbearer.expected.issuer' = 'provider'
+'sasl.oauthbearer.allow.unverified.audience' = true
+)toml",
+                                       "t.toml", "t");
+  ASSERT_TRUE(scenario.has_value()) << scenario.error().to_string();
+  const auto result = run_scenario(*scenario, {});
+  ASSERT_TRUE(result.has_value() && !result->findings.empty());
+  EXPECT_THAT(result->findings.front().what, HasSubstr("a token whose aud is"));
+}
+
 void expect_no_violation(const std::string& text) {
   const auto scenario =
       parse_scenario("title = 't'\ntopic = [{ name = 'orders' }]\nsecurity.mechanism = 'PLAIN'\n" + text, "t.toml", "t");

@@ -19,7 +19,27 @@ constexpr auto security_settings = std::to_array<Setting>({
     {"sasl.server.max.receive.size", 30, Range::number, 2048, 65'536},
     {"squall.sasl.authentication.timeout.ms", 40, Range::timer, 300, 800},
     {"squall.ssl.handshake.timeout.ms", 40, Range::timer, 300, 800},
+    {"allow.everyone.if.no.acl.found", 30, Range::flag},
 });
+
+// Only the access client can sign tokens, so the other workloads stay super users.
+void verify_tokens(Draft& draft, const Choices& choices) {
+  set_fields(draft.config, {{"listener.name.client.oauthbearer.sasl.server.callback.handler.class",
+                             "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"},
+                            {"sasl.oauthbearer.jwks.endpoint.url", "file:/jwks.json"},
+                            {"sasl.oauthbearer.expected.audience", "kafka,streams"},
+                            {"sasl.oauthbearer.expected.issuer", "provider"}});
+  constexpr auto settings = std::to_array<Setting>({
+      {"sasl.oauthbearer.jwks.endpoint.refresh.ms", 50, Range::timer, 50, 400},
+      {"sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", 50, Range::timer, 5, 30},
+      {"sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", 50, Range::timer, 30, 200},
+      {"sasl.oauthbearer.clock.skew.seconds", 50, Range::number, 0, 600},
+      // An expected value still applies.
+      {"sasl.oauthbearer.allow.unverified.audience", 50, Range::flag},
+      {"sasl.oauthbearer.allow.unverified.issuer", 50, Range::flag},
+  });
+  draft.sample(settings, choices, draft.config);
+}
 
 // Each user gets only the ACLs that Kafka requires for its workload.
 void assign_users(Draft& draft, const Choices& choices) {
@@ -72,11 +92,16 @@ void add_security(Draft& draft, const Choices& choices) {
     draft.config.millis("connections.max.reauth.ms", session);
   }
   draft.sample(security_settings, choices, draft.config);
-  assign_users(draft, choices.in("users"));
+  const bool signs_tokens = protocol != "SSL" && mechanism == "OAUTHBEARER" && choices.percent("signed tokens", 65);
+  signs_tokens ? verify_tokens(draft, choices) : assign_users(draft, choices.in("users"));
+  if (is_focus && draft.calm && choices.percent("connection limit", 30)) draft.config.number("max.connections.per.ip", 32);
+  for (const std::string topic : {"offsets.topic", "transaction.state.log"}) {
+    if (is_focus && !draft.config.has(topic + ".num.partitions")) draft.config.number(topic + ".num.partitions", 1);
+  }
 
   Table client;
   client.word("admin", draft.topics.front().name).words("operations", {"test-access"}).word("name", "access client");
-  client.word("rate", draft.rate(is_focus && draft.calm ? 20 : 2)).time("stop", draft.duration);
+  client.word("rate", draft.rate(is_focus && draft.calm ? 10 : 2)).time("stop", draft.duration);
   client.time("request_timeout", draft.timer(choices, "request timeout", 100, 500));
   draft.workloads.push_back(std::move(client));
 

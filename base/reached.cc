@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
 namespace squall {
 namespace {
@@ -41,5 +42,15 @@ void forget_reached() {
 }
 
 void observe_reached(ReachedObserver observer) { points().observer = observer; }
+
+ProbePause::ProbePause() : observer_{std::exchange(points().observer, {})} {
+  for (const ReachedPoint* point : reached_points()) counts_.push_back(point->times_);
+}
+
+ProbePause::~ProbePause() {
+  auto count = counts_.begin();
+  for (ReachedPoint* point : reached_points()) point->times_ = *count++;
+  observe_reached(observer_);
+}
 
 }  // namespace squall

@@ -27,6 +27,7 @@ class ReachedPoint {
 
  private:
   friend void forget_reached();
+  friend class ProbePause;
   void tell_first();
 
   const char* name_;
@@ -44,6 +45,19 @@ struct ReachedObserver {
   void* context = nullptr;
 };
 void observe_reached(ReachedObserver observer);
+
+// Hits during its lifetime are neither counted nor reported.
+class ProbePause {
+ public:
+  ProbePause();
+  ~ProbePause();
+  ProbePause(const ProbePause&) = delete;
+  ProbePause& operator=(const ProbePause&) = delete;
+
+ private:
+  ReachedObserver observer_;
+  std::vector<std::uint64_t> counts_;
+};
 
 template <std::size_t size>
 struct PointName {

@@ -74,6 +74,9 @@ class NameTree {
 
   // The unsynced names meet their fates; afterwards the files that are reachable by name are the disk's.
   Fates power_cut(Random& random, const PowerCut& weights);
+  // The entries that such a power cut would leave in `directory`. Changes nothing.
+  [[nodiscard]] std::map<Name, InodeRef, Name::Order> entries_after_power_cut(const Inode& directory, Random& random,
+                                                                              const PowerCut& weights) const;
   void wipe();
   // Whether every power cut leaves the directory entries along `path` as they are now, present or absent.
   [[nodiscard]] bool is_durable(std::string_view path) const;

@@ -46,6 +46,43 @@ bool FileImage::is_synced() const {
   return std::ranges::all_of(unsettled_->changes, [](const Change& change) { return change.durable || change.lost; });
 }
 
+void FileImage::copy_from(const FileImage& other) {
+  chunks_ = other.chunks_;
+  for (Chunk& chunk : chunks_) chunk.residency = 0;
+  if (other.generated_) generated_ = std::make_unique<Generated>(Generated{other.generated_->bytes, {}, 0});
+  size_ = other.size_;
+  allocated_ = other.allocated_;
+  next_change_ = other.next_change_;
+  unsettled_ = other.unsettled_;
+}
+
+std::map<Name, InodeRef, Name::Order> NameTree::entries_after_power_cut(const Inode& directory, Random& random,
+                                                                        const PowerCut& weights) const {
+  auto entries = directory.directory->entries;
+  std::vector<const Assignment*> kept;  // newest first
+  for (std::size_t i = changes_.size(); i > 0; --i) {
+    const Change& change = changes_[i - 1];
+    const bool is_kept = change.durable || random.chance(weights.keep, weights.keep + weights.drop);
+    for (const Assignment* one : {change.second ? &*change.second : nullptr, &change.first}) {
+      if (one == nullptr || one->directory.get() != &directory) continue;
+      entries[one->name] = one->before;
+      if (is_kept) kept.push_back(one);
+    }
+  }
+  std::map<std::uint64_t, Name> last_names;  // by inode: a file has one name
+  for (; !kept.empty(); kept.pop_back()) {
+    const Assignment& one = *kept.back();
+    if (one.after) last_names.insert_or_assign(one.after->id, one.name);
+    if (InodeRef& there = entries[one.name]; one.after || there == one.before) there = one.after;
+  }
+  std::erase_if(entries, [&](const auto& one) {
+    if (!one.second) return true;
+    const auto last = last_names.find(one.second->id);
+    return last != last_names.end() && last->second.text() != one.first.text();
+  });
+  return entries;
+}
+
 bool NameTree::is_durable(std::string_view path) const {
   for (; path.size() > 1 && !changes_.empty(); path = path.substr(0, path.rfind('/'))) {
     const auto place = place_of(path);

@@ -81,6 +81,8 @@ class FileImage {
   // Whether no write or truncation waits for a sync.
   [[nodiscard]] bool is_synced() const;
   Fates power_cut(Random& random, const PowerCut& weights);
+  // Fills this empty image with the bytes, unsynced changes and latent faults of `other`.
+  void copy_from(const FileImage& other);
 
   // ---- residency, for the page cache ----
   // Bytes of [at, at + length) that are not resident, in whole chunks.

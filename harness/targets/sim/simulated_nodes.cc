@@ -50,6 +50,7 @@ NodeIndex SimulatedNodes::add(sim::Simulation& simulation, const TargetSetup& se
                     .zookeeper = {.id = spec.zookeeper_id},
                     .setup = &setup,
                     .invariants = invariants_.get()});
+  if (!first_ && invariants_) invariants_->enable_optional_checks(setup.scenario.expect.enforced);
   if (!first_) tap_.set_listener(nullptr, first_.emplace(added.index()));
   if (invariants_ && added.index() == 0) {
     simulation.on_entry_change([this](sim::Node& node, const std::string& from, const std::string& to) {

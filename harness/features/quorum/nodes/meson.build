@@ -7,4 +7,5 @@ harness_sources += files(
   'quorum_message_monitor.cc',
   'quorum_monitor.cc',
   'quorum_observer.cc',
+  'quorum_observer_restart.cc',
 )

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -16,6 +17,9 @@ class Node;
 }  // namespace squall::sim
 
 namespace squall::scenarios {
+
+class RestartSampler;
+struct TrialRestart;
 
 class MetadataTracker {
  public:
@@ -44,6 +48,7 @@ class MetadataTracker {
   ElectionMonitor elections{checks};
   CommittedMetadata metadata;
   std::function<void()> on_commit;
+  std::shared_ptr<RestartSampler> restarts;                            // null unless restart_matches is on
   std::map<NodeId, std::pair<sim::Node*, std::string>> metadata_logs;  // the machine and path of each copy
   bool has_failed = false;  // a commit could not be replayed, and that violation ends the run
 

@@ -90,12 +90,13 @@ ByteBuffer QuorumObserver::committed_batch(Offset base) const {
   return {};
 }
 
-void QuorumObserver::process_started(std::string log_path, Duration session_timeout) {
+void QuorumObserver::process_started(std::string log_path, Duration session_timeout, const broker::BrokerConfig& config) {
   sim::Disk& disk = machine_.disk(log_path);
   cluster_.metadata_logs[id_] = {&machine_, log_path};
   process_.emplace(Process{.files = StoredLog{disk, std::move(log_path)},
                            .session_timeout = session_timeout,
-                           .messages = {cluster_.checks, machine_.name()}});
+                           .messages = {cluster_.checks, machine_.name()},
+                           .config = &config});
 }
 
 // ---- the quorum's steps ----
@@ -169,6 +170,7 @@ void QuorumObserver::quorum_stepped(const raft::Quorum& quorum, const raft::Even
   }
   if (quorum.log().end() < process.last.offset) check_truncation(quorum);
   remember(quorum);
+  if (std::holds_alternative<raft::SnapshotCreated>(event)) sample_restart("snapshot");
 }
 
 void QuorumObserver::remember(const raft::Quorum& quorum) {
@@ -319,6 +321,12 @@ void QuorumObserver::sent_epoch(LeaderEpoch epoch) {
   epoch_sent_ = std::max(epoch_sent_, epoch);
 }
 
+void QuorumObserver::voted(LeaderEpoch epoch, NodeId candidate) {
+  cluster_.elections.voted(process_->self, epoch, candidate, durable_election_state());
+  process_->vote_sent = {epoch, candidate};
+  sample_restart("vote");
+}
+
 void QuorumObserver::claims_log(LogPrefix prefix, std::string_view message) {
   if (is_damaged() && skips_files(quorum_commit_)) return;
   Process& process = *process_;
@@ -343,7 +351,7 @@ void QuorumObserver::sending(const raft::OutboundRequest& request) {
   } else if (const auto* vote = std::get_if<raft::VoteRequest>(&request.body)) {
     sent_epoch(vote->epoch);
     claims_log(vote->last, "Vote request");
-    if (!vote->pre_vote) cluster_.elections.voted(self, vote->epoch, self.id, durable_election_state());
+    if (!vote->pre_vote) voted(vote->epoch, self.id);
   } else if (const auto* begin = std::get_if<raft::BeginQuorumEpochRequest>(&request.body)) {
     sent_epoch(begin->epoch);
     cluster_.elections.announced(self.id, begin->epoch);
@@ -365,8 +373,7 @@ void QuorumObserver::sending(const raft::OutboundResponse& response) {
                 "{} granted a vote or pre-vote for epoch {}, although it has a live leader or is in epoch {}", machine_.name(),
                 request.epoch, vote->current.epoch);
   cluster_.elections.granted(process_->self, request, acknowledged, previous);
-  if (!request.pre_vote)
-    cluster_.elections.voted(process_->self, request.epoch, request.candidate.id, durable_election_state());
+  if (!request.pre_vote) voted(request.epoch, request.candidate.id);
 }
 
 // ---- the log, its snapshots and the loader ----
@@ -382,6 +389,7 @@ void QuorumObserver::event(const runtime::ProductEvent& event) {
   if (event.name == EventName::log_flushed && is_damaged()) note_repair(offset("offset"));
   const bool is_of_loader = event.name == EventName::metadata_loaded || event.name == EventName::metadata_replayed;
   if (!is_of_loader && is_damaged() && skips_files(durability_)) return;
+  if (cluster_.restarts && event.name != EventName::metadata_replayed) sample_restart(to_string(event.name));
   switch (event.name) {
     case EventName::records_appended:
       for (const BatchHeader& batch : process.files.extend(offset("last") + 1)) process.log.append(batch);

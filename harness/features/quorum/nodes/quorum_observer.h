@@ -15,6 +15,10 @@
 #include "runtime/product_event.h"
 #include "sim/node.h"
 
+namespace squall::broker {
+class BrokerConfig;
+}  // namespace squall::broker
+
 namespace squall::scenarios {
 
 class QuorumObserver final : public raft::MetadataObserver {
@@ -24,12 +28,13 @@ class QuorumObserver final : public raft::MetadataObserver {
   QuorumObserver(const QuorumObserver&) = delete;
   QuorumObserver& operator=(const QuorumObserver&) = delete;
 
-  void process_started(std::string log_path, Duration session_timeout);
+  void process_started(std::string log_path, Duration session_timeout, const broker::BrokerConfig& config);
   void process_ended() { process_.reset(); }
   // The node's disks were wiped, which cancels its promises.
   void wiped() { is_wiped_ = true; }
   // An event of the metadata log or of the metadata loader.
   void event(const runtime::ProductEvent& event);
+  void sample_restart(std::string_view trigger);
 
   void quorum_started(const raft::Quorum& quorum, Instant now) override;
   void quorum_stepped(const raft::Quorum& quorum, const raft::Event& event, Instant now) override;
@@ -57,6 +62,7 @@ class QuorumObserver final : public raft::MetadataObserver {
     StoredLog files;
     Duration session_timeout;
     QuorumMessageMonitor messages;
+    const broker::BrokerConfig* config = nullptr;
     LogShape log{};  // on disk, or by the quorum's index while the log is damaged
     raft::ReplicaKey self{};
     bool is_started = false;
@@ -76,6 +82,7 @@ class QuorumObserver final : public raft::MetadataObserver {
     LeaderEpoch durable_epoch = no_epoch;  // as last found on disk
     LeaderEpoch activated_in = no_epoch;   // of the controller
     Offset replayed{0};
+    std::pair<LeaderEpoch, NodeId> vote_sent{no_epoch, no_node};
     std::map<raft::RequestToken, PendingVote> votes{};
     std::optional<LeadershipMonitor> leadership{};
     std::optional<ControllerMonitor> controller{};
@@ -105,6 +112,8 @@ class QuorumObserver final : public raft::MetadataObserver {
   void check_log_start() const;
   void check_replay(Offset base, LogPrefix end);
   void remember(const raft::Quorum& quorum);
+  void voted(LeaderEpoch epoch, NodeId candidate);
+  void compare_restart(const TrialRestart& restart) const;
 
   MetadataTracker& cluster_;
   sim::Node& machine_;

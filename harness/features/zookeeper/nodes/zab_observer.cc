@@ -5,7 +5,9 @@
 #include <charconv>
 #include <utility>
 
+#include "harness/features/storage/nodes/restart_check.h"
 #include "harness/features/zookeeper/history/zookeeper_waivers.h"
+#include "zookeeper/store/store.h"
 
 namespace squall::scenarios {
 namespace {
@@ -58,6 +60,7 @@ void ZabObserver::lose_znodes(zookeeper::Epoch epoch) const {
 void ZabObserver::process_started(std::string data_dir) {
   data_dir_ = std::move(data_dir);
   installed_snapshot_.clear();
+  applied_ = permanent_ = {};
   is_electing_ = true;
   reported_leaders_.clear();
   scan_ = {};
@@ -127,6 +130,7 @@ void ZabObserver::check_last_log(std::string_view moment) const {
 // A power cut may keep any unsynced change of the directory and lose the others, so each must be safe alone.
 void ZabObserver::changing_entry(const std::string& from, const std::string& to) {
   if (!is_checked()) return;
+  if (cluster_.restarts) sample_restart(entry_trigger(from, to));
   if (to.empty()) return check_removal(from);
   if (!from.empty() && file_name_of(to) == "epochs") return check_new_epochs(from, to);
   if (file_name_of(from).starts_with("received.")) installed_snapshot_ = to;
@@ -184,7 +188,25 @@ void ZabObserver::recovered() {
 
 void ZabObserver::log_replaced() {
   scan_ = {};
-  if (is_checked()) check_last_log("replaced the end of its log");
+  if (!is_checked()) return;
+  check_last_log("replaced the end of its log");
+  sample_restart("log replaced");
+}
+
+void ZabObserver::sample_restart(std::string_view trigger) {
+  if (!cluster_.restarts || is_damaged()) return;
+  cluster_.restarts->sample(machine_, data_dir_, server_, trigger, [this](const TrialRestart& restart) {
+    restart.world.copy_directory(data_dir_);
+    zookeeper::ServerRestored found;
+    const auto store = zookeeper::Store::open(restart.world, data_dir_, found);
+    if (!restart.expect(store.has_value(), "start_fails", "fail: {}", store ? "" : store.error().message)) return;
+    const Zxid last = !found.entries.empty() ? found.entries.back().zxid : found.image ? found.image->zxid : Zxid{};
+    restart.expect(last >= permanent_, "log_end", "end at zxid {:#x}, but the server has acknowledged and applied {:#x}",
+                   last.value(), permanent_.value());
+    restart.expect(found.epochs.accepted >= durable_epochs_.accepted && found.epochs.current >= durable_epochs_.current,
+                   "epoch", "go back to the accepted epoch {} and the current epoch {}", found.epochs.accepted,
+                   found.epochs.current);
+  });
 }
 
 // ---- decisions ----
@@ -219,6 +241,8 @@ void ZabObserver::sending(const zookeeper::LinkMessage& message) {
     zab_commit_.expect(are_durable({.current = epoch}), "ack_epoch", server_,
                        "{} acknowledged zxid {:#x} before that epoch was durable", machine_.name(), ack->zxid.value());
     acknowledged_ = std::max(acknowledged_, ack->zxid);
+    permanent_ = std::max(permanent_, std::min(applied_, ack->zxid));
+    sample_restart("acknowledgement");
   } else if (const auto* info = std::get_if<zookeeper::LeaderInfo>(&message)) {
     zab_commit_.expect(are_durable({.accepted = info->epoch}), "proposed_epoch", server_,
                        "{} proposed epoch {} before that epoch was durable", machine_.name(), info->epoch);
@@ -232,6 +256,7 @@ void ZabObserver::sending(const zookeeper::LinkMessage& message) {
 }
 
 void ZabObserver::applied(Zxid zxid, ByteView transaction) {
+  applied_ = zxid;
   if (!is_checked() || zxid <= ensemble_.committed) return;
   ensemble_.committed = zxid;
   const bool has_it = is_durable(zxid);

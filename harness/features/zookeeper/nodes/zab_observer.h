@@ -58,6 +58,7 @@ class ZabObserver final : public zookeeper::Observer {
   void check_last_log(std::string_view moment) const;
   void check_new_epochs(const std::string& from, const std::string& to) const;
   void check_removal(const std::string& path);
+  void sample_restart(std::string_view trigger);
   void scan_log(const std::string& name);
   [[nodiscard]] bool are_durable(zookeeper::Epochs epochs);
 
@@ -79,6 +80,8 @@ class ZabObserver final : public zookeeper::Observer {
   zookeeper::Epochs durable_epochs_;  // as last found on disk
   zookeeper::Epoch promised_{};       // the last epoch that it accepted from a leader
   zookeeper::Zxid acknowledged_{};    // the highest, across restarts
+  zookeeper::Zxid applied_{};         // by this process
+  zookeeper::Zxid permanent_{};       // this process has applied and acknowledged it, so no truncation removes it
   // Its promises before a start with a wiped or corrupt disk.
   zookeeper::Zxid forgotten_zxid_{};
   zookeeper::Epoch forgotten_epoch_{};

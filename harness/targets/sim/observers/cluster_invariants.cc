@@ -1,5 +1,8 @@
 #include "harness/targets/sim/observers/cluster_invariants.h"
 
+#include <algorithm>
+
+#include "harness/features/storage/nodes/restart_check.h"
 #include "harness/features/tiered/nodes/tier_monitor.h"
 #include "harness/features/zookeeper/nodes/zab_observer.h"
 #include "harness/targets/sim/observers/server_observer.h"
@@ -21,6 +24,11 @@ ServerObserver& ClusterInvariants::add_server(sim::Node& machine, NodeId id) {
 
 ZabObserver& ClusterInvariants::add_zookeeper(sim::Node& machine) {
   return *zookeepers_.emplace_back(std::make_unique<ZabObserver>(*cluster_, cluster_->znodes, *ensemble_, machine));
+}
+
+void ClusterInvariants::enable_optional_checks(const std::vector<std::string>& enforced) {
+  if (std::ranges::count(enforced, restart_matches_check.name) > 0)
+    cluster_->restarts = std::make_shared<RestartSampler>(cluster_->checks);
 }
 
 TierInspector& ClusterInvariants::watch_store(sim::ObjectStore& store) {
@@ -50,6 +58,8 @@ void ClusterInvariants::changing_entry(sim::Node& machine, const std::string& fr
     if (machine.index() < servers_.size() && servers_[machine.index()] != nullptr)
       servers_[machine.index()]->renaming(from, to);
   }
+  if (cluster_->restarts && machine.index() < servers_.size() && servers_[machine.index()] != nullptr)
+    servers_[machine.index()]->sample_restart_at_entry(from, to);
   for (const auto& server : zookeepers_) {
     if (server->node() == machine.index()) server->changing_entry(from, to);
   }

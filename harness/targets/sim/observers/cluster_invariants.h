@@ -35,6 +35,8 @@ class ClusterInvariants {
   // A broker or controller.
   ServerObserver& add_server(sim::Node& machine, NodeId id);
   ZabObserver& add_zookeeper(sim::Node& machine);
+  // Turns restart_matches on if `enforced` names it.
+  void enable_optional_checks(const std::vector<std::string>& enforced);
   // Checks tiered storage too.
   TierInspector& watch_store(sim::ObjectStore& store);
   void event(const runtime::ProductEvent& event);

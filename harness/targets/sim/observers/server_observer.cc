@@ -65,7 +65,7 @@ void ServerObserver::process_started(const broker::Broker& broker) {
   }
   const broker::BrokerConfig& config = broker.config();
   if (config.boolean(unclean_election_key)) cluster_.unclean.by_default = true;
-  quorum_.process_started(broker.metadata_log_path(), config.milliseconds("broker.session.timeout.ms"));
+  quorum_.process_started(broker.metadata_log_path(), config.milliseconds("broker.session.timeout.ms"), config);
   failed_directories_.clear();
   recovered_logs_.clear();
   lifecycle_.emplace(cluster_.checks, machine_.name(), marker_epoch().value_or(-1));
@@ -80,6 +80,7 @@ void ServerObserver::process_ended() {
   quorum_.process_ended();
   by_name_.clear();
   tracked_.clear();
+  due_restarts_.clear();
 }
 
 // ---- logs ----
@@ -240,6 +241,7 @@ void ServerObserver::renaming(const std::string& from, const std::string& to) {
 void ServerObserver::event(const runtime::ProductEvent& event) {
   using runtime::EventName;
   if (!unstored_repairs_.empty()) end_stored_repairs();
+  if (cluster_.restarts) sample_restart_at_event(event);
   switch (event.name) {
     case EventName::records_appended:
     case EventName::log_flushed:
@@ -540,6 +542,7 @@ void ServerObserver::truncating(const broker::Partition& partition, Offset end) 
 
 // The next fetch acknowledges the whole log.
 void ServerObserver::fetch_applied(const broker::Partition& partition) {
+  if (!due_restarts_.empty()) sample_idle_restarts();
   if (!is_checked() || !partition.online() || !is_observed(partition, Resume::if_repaired)) return;
   Replica* replica = find_tracked(partition);
   // A log that is listed as damaged rejects a truncation whose position it cannot verify, and keeps its records.

@@ -48,6 +48,8 @@ class ServerObserver final : public broker::NodeObserver {
   void event(const runtime::ProductEvent& event);
   // A file is about to be renamed.
   void renaming(const std::string& from, const std::string& to);
+  // The same, but `from` is empty for a new file, and `to` for a removal.
+  void sample_restart_at_entry(const std::string& from, const std::string& to);
   void for_each_tiered_leader(const std::function<void(const TieredReplica&)>& visit);
 
   [[nodiscard]] raft::MetadataObserver& metadata() override { return quorum_; }
@@ -125,6 +127,9 @@ class ServerObserver final : public broker::NodeObserver {
   bool check_position(const Replica& replica) const;
   void check_metadata(Replica& replica);
   void check_flush_policy(Replica& replica, Offset end);
+  void sample_restart(std::string_view log_name, std::string_view trigger);
+  void sample_restart_at_event(const runtime::ProductEvent& event);
+  void sample_idle_restarts();
 
   // ---- server_observer_tiers.cc ----
   [[nodiscard]] TieredReplica tiered_view(const Replica& replica) const;
@@ -150,6 +155,7 @@ class ServerObserver final : public broker::NodeObserver {
   std::vector<std::string> failed_directories_;
   std::set<std::string> recovered_logs_;    // the paths of those that this process has recovered and not given a role yet
   std::map<std::string, Damaged> damaged_;  // by directory name
+  std::set<std::pair<std::string, std::string>> due_restarts_;  // log names and triggers that wait until the log is idle
   // Neither map is iterated.
   std::unordered_map<const broker::Partition*, Replica> tracked_;
   NameMap<Replica*> by_name_;

@@ -1,16 +1,19 @@
 // Compares the in-memory state of a replica with its files and its metadata.
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "broker/broker.h"
 #include "broker/partition/partition.h"
 #include "harness/features/storage/nodes/producer_state_rules.h"
+#include "harness/features/storage/nodes/restart_check.h"
 #include "harness/features/tiered/nodes/tier_monitor.h"
 #include "harness/targets/sim/observers/server_observer.h"
 #include "log/damage/damage.h"
 #include "log/damage/repair.h"
 #include "log/files.h"
 #include "log/manifest/manifest.h"
+#include "runtime/events.h"
 #include "sim/simulation.h"
 
 namespace squall::scenarios {
@@ -126,6 +129,52 @@ void ServerObserver::check_flush_policy(Replica& replica, Offset end) {
   if (replica.flush_messages != replica.partition.log().config().flush_messages) replica.flush_messages = log::unlimited;
   if (replica.flush_messages > end.value() || end <= replica.unobserved_end || replica.is_truncating) return;
   claims_.flushed(replica.files, end - (replica.flush_messages - 1), "flush.messages");
+}
+
+// ---- trial restarts ----
+
+// A replica is sampled only while the checks on its files are enforced.
+void ServerObserver::sample_restart(std::string_view log_name, std::string_view trigger) {
+  const Replica* const replica = find_by_name(log_name);
+  if (replica == nullptr || machine_.state() != sim::NodeState::running || !cluster_.is_checked()) return;
+  const broker::Partition& partition = replica->partition;
+  if (!partition.online() || log::damage_of(partition.log()) ||
+      check(durability_claims_true_check).is_waived("", subject(partition)))
+    return;
+  cluster_.restarts->sample(machine_, partition.log().path(), subject(partition), trigger, [&](const TrialRestart& restart) {
+    compare_restarted_log(restart, partition.log(), producers_may_expire());
+  });
+}
+
+void ServerObserver::sample_restart_at_entry(const std::string& from, const std::string& to) {
+  // New files, deleted files and indexes would use much of the budget, and rarely change what recovery finds.
+  if (from.empty() || from.ends_with(log::deleted_suffix) || from.find("index", from.rfind('/')) != std::string::npos) return;
+  const std::string directory = log::parent_of(from);
+  const std::string name = directory.substr(directory.rfind('/') + 1);
+  const std::string trigger = entry_trigger(from, to);
+  if (name == raft::metadata_log_name) return quorum_.sample_restart(trigger);
+  sample_restart(name, trigger);
+}
+
+void ServerObserver::sample_restart_at_event(const runtime::ProductEvent& event) {
+  using runtime::EventName;
+  constexpr std::array triggers{EventName::log_truncated, EventName::log_start_moved,     EventName::local_log_start_moved,
+                                EventName::segment_swap,  EventName::segment_deleted,     EventName::segment_rolled,
+                                EventName::log_moved,     EventName::log_repaired,        EventName::log_cleaned,
+                                EventName::log_flushed,   EventName::high_watermark_moved};
+  sample_idle_restarts();
+  if (std::ranges::count(triggers, event.name) == 0) return;
+  const std::string_view name = event.text("partition").value_or("");
+  if (find_by_name(name) != nullptr) due_restarts_.emplace(name, to_string(event.name));
+}
+
+void ServerObserver::sample_idle_restarts() {
+  std::erase_if(due_restarts_, [this](const auto& due) {
+    const Replica* const replica = find_by_name(due.first);
+    if (replica != nullptr && replica->partition.online() && !is_log_idle(replica->partition.log())) return false;
+    sample_restart(due.first, due.second);
+    return true;
+  });
 }
 
 }  // namespace squall::scenarios

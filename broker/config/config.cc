@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/saturated_duration.h"
 #include "broker/config/access_audit.h"
 #include "broker/config/authorizer_settings.h"
 #include "broker/config/config_advice.h"
@@ -556,8 +557,7 @@ bool BrokerConfig::boolean(std::string_view key) const {
 }
 
 Duration BrokerConfig::milliseconds(std::string_view key) const {
-  constexpr std::int64_t longest = Duration::max().count() / 2'000'000;  // half of time: sums with an instant stay in range
-  return std::chrono::milliseconds{std::clamp<std::int64_t>(integer(key), -1, longest)};
+  return saturated_duration<std::chrono::milliseconds>(std::max<std::int64_t>(integer(key), -1));
 }
 
 std::expected<ParsedConfig, std::string> parse_broker_config(const ConfigSource& source) {

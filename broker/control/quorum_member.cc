@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/saturated_duration.h"
 #include "broker/config/sasl_settings.h"
 #include "broker/control/lifecycle.h"
 #include "broker/control/replica_placements.h"
@@ -96,7 +97,8 @@ raft::ControllerSettings controller_settings(const ControlPlaneSetup& state) {
   settings.features = raft::supported_features();
   if (config.is_broker) settings.own_broker = state.identity.incarnation;
   settings.session_timeout = config.milliseconds("broker.session.timeout.ms");
-  settings.leader_imbalance_check_interval = std::chrono::seconds{config.integer("leader.imbalance.check.interval.seconds")};
+  settings.leader_imbalance_check_interval =
+      saturated_duration<std::chrono::seconds>(config.integer("leader.imbalance.check.interval.seconds"));
   settings.unclean_election_interval = config.milliseconds("unclean.leader.election.interval.ms");
   settings.no_op_interval = config.milliseconds("metadata.max.idle.interval.ms");
   if (*settings.no_op_interval == Duration{0}) settings.no_op_interval.reset();

@@ -1,5 +1,6 @@
 #include "broker/groups/group_service.h"
 
+#include "base/saturated_duration.h"
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/partition/partition_table.h"
 #include "raft/shell/metadata_loader.h"
@@ -24,7 +25,7 @@ GroupConfig group_config(const BrokerConfig& config) {
   groups.upgrades = migration == "bidirectional" || migration == "upgrade";
   groups.downgrades = migration == "bidirectional" || migration == "downgrade";
   groups.offset_metadata_max_bytes = static_cast<std::size_t>(config.integer("offset.metadata.max.bytes"));
-  groups.offsets_retention = std::chrono::minutes{config.integer("offsets.retention.minutes")};
+  groups.offsets_retention = saturated_duration<std::chrono::minutes>(config.integer("offsets.retention.minutes"));
   groups.offsets_retention_check_interval = config.milliseconds("offsets.retention.check.interval.ms");
   return groups;
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/saturated_duration.h"
 #include "broker/partition/partition.h"
 #include "broker/zk_mode/loss_znodes.h"
 #include "raft/metadata/record_version.h"
@@ -87,7 +88,8 @@ ControllerDriverOptions ZnodePlane::driver_options() {
                         .in_flight_max = static_cast<std::size_t>(config.integer("zookeeper.max.in.flight.requests")),
                         .unclean_elections = config.boolean("unclean.leader.election.enable"),
                         .auto_rebalance = config.boolean("auto.leader.rebalance.enable"),
-                        .rebalance_interval = std::chrono::seconds{config.integer("leader.imbalance.check.interval.seconds")}};
+                        .rebalance_interval = saturated_duration<std::chrono::seconds>(
+                            config.integer("leader.imbalance.check.interval.seconds"))};
   options.security = config.inter_broker_security;
   if (setup_.observer != nullptr) options.observer = &setup_.observer->znode_controller();
   options.life = [this] { return life(); };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/config_text.h"
 #include "harness/scenario/plan/plan.h"
 
 namespace squall::scenarios {
@@ -10,7 +11,7 @@ std::optional<CompactionTimes> compaction_times(const Plan& plan, std::string_vi
   const bool is_known = topic.starts_with("__") || std::ranges::count(plan.topics, topic, &TopicPlan::name) > 0;
   if (!is_known || (!topic.starts_with("__") && plan.is_outside_topic(topic))) return std::nullopt;
   const auto setting = [&](const std::string& key, std::int64_t otherwise) {
-    return parse_quantity(plan.topic_value(topic, key, "log.cleaner." + key).value_or(""), Unit::count).value_or(otherwise);
+    return config_text::parse_integer(plan.topic_value(topic, key, "log.cleaner." + key).value_or("")).value_or(otherwise);
   };
   return CompactionTimes{.min_lag_ms = setting("min.compaction.lag.ms", 0),
                          .delete_retention_ms = setting("delete.retention.ms", 86'400'000)};

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/reached.h"
+#include "base/saturated_duration.h"
 #include "log/directory/checkpoint_text.h"
 #include "log/files.h"
 #include "log/manifest/manifest.h"
@@ -226,7 +227,7 @@ void LogDir::release_lock() {
 }
 
 void LogDir::delete_later(std::vector<std::string> paths, std::int64_t delay_ms) {
-  const Instant due = world_.now() + std::chrono::milliseconds{delay_ms};
+  const Instant due = world_.now() + saturated_duration<std::chrono::milliseconds>(delay_ms);
   for (std::string& path : paths) deletions_.emplace(due, std::move(path));
   deletions_changed_.notify_all();
 }

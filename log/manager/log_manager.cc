@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/reached.h"
+#include "base/saturated_duration.h"
 #include "log/damage/damage_remedy.h"
 #include "log/directory/checkpoint_text.h"
 #include "log/files.h"
@@ -68,7 +69,7 @@ void ManagerState::every(std::string_view name, std::int64_t interval_ms, Work w
   if (!inside || interval_ms <= 0) return;
   world.spawn(name, [self = shared_from_this(), in = std::move(*inside), interval_ms, work] {
     while (!self->stopping_) {
-      const Instant due = self->world.now() + std::chrono::milliseconds{interval_ms};
+      const Instant due = self->world.now() + saturated_duration<std::chrono::milliseconds>(interval_ms);
       if (self->stopped_.wait_until(due, [&] { return self->stopping_; })) return;
       work(*self);
     }

@@ -21,6 +21,8 @@ foreach name : [
   'group_records_lost',
   'group_replicas_differ',
   'key_store_during_shutdown',
+  'largest_intervals',
+  'largest_offsets_retention',
   'last_batch_already_cleaned',
   'follower_restarts_at_log_start',
   'flipped_bit_waives_one_batch',

@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 
+#include "base/saturated_duration.h"
 #include "broker/config/config.h"
 #include "broker/groups/group_observer.h"
 #include "broker/partition/partition_table.h"
@@ -77,6 +78,9 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
   void load_began() override {
     expect_no_waiting_requests();
     is_loaded_ = false;
+    // From the setting itself, so that the audit notices a wrong conversion.
+    config_.offsets_retention = saturated_duration<std::chrono::minutes>(
+        cluster_.server_at(process_.node)->config->integer("offsets.retention.minutes"));
     audit_.emplace(config_, checks_, static_cast<AuditHost&>(*this));
   }
 
@@ -280,7 +284,7 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
   ClusterModel& model_;
   const CoordinatorChecks& checks_;
   const broker::Partition& partition_;
-  const broker::GroupConfig& config_;
+  broker::GroupConfig config_;
   std::uint64_t leadership_;
   std::optional<CoordinatorAudit> audit_;  // from the start of a load until the state machine is discarded
   bool is_loaded_ = false;

@@ -111,7 +111,9 @@ class CleaningAudit {
   [[nodiscard]] Violation check_new_horizon(const LoggedBatch& batch) const {
     if (!limits_.delete_retention_ms || !batch.delete_horizon_ms) return std::nullopt;
     const std::int64_t started_ms = *batch.delete_horizon_ms - *limits_.delete_retention_ms;
-    if (started_ms + limits_.clock_lead_ms >= segment_closed_ms(batch) && started_ms <= limits_.now_ms) return std::nullopt;
+    const bool is_saturated = *batch.delete_horizon_ms == INT64_MAX;
+    if ((is_saturated || started_ms + limits_.clock_lead_ms >= segment_closed_ms(batch)) && started_ms <= limits_.now_ms)
+      return std::nullopt;
     return fmt::format("gives the batch at offset {} a delete horizon in {} ms, but delete.retention.ms is {}", batch.base,
                        *batch.delete_horizon_ms - limits_.now_ms, *limits_.delete_retention_ms);
   }

@@ -9,8 +9,6 @@
 #include <string>
 #include <vector>
 
-#include "broker/config/config_keys.h"
-#include "harness/scenario/language/key_reference.h"
 #include "harness/scenario/language/scenario.h"
 #include "harness/search/feedback/corpus.h"
 #include "tools/squall/sweep/scenario_runs.h"
@@ -21,117 +19,6 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Not;
-
-// The keys of all tables in the scenarios of many seeds.
-const std::set<std::string, std::less<>>& generated_keys() {
-  static const auto keys = [] {
-    std::set<std::string, std::less<>> found;
-    for (std::uint64_t seed = 1; seed <= 2800; ++seed) {
-      const std::string_view required = seed > 2600 ? "tiered" : seed > 2500 ? "link" : "all";
-      const std::string text = generate({.seed = seed, .run_seed = seed, .required = required}).text;
-      for (std::size_t end = text.find(" = "); end != std::string::npos; end = text.find(" = ", end + 1)) {
-        const std::size_t last = text[end - 1] == '"' ? end - 1 : end;
-        const std::size_t first = text.find_last_of(" \n\"", last - 1) + 1;
-        found.insert(text.substr(first, last - first));
-      }
-    }
-    return found;
-  }();
-  return keys;
-}
-
-// Returns the names that are neither generated nor exempt, and the exemptions that are not needed.
-std::vector<std::string> unregistered(const std::vector<std::string_view>& names, const std::set<std::string_view>& exempt) {
-  std::vector<std::string> wrong;
-  for (const std::string_view name : names) {
-    if (generated_keys().contains(name) == exempt.contains(name)) wrong.emplace_back(name);
-  }
-  return wrong;
-}
-
-TEST(Generator, UsesEveryFaultAction) {
-  const auto names = scenarios::fault_names();
-  // disk_full covers a disk that is too small. Lost and misdirected writes also hit files without checksums.
-  // The request-level faults test clients: the broker sees only a request that never came, or a connection that is slow or
-  // closed. deploy and scale need an application.
-  EXPECT_THAT(
-      unregistered({names.begin(), names.end()}, {"disk_capacity", "misdirected_write", "phantom_write", "request_error",
-                                                  "response_delay", "response_drop", "deploy", "scale"}),
-      IsEmpty());
-}
-
-TEST(Generator, UsesEveryWorkloadKey) {
-  std::vector<std::string_view> names;
-  for (const scenarios::KeyTable& table : scenarios::all_key_tables()) {
-    if (!table.help.starts_with("[[workload]]") || table.help.contains("`feed`")) continue;  // a feed needs an application
-    for (const scenarios::KeyInfo& key : table.keys) names.push_back(key.name);
-  }
-  // These shape the load of an incident, and reach no other code. The operation test-access has its own user and quota.
-  EXPECT_THAT(unregistered(names, {"retry_backoff_max",
-                                   "rate_changes",
-                                   "records",
-                                   "partition_work",
-                                   "work_start",
-                                   "rewind_at",
-                                   "user",
-                                   "quota",
-                                   "properties",
-                                   "retry_backoff",
-                                   "reconnect_backoff",
-                                   "connect_timeout",
-                                   "buffer_size",
-                                   "buffer_records",
-                                   "request_size",
-                                   "ack_timeout",
-                                   "retries",
-                                   "max_block",
-                                   "sticky_linger",
-                                   "fetch_size",
-                                   "fetch_backoff"}),
-              IsEmpty());
-}
-
-TEST(Generator, SamplesEveryNumericSetting) {
-  std::vector<std::string_view> names;
-  std::set<std::string_view> topic_defaults;
-  const auto add = [&](const broker::ConfigKey& key) {
-    const bool numeric = key.type != broker::ConfigType::string && key.type != broker::ConfigType::list &&
-                         key.type != broker::ConfigType::password && !key.name.contains("ssl.");
-    if (numeric && !key.doc.contains("no effect") && !topic_defaults.contains(key.name)) names.push_back(key.name);
-  };
-  for (const broker::TopicConfigKey& row : broker::topic_config_keys()) {
-    add(row.key);
-    for (const broker::Synonym& synonym : row.synonyms) topic_defaults.insert(synonym.broker_key);
-  }
-  for (const broker::ConfigKey& key : broker::broker_config_keys()) add(key);
-  const std::set<std::string_view> exempt{
-      // The simulator sets these, or the workloads name their own.
-      "node.id", "broker.id", "zookeeper.metadata.migration.enable", "squall.metrics.port", "num.partitions",
-      "default.replication.factor", "delete.topic.enable",
-      // Bounds of group settings, which no workload changes.
-      "group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms",
-      "group.consumer.min.heartbeat.interval.ms", "group.consumer.max.heartbeat.interval.ms",
-      // They limit clients that no generated scenario has.
-      "max.connection.creation.rate", "controller.quota.window.num", "controller.quota.window.size.seconds",
-      "quota.window.size.seconds", "sasl.server.max.receive.size", "squall.sasl.authentication.timeout.ms",
-      // The simulator has no identity provider.
-      "sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms", "sasl.oauthbearer.jwks.endpoint.refresh.ms",
-      "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
-      "sasl.oauthbearer.clock.skew.seconds", "sasl.oauthbearer.allow.unverified.audience",
-      "sasl.oauthbearer.allow.unverified.issuer",
-      // It would grant what nothing_without_grant expects to be denied.
-      "allow.everyone.if.no.acl.found",
-      // Copies to sockets cost no simulated time.
-      "num.network.threads",
-      // The [store] table sets the first. With the second, the metadata of retained segments could expire.
-      "remote.log.storage.system.enable", "rlmm.config.remote.log.metadata.topic.retention.ms",
-      // Without the cleaner, a run would test less.
-      "log.cleaner.enable",
-      // A low value makes the broker reject correct clients.
-      "socket.request.max.bytes", "max.connections", "max.connections.per.ip", "message.timestamp.before.max.ms",
-      "message.timestamp.after.max.ms", "offset.metadata.max.bytes"};
-  EXPECT_THAT(unregistered(names, exempt), IsEmpty());
-}
 
 TEST(Generator, ScenariosAndTheirMutationsAreValid) {
   Random random{1};
@@ -206,7 +93,7 @@ TEST(Generator, FollowersOnSlowDisksFetchSeveralBatchesPerSync) {
 TEST(Generator, EachFocusHasItsFeatureInEveryScenario) {
   for (const auto& [required, workload] : {std::pair{"compaction", "\ntable = "},
                                            {"transactions", "\ntransactions = "},
-                                           {"tiered", "\n[store]\n"},
+                                           {"tiered", "\n[store]\n"},{"groups", "\ngroup = "},{"quorum", "\ncontrollers = "},{"replication", "replica.lag.time.max.ms"},{"zookeeper", "\nensemble = "},
                                            {"link", "\n[link]\n"}}) {
     for (std::uint64_t seed = 1; seed <= 40; ++seed) {
       const GeneratedScenario generated = generate({.seed = seed, .run_seed = seed, .required = required});

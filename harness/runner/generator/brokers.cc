@@ -92,6 +92,7 @@ std::string sample_topic_name(const Choices& choices) {
 Topic sample_topic(Draft& draft, std::string name, const Choices& choices) {
   Topic topic{std::move(name)};
   topic.partitions = draft.focus == Focus::groups ? choices.between("partitions", 2, 6) : choices.scaled("partitions", 1, 4);
+  if (draft.hardware != "hdd-1g" && choices.percent("wide", 6)) topic.partitions = choices.between("partitions", 5, 10);
   topic.replication = std::min<std::int64_t>(draft.brokers, choices.one_of("replication", {1, 2, 2, 3, 3, 3, 3, 3, 3, 4, 5}));
   if (draft.damages_storage) topic.replication = std::max<std::int64_t>(topic.replication, 3);
   if (topic.replication > 1) {
@@ -110,6 +111,12 @@ void add_broker_settings(Draft& draft, const Choices& choices) {
   draft.sample(broker_settings, choices, draft.config);
   // Batches are too small here to leave the logic thread otherwise.
   if (choices.percent("all work on threads", 12)) draft.config.word("squall.io.offload", "always");
+  if (choices.percent("replicated by default", 15))
+    draft.config.number("default.replication.factor", std::min<std::int64_t>(draft.brokers, 2));
+  // A link's destination has the same settings, but its own number of disks.
+  if (draft.ensemble == 0 && draft.required != "link" && choices.percent("metadata directory", 10)) {
+    draft.tables["cluster.broker_config"].word("metadata.log.dir", "/data" + std::to_string(draft.disks) + "/metadata");
+  }
   if (draft.calm) draft.config.millis("squall.shutdown.grace.ms", draft.share(300));
   if (draft.producer_ids_expire) {
     // Longer than the producers' delivery timeout, or a retry could be appended twice.
@@ -135,6 +142,7 @@ void add_topics(Draft& draft, const Choices& choices) {
   draft.transitions.push_back({{"segment-deleted"}, weight(1)});
   draft.transitions.push_back({{"log-start-moved"}, weight(1)});
   draft.transitions.push_back({{"log-dir-failed", {}, 1}, weight(1)});
+  for (const char* event : {"log-removed", "duplicate-batch"}) draft.transitions.push_back({{event, {}, 2}, 1});
 }
 
 }  // namespace squall::generator

@@ -50,11 +50,16 @@ constexpr auto features = std::to_array<Feature>({
     {"stale epochs", add_stale_epoch_patterns},
     {"held messages", add_held_messages},
     {"storage faults", add_storage_faults},
+    {"dense load", add_dense_load},
     {"operator", add_operator_steps},
     {"API", add_api_clients},
     {"security", add_security},
     {"link", add_link},
     {"trimming", trim_scripted},
+    {"client options", add_client_options},
+    {"settings", add_free_settings},
+    {"large", add_large_load},
+    {"existing data", add_existing_data},
 });
 
 // By the value of Mode.
@@ -76,7 +81,8 @@ GeneratedScenario generate(const Recipe& recipe) {
   add_faults(draft, choices, recipe.extra_faults);
   draft.run.word("seeds", std::to_string(recipe.run_seed));
   const std::string title = "Generated faults, aimed at " + std::string{focus_names[static_cast<std::size_t>(draft.focus)]};
-  return {std::string{mode_names[static_cast<std::size_t>(draft.mode)]}, write_toml(draft.document(title))};
+  Table document = draft.document(title);
+  return {std::string{mode_names[static_cast<std::size_t>(draft.mode)]}, write_toml(document), std::move(document)};
 }
 
 std::vector<std::string> scenario_names() {

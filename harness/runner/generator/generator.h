@@ -6,17 +6,20 @@
 #include <string>
 #include <vector>
 
+#include "harness/scenario/language/table.h"
 #include "harness/search/generator/choices.h"
 
 namespace squall::generator {
 
 // The values of `Recipe::required`.
 inline constexpr auto required_feature_names =
-    std::to_array<std::string_view>({"all", "storage", "compaction", "transactions", "tiered", "link", "security"});
+    std::to_array<std::string_view>({"all", "storage", "compaction", "transactions", "tiered", "link", "security", "groups", "quorum",
+                                     "replication", "zookeeper", "large"});
 
 struct GeneratedScenario {
   std::string name;  // one of scenario_names()
   std::string text;  // an ordinary scenario file
+  scenarios::Table document{};  // the same as a tree
 };
 
 // The same recipe gives the same text on every machine.

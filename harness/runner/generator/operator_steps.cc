@@ -53,13 +53,39 @@ void add_voter_changes(Draft& draft, const Choices& choices) {
                                       Table{}.word("node", "any.controller").flag("direct", true)));
   }
   if (draft.combined) return;
-  if (Table* step = steps.maybe("replace_voter", 15, Table{}.time("for", draft.timer(choices, "replacement", 10, 300)))) {
+  Table replacement = Table{}.word("node", choices.one_of("replaced", {"controller.standby", "any.controller"}));
+  if (Table* step = steps.maybe("replace_voter", 15, replacement.time("for", draft.timer(choices, "replacement", 10, 300)))) {
     step->flag("spare_last_copy", true);
   }
 }
 
+// Fetches of in-sync followers count against the throttle (KIP-73), so it must exceed what all followers need.
+std::int64_t sample_throttle(const Draft& draft, const Choices& choices) {
+  // A further topic gets at most about 10 KB per unit.
+  const std::int64_t per_unit = draft.produced_bytes + 10'000 * (std::ssize(draft.topics) - 1);
+  return per_unit * draft.brokers * 1000 / to_ms(draft.unit) + choices.scaled("throttle", 16'384, 1 << 20);
+}
+
+// A throttled copy lasts long enough for faults, truncations and deletions to hit it.
+void add_throttles(Draft& draft, const Choices& choices) {
+  const auto add = [&](const std::string& name, const Table& change) {
+    draft.faults.push_back(Table{}.word("name", name).word("at", "0s").table("alter_config", change));
+  };
+  if (draft.disks > 1 && choices.percent("moves", 30)) {
+    const std::int64_t rate = draft.produced_bytes * choices.scaled("move rate", 1, 8) * 1000 / to_ms(draft.unit);
+    add("slow-moves", Table{}.table("config", Table{}.number("replica.alter.log.dirs.io.max.bytes.per.second", rate)));
+  }
+  for (const std::string side : {"leader", "follower"}) {
+    if (draft.brokers < 2 || !choices.percent(side, 4)) continue;
+    const std::string prefix = side + ".replication.throttled.";
+    const Table replicas = Table{}.word(prefix + "replicas", choices.one_of("replicas", {"*", "*", "0:1,0:2"}));
+    add(side + "-throttle", Table{}.table("config", Table{}.number(prefix + "rate", sample_throttle(draft, choices))));
+    add(side + "-throttled-replicas", Table{}.word("topic", draft.topics.front().name).table("config", replicas));
+  }
+}
+
 Table sample_reassignment(const Draft& draft, const Choices& choices) {
-  const Topic& topic = draft.topics.front();
+  const Topic& topic = choices.one_of("topic", draft.topics);
   const std::int64_t first = choices.between("first", 0, draft.brokers - 1);
   std::vector<std::int32_t> replicas;
   for (std::int64_t nth = 0, count = choices.between("replicas", topic.replication, draft.brokers); nth < count; ++nth) {
@@ -67,11 +93,7 @@ Table sample_reassignment(const Draft& draft, const Choices& choices) {
   }
   Table parameters;
   parameters.word("partition", choices.percent("whole topic", 50) ? topic.name : topic.name + "/0").numbers("to", replicas);
-  if (choices.percent("throttled", 40)) {
-    // Fetches of in-sync followers count against the throttle (KIP-73), so it must exceed what all followers need.
-    const std::int64_t needed = draft.produced_bytes * draft.brokers * 1000 / (draft.unit / std::chrono::milliseconds{1});
-    parameters.number("throttle", needed + choices.scaled("throttle", 16'384, 1 << 20));
-  }
+  if (choices.percent("throttled", 40)) parameters.number("throttle", sample_throttle(draft, choices));
   return parameters;
 }
 
@@ -82,6 +104,9 @@ Table sample_config_change(const Draft& draft, const Choices& choices) {
     // It applies to the offsets topic, which has two replicas or more, and to the topics of admin clients.
     config.number("min.insync.replicas", choices.between("default min ISR", 1, std::min<std::int64_t>(draft.brokers, 2)));
     return Table{}.table("config", config);
+  }
+  if (draft.has_transactions && choices.percent("verification", 50)) {
+    return Table{}.table("config", config.flag("transaction.partition.verification.enable", choices.percent("verifies", 50)));
   }
   switch (choices.between("setting", 0, 3)) {
     case 0: config.number("min.insync.replicas", choices.between("min ISR", 1, topic.replication)); break;
@@ -99,18 +124,19 @@ void add_operator_steps(Draft& draft, const Choices& choices) {
   if (draft.dynamic_voters && !draft.calm) add_voter_changes(draft, choices);
   StepWriter steps{draft, choices};
   // An unregistered broker is no longer eligible to lead, so the other replicas must not lose data.
-  if (draft.only_stops && draft.mode == Mode::kraft) steps.maybe("unregister_broker", 40, {});
-  // A step must finish within a fixed time after the heal.
-  if (draft.unit > std::chrono::seconds{2}) return;
+  if (draft.only_stops && draft.mode == Mode::kraft) steps.maybe("unregister_broker", 40, Table{}.word("node", choices.one_of("unregistered", {"any.broker", "leader(orders/0)"})));
+  if (!allows_steps(draft)) return;
   Table restart;
   restart.word("node", draft.has_brokers() && choices.percent("only brokers", 60) ? "all.brokers" : "all.servers");
   restart.time("for", draft.timer(choices, "downtime", 1, 150))
       .word("wait", choices.one_of("wait", {"isr", "started", "none"}));
+  if (choices.percent("pauses", 30)) restart.time("pause", draft.timer(choices, "pause", 1, 100));
   steps.maybe("rolling_restart", 8, restart);
   if (!draft.has_brokers()) return;
   steps.maybe("alter_config", 8, sample_config_change(draft, choices.in("topic change")));
+  add_throttles(draft, choices.in("throttles"));
   if (draft.mode == Mode::single_node) return;
-  steps.maybe("add_broker", 3, {});
+  steps.maybe("add_broker", draft.racks > 0 ? 6 : 3, draft.racks > 0 ? Table{}.word("rack", "rack-1") : Table{});
   // A reassignment may name any broker, so none is removed with it.
   if (steps.maybe("reassign", 10, sample_reassignment(draft, choices.in("reassignment"))) != nullptr) return;
   const bool has_spare_broker =
@@ -120,8 +146,9 @@ void add_operator_steps(Draft& draft, const Choices& choices) {
   // replica.
   const bool has_zookeeper = draft.mode != Mode::kraft;
   if (!has_spare_broker || (has_zookeeper && draft.creates_single_replicas)) return;
-  const Table last_broker = Table{}.word("node", "broker." + std::to_string(draft.brokers));
-  draft.removes_zookeeper_broker = steps.maybe("remove_broker", 10, last_broker) != nullptr && has_zookeeper;
+  Table last_broker = Table{}.word("node", "broker." + std::to_string(draft.brokers));
+  if (choices.percent("throttled removal", 40)) last_broker.number("throttle", 4 * sample_throttle(draft, choices));
+  draft.removes_zookeeper_broker = steps.maybe("remove_broker", 20, last_broker) != nullptr && has_zookeeper;
 }
 
 }  // namespace squall::generator

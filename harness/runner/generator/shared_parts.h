@@ -12,5 +12,15 @@ void add_fault_patterns(Draft& draft, const Choices& choices);
 void add_stale_epoch_patterns(Draft& draft, const Choices& choices);
 void add_held_messages(Draft& draft, const Choices& choices);
 void add_operator_steps(Draft& draft, const Choices& choices);
+void add_dense_load(Draft& draft, const Choices& choices);
+void add_client_options(Draft& draft, const Choices& choices);
+void add_free_settings(Draft& draft, const Choices& choices);
+void add_large_load(Draft& draft, const Choices& choices);
+void add_existing_data(Draft& draft, const Choices& choices);
+
+// A migration takes no operator steps, and a step must finish within a fixed time after the heal.
+[[nodiscard]] inline bool allows_steps(const Draft& draft) {
+  return draft.mode != Mode::migration && draft.unit <= std::chrono::seconds{2};
+}
 
 }  // namespace squall::generator

@@ -52,7 +52,7 @@ constexpr auto znode_operation_names = std::to_array<std::string_view>(
 template <class Operation>
 void add_operations(Keys& keys, std::vector<Operation>& list, std::span<const std::string_view> known,
                     const std::vector<Operation>& usual, std::string_view help) {
-  Key& row = keys.add("operations", "", help);
+  Key& row = keys.add("operations", {}, one_of(known), "", help);
   row.reads([&list, known, usual](Section& in, KeyName key) {
     if (!in.has(key)) {
       list = usual;

@@ -7,6 +7,7 @@
 
 #include "broker/config/topic_config.h"
 #include "harness/scenario/plan/server_config.h"
+#include "harness/scenario/plan/step_settings.h"
 
 namespace squall::scenarios {
 namespace {
@@ -66,9 +67,8 @@ std::optional<Obstacle> workload_obstacle(const Plan& plan, const WorkloadPlan& 
   return own.is_pipeline() ? group_obstacle(plan, own.group, config) : std::nullopt;
 }
 
-// The checks follow only these dynamic broker settings. The other ones are topic defaults, or limits that reject correct
-// clients.
-bool is_step_setting(std::string_view key) {
+// A restart cannot change these settings.
+bool is_only_dynamic(std::string_view key) {
   return broker::find_dynamic_broker_config_key(key) != nullptr &&
          (key == "min.insync.replicas" || key.ends_with(".throttled.rate"));
 }
@@ -91,7 +91,7 @@ std::optional<std::string> dynamic_setting_error(const StepSpec& step, const std
 }
 
 std::optional<std::string> static_setting_error(const std::string& key, const std::string& value) {
-  if (is_step_setting(key)) return "is a dynamic setting; use an alter_config step";
+  if (is_only_dynamic(key)) return "is a dynamic setting; use an alter_config step";
   if (key == "offsets.topic.num.partitions") return "cannot change in a running cluster; set it in [cluster] config";
   if (const broker::ConfigKey* row = broker::find_broker_config_key(key)) return broker::check_value(*row, value);
   const std::string_view near = broker::nearest_broker_config_key(key);

@@ -36,6 +36,7 @@ Table Draft::document(std::string_view title) const {
   for (const Topic& topic : topics) {
     Table table;
     table.word("name", topic.name).number("partitions", topic.partitions).number("replication", topic.replication);
+    if (topic.preload_bytes > 0) table.number("preload", topic.preload_bytes);
     root.append("topic", topic.config.empty() ? table : table.table("config", topic.config));
   }
   for (const Table& workload : workloads) root.append("workload", workload);

@@ -27,6 +27,7 @@ struct Topic {
   std::int64_t partitions = 1;
   std::int64_t replication = 1;
   Table config{};
+  std::int64_t preload_bytes = 0;
 };
 
 // A state transition that faults may fire at.

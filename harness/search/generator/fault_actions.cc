@@ -89,7 +89,7 @@ void adjust_latency(const ActionContext& context, Table& parameters) {
 void adjust_power_cut(const ActionContext& context, Table& parameters) {
   const std::int64_t mostly = context.choices.between("mostly", 0, 3);
   if (mostly < 2) parameters.number("kept", 0).number("torn", 0);
-  if (mostly == 2) parameters.number("torn", 8);
+  if (mostly == 2) parameters.number("torn", 8).number("dropped", context.choices.between("dropped", 0, 2));
 }
 
 void adjust_disk_eio(const ActionContext& context, Table& parameters) {
@@ -108,6 +108,58 @@ void adjust_clock_jump(const ActionContext& context, Table& parameters) {
 
 void adjust_swizzle(const ActionContext& context, Table& parameters) {
   parameters.word("node", context.choices.one_of("nodes", {"all.servers", "all.nodes"}));
+}
+
+void adjust_reconnect_storm(const ActionContext& context, Table& parameters) {
+  if (context.choices.percent("few clients", 25)) parameters.word("node", some_client(context));
+}
+
+void adjust_disk_limit(const ActionContext& context, Table& parameters) {
+  if (context.choices.percent("by bytes", 50))
+    parameters.number("iops", 0).number("limit", context.choices.scaled("limit", 16 << 10, 1 << 20));
+}
+
+// The disk then fills up in the middle of some write.
+void adjust_disk_capacity(const ActionContext& context, Table& parameters) {
+  parameters.number("bytes", context.choices.scaled("bytes", 8 << 10, 256 << 10));
+}
+
+// An API that the scenario's clients use.
+std::string_view sample_client_api(const ActionContext& context) {
+  const Choices& choices = context.choices;
+  if (context.draft.has_transactions && choices.percent("of transactions", 60))
+    return choices.one_of("api",
+                          {"InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn", "EndTxn"});
+  if (context.draft.config.has("offsets.topic.num.partitions") && choices.percent("of groups", 70))
+    return choices.one_of("api",
+                          {"JoinGroup", "SyncGroup", "Heartbeat", "ConsumerGroupHeartbeat", "OffsetCommit", "OffsetFetch"});
+  return choices.one_of("api", {"Produce", "Produce", "Produce", "Fetch", "any"});
+}
+
+// The client repeats a request that the broker has applied, or later requests overtake one that it has not.
+void adjust_request_fault(const ActionContext& context, Table& parameters) {
+  const Choices& choices = context.choices;
+  parameters.word("from", "all.clients").word("to", choices.one_of("to", {"all.brokers", "all.brokers", "any.broker"}));
+  parameters.word("api", sample_client_api(context)).time("for", 3 * context.lasts);
+  parameters.number("nth", choices.scaled("nth", 1, 4)).number("count", choices.scaled("count", 0, 6));
+}
+
+void adjust_request_error(const ActionContext& context, Table& parameters) {
+  adjust_request_fault(context, parameters);
+  // The clients that test the API would report the injected error.
+  parameters.word("from", some_client(context));
+  if (!context.choices.percent("named error", 30)) return;
+  parameters.word("api", "Produce")
+      .word("error", context.choices.one_of("error", {"NOT_ENOUGH_REPLICAS", "REQUEST_TIMED_OUT", "KAFKA_STORAGE_ERROR"}));
+}
+
+void adjust_response_delay(const ActionContext& context, Table& parameters) {
+  adjust_request_fault(context, parameters.time("by", context.lasts));
+}
+
+void adjust_response_drop(const ActionContext& context, Table& parameters) {
+  adjust_request_fault(context, parameters);
+  if (context.choices.percent("silent", 40)) parameters.time("close_after", context.lasts);
 }
 
 constexpr auto common_action_rows = std::to_array<Action>({
@@ -136,15 +188,19 @@ constexpr auto common_action_rows = std::to_array<Action>({
     {"disk_hang", always<2>},
     {"disk_stall", always<12>},
     {"disk_slow", always<4>},
-    {"disk_limit", always<1>},
+    {"disk_limit", always<1>, adjust_disk_limit},
     {"disk_eio", disk_error_weight, adjust_disk_eio},
     {"disk_fail_sync", by_focus<Focus::storage, 14, 5>},
     {"disk_full", by_focus<Focus::storage, 6, 2>},
+    {"disk_capacity", by_focus<Focus::storage, 4, 1>, adjust_disk_capacity},
+    {"request_error", with_brokers<4>, adjust_request_error},
+    {"response_delay", with_brokers<3>, adjust_response_delay},
+    {"response_drop", with_brokers<9>, adjust_response_drop},
     {"page_cache", with_brokers<1>},
     {"drop_cache", by_focus<Focus::storage, 5, 1>},
     {"clock_drift", always<1>},
     {"clock_jump", by_focus<Focus::groups, 5, 2>, adjust_clock_jump},
-    {"reconnect_storm", always<2>},
+    {"reconnect_storm", always<2>, adjust_reconnect_storm},
     {"zombie_producer", by_focus<Focus::groups, 8, 2>},
     {"kill_client", by_focus<Focus::groups, 26, 5>},
 });

@@ -105,13 +105,32 @@ void add_swap_faults(Draft& draft, const Choices& choices) {
   draft.faults.push_back(fault);
 }
 
+// Unlike a table, the first topic also has consumers, groups, deletions and reassignments. It may become compacted late.
+void compact_first_topic(Draft& draft, const Choices& choices) {
+  for (Table& workload : draft.workloads) {
+    if (workload.has("produce")) workload.word("keys", "uniform(1, 12)").word("partition", "key");
+  }
+  Table& config = draft.topics.front().config;
+  config.number("segment.bytes", choices.scaled("segment.bytes", 2048, 4096)).word("min.cleanable.dirty.ratio", "0.1");
+  const std::string_view policy = choices.one_of("policy", {"compact", "compact,delete"});
+  const bool is_late = draft.mode != Mode::migration && choices.percent("late", 30);
+  config.word("cleanup.policy", is_late ? "delete" : policy);
+  if (!is_late) return;
+  const Table change = Table{}.word("topic", draft.topics.front().name).table("config", Table{}.word("cleanup.policy", policy));
+  draft.faults.push_back(Table{}.word("name", "compaction-on").time("at", draft.duration / 3).table("alter_config", change));
+}
+
 }  // namespace
 
 void add_compaction(Draft& draft, const Choices& choices) {
   if (!draft.has_brokers()) return;
   const bool has_table = draft.focus == Focus::compaction || choices.percent("table", draft.damages_storage ? 20 : 4);
   const bool has_coordinator = draft.focus == Focus::groups || draft.focus == Focus::transactions;
-  if (has_table || (has_coordinator && choices.percent("cleaner", 35))) sample_cleaner(draft, choices.in("cleaner"));
+  const bool may_compact_first = draft.record_bytes == 0 && draft.required != "link" && draft.required != "tiered";
+  const bool compacts_first = may_compact_first && choices.percent("first topic", draft.focus == Focus::compaction ? 20 : 4);
+  if (compacts_first) compact_first_topic(draft, choices.in("first topic"));
+  if (has_table || compacts_first || (has_coordinator && choices.percent("cleaner", 35)))
+    sample_cleaner(draft, choices.in("cleaner"));
   if (!has_table) return;
   const bool is_transactional = choices.percent("transactional", 35);
   draft.has_transactions = is_transactional;

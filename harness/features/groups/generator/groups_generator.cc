@@ -58,6 +58,12 @@ void sample_processing(const Draft& draft, Table& members, const Choices& choice
   if (choices.percent("small polls", 40) && !polls_are_slow)
     members.number("poll_records", choices.scaled("poll records", 1, 10));
   if (choices.percent("works", 30)) members.word("work", "exponential(" + time_text(draft.timer(choices, "work", 1, 15)) + ")");
+  if (choices.percent("slow partition", 8)) {
+    members.table("partition_work", Table{}.time("0", draft.timer(choices, "partition work", 5, 20)));
+    members.time("work_start", draft.duration * choices.between("work start", 0, 70) / 100);
+  }
+  if (choices.percent("rewinds", 8)) members.time("rewind_at", draft.duration * choices.between("rewind", 20, 90) / 100);
+  if (choices.percent("from the log start", 20)) members.word("from", "earliest");
   if (choices.percent("poisoned", 8)) members.word("poison", "3%");
 }
 
@@ -120,6 +126,8 @@ void add_groups(Draft& draft, const Choices& choices) {
   const std::string_view classic = choices.one_of("classic", {"eager", "cooperative"});
   const bool on_kraft = draft.ensemble == 0;
   const std::int64_t consumer_percent = on_kraft ? choices.one_of("protocols", {0, 0, 0, 100, 100, 50}) : 0;
+  if (consumer_percent != 50 && choices.percent("no upgrade", 15))
+    draft.config.word("group.consumer.migration.policy", choices.one_of("policy", {"downgrade", "disabled"}));
   const std::int64_t workloads = choices.percent("two workloads", draft.offsets_age ? 30 : 67) ? 2 : 1;
   std::int64_t all_clients = 0;
   std::vector<Duration> classic_sessions;
@@ -129,6 +137,8 @@ void add_groups(Draft& draft, const Choices& choices) {
     const std::string& topic = (number == 1 ? draft.topics.front() : draft.topics.back()).name;
     Table members =
         sample_members(draft, topic, own.percent("KIP-848", consumer_percent) ? "consumer" : classic, own, classic_sessions);
+    if (draft.topics.size() > 1 && own.percent("both topics", 40))
+      members.words("consume", {draft.topics.front().name, draft.topics.back().name});
     const std::int64_t clients = own.one_of("clients", {1, 2, 2, 3, 3});
     members.word("name", name).number("clients", clients);
     all_clients += clients;
@@ -158,6 +168,7 @@ void add_groups(Draft& draft, const Choices& choices) {
   draft.transitions.push_back({{"leader-elected", Table{}.word("partition", "__consumer_offsets-0"), 2}, weight(3)});
   draft.transitions.push_back({{"coordinator-loaded", {}, 2}, weight(2)});
   draft.transitions.push_back({{"coordinator-unloaded", {}, 1}, weight(1)});
+  for (const char* event : {"partitions-revoked", "offset-committed"}) draft.transitions.push_back({{event, {}, 6}, weight(1)});
   draft.transitions.push_back({{"records-consumed", {}, 20}, weight(1)});
 }
 

@@ -49,6 +49,12 @@ void add_quorum(Draft& draft, const Choices& choices) {
     add_snapshot_settings(draft, choices.in("snapshot"));
   if (draft.focus == Focus::metadata && draft.controllers > 1 && !draft.calm && choices.percent("constant snapshots", 15))
     add_constant_snapshots(draft, choices.in("constant"));
+  // Only the controllers discard their log, so a broker that was away gets a snapshot on top of a long log.
+  if (draft.controllers > 0 && choices.percent("controller snapshots", 10)) {
+    Table& own = draft.tables["cluster.controller_config"].number("metadata.max.retention.bytes", 0);
+    for (const char* key : {"metadata.log.max.record.bytes.between.snapshots", "metadata.log.segment.bytes"})
+      own.number(key, choices.scaled(key, 400, 2000));
+  }
   if (draft.dynamic_voters) {
     draft.cluster.word("voters", "dynamic").number("initial_voters", choices.between("initial voters", 1, draft.controllers));
     draft.voters_join = choices.percent("auto join", 20);

@@ -74,6 +74,8 @@ void add_consumers(Draft& draft, const Choices& choices) {
   if (!draft.has_brokers() || !choices.percent("present", has_readers ? 10 : 80)) return;
   Table consumer;
   consumer.word("consume", "orders").time("max_wait", draft.timer(choices, "max wait", 20, 70));
+  if (draft.topics.size() > 1) consumer.words("consume", {draft.topics.front().name, draft.topics.back().name});
+  if (choices.percent("from the log start", 50)) consumer.word("from", "earliest");
   if (choices.percent("from the end", 10)) consumer.word("from", "latest");
   if (choices.percent("small fetches", 35)) consumer.number("max_bytes", draft.size(choices, "max bytes", 1, 4096));
   if (choices.percent("waits", 10))

@@ -143,7 +143,8 @@ void add_damage_action(Table& fault, const Draft& draft, const DamageTarget& tar
       choices.weighted<std::string_view>("action", {{"bit_rot", 6}, {"lose_file", 3}, {"wipe", can_wipe ? 1 : 0}});
   if (action == "bit_rot") {
     parameters.word("file", target.file).number("flips", choices.scaled("flips", 1, 4));
-    parameters.word("field", choices.one_of("field", {"records", "records", "records", "length", "magic", "offset", "epoch"}));
+    parameters.word("field",
+                    choices.one_of("field", {"records", "records", "records", "any", "length", "magic", "offset", "epoch"}));
   } else if (action == "lose_file") {
     parameters.word("file", target.file == "segment" && choices.percent("directory", 35) ? "partition" : target.file);
   } else {

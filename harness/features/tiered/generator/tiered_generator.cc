@@ -270,7 +270,7 @@ void script_tiering(Draft& draft, const Choices& choices) {
 }  // namespace
 
 void add_tiered_storage(Draft& draft, const Choices& choices) {
-  const bool is_possible = draft.mode == Mode::kraft || draft.mode == Mode::single_node;
+  const bool is_possible = draft.ensemble == 0 && !draft.topics.front().config.has("cleanup.policy");
   if (!is_possible || (draft.required != "tiered" && !choices.percent("present", draft.damages_storage ? 25 : 6))) return;
   draft.actions.insert(draft.actions.end(), store_action_rows.begin(), store_action_rows.end());
   draft.wipe_weight = 15;  // a new replica starts from the store

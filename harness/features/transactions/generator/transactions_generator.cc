@@ -81,6 +81,7 @@ Table sample_transactional_clients(Draft& draft, const std::string& topic, const
   if (choices.percent("compresses", 15))
     clients.word("compression", choices.one_of("codec", {"gzip", "snappy", "lz4", "zstd"}));
   if (choices.percent("small fetches", 40)) clients.number("max_bytes", choices.scaled("max bytes", 1, 2048));
+  draft.sample_profile(clients, choices);
   if (choices.percent("no readers", 15)) clients.number("readers", 0);
   draft.clients.push_back({"client(" + name + ")", draft.weight(Focus::transactions, 2)});
   draft.servers.push_back({"leader(" + topic + "/0)", draft.weight(Focus::transactions, 2)});
@@ -148,6 +149,21 @@ void add_delayed_requests(Draft& draft, bool has_version_2, const Choices& choic
   add_request_delay(draft, "clients", api, choices);
 }
 
+// Open transactions must survive a move of their partition, and its compaction.
+void add_ledger_maintenance(Draft& draft, const Choices& choices) {
+  Topic& last = draft.topics.back();  // no pipeline reads it
+  if (draft.config.has("log.cleaner.backoff.ms") && draft.required != "link" && choices.percent("compacted", 40)) {
+    last.config.word("cleanup.policy", "compact").number("segment.bytes", choices.scaled("segment.bytes", 1536, 4096));
+  }
+  std::vector<std::string> operations;
+  if (draft.brokers > 1) operations = {"reassign", "elect-leader"};
+  if (draft.disks > 1 && !draft.damages_storage) operations.emplace_back("move-replica");
+  if (operations.empty() || !choices.percent("moves", 25)) return;
+  Table admin = Table{}.word("admin", "ledger").words("operations", choices.some_of(operations, 60));
+  admin.word("name", "ledger movers").word("rate", draft.rate(1)).time("request_timeout", draft.share(200));
+  draft.workloads.push_back(admin.time("stop", draft.duration));
+}
+
 }  // namespace
 
 void add_transactions(Draft& draft, const Choices& choices) {
@@ -168,6 +184,7 @@ void add_transactions(Draft& draft, const Choices& choices) {
     // The limits that other groups set would reject the pipeline's members.
     const bool has_groups = draft.config.has("offsets.topic.num.partitions");
     if (!has_groups && choices.percent("pipeline", 45)) add_pipeline(draft, choices.in("pipeline"));
+    add_ledger_maintenance(draft, choices.in("maintenance"));
     const auto is_old = [](const Table& workload) { return workload.has("transaction_protocol"); };
     is_all_new = is_all_new && std::ranges::none_of(std::span{draft.workloads}.subspan(first), is_old);
   }

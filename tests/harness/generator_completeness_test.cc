@@ -52,7 +52,8 @@ constexpr auto exemptions = std::to_array<Exemption>({
     {"request_error/error=*", "the broker sees only a missing request, and a fatal error stops the client"},
     {"broker setting/node.id, broker setting/broker.id, broker setting/broker.rack, */process.roles*, *listener*, "
      "*/log.dir, */log.dirs, */zookeeper.connect, */zookeeper.metadata.migration.enable*, */controller.quorum.voters, "
-     "*/controller.quorum.bootstrap.servers, */remote.log.storage.system.enable*, *.impl.prefix, */super.users, */squall.ssl.reload.interval.ms, "
+     "*/controller.quorum.bootstrap.servers, */remote.log.storage.system.enable*, *.impl.prefix, */super.users, "
+     "*/squall.ssl.reload.interval.ms, "
      "*/security.inter.broker.protocol, */sasl.enabled.mechanisms, */sasl.mechanism.*, */sasl.jaas.config, "
      "*/squall.metrics.host",
      "the simulator derives it from the scenario's tables"},
@@ -103,7 +104,7 @@ struct Conflict {
 
 constexpr auto conflicts = std::to_array<Conflict>({
     {"single node, KRaft, ZooKeeper mode", "KRaft, ZooKeeper mode, migration", "a cluster has one metadata mode"},
-    {"single node", "combined nodes, dynamic voters, racks, reassignments, unclean elections, corruption", "needs other nodes"},
+    {"single node", "combined nodes, dynamic voters, racks, reassignments, corruption", "needs other nodes"},
     {"ZooKeeper mode, migration", "combined nodes, dynamic voters, consumer protocol, tiering, security", "needs KRaft"},
     {"ZooKeeper mode", "snapshots", "needs a metadata log"},
     {"migration", "setting changes, rolling restarts", "the scenario language allows no operator step in a migration"},
@@ -166,14 +167,17 @@ using FeaturePair = std::pair<std::string_view, std::string_view>;
 
 // Grows on demand: a test generates scenarios until it misses nothing.
 struct Census {
-  static constexpr std::uint64_t seeds_max = 30'000;
+  static constexpr std::uint64_t seeds_max = 20'000;
   std::uint64_t seeds = 0;
   Items items;
   std::set<FeaturePair> pairs;
 
-  bool grow() {
+  // Uses `focus` if it is a value of --focus.
+  bool grow(std::string_view focus = {}) {
     if (seeds == seeds_max) return false;
-    Items own = items_of(generate(recipe_of(++seeds)));
+    Recipe recipe = recipe_of(++seeds);
+    if (std::ranges::count(required_feature_names, focus) > 0) recipe.required = focus;
+    Items own = items_of(generate(recipe));
     std::vector<std::string_view> present;
     for (const auto& [feature, item] : feature_items) {
       if (!own.contains(std::string{item})) continue;
@@ -276,7 +280,7 @@ TEST(GeneratorCompleteness, EveryCompatiblePairOfFeaturesIsGenerated) {
   }
   do {
     std::erase_if(missing, [](const FeaturePair& pair) { return census().pairs.contains(pair); });
-  } while (!missing.empty() && census().grow());
+  } while (!missing.empty() && census().grow(missing.begin()->second));
   EXPECT_THAT(missing, ::testing::IsEmpty());
   for (const auto& [pair, reason] : excluded)
     EXPECT_FALSE(census().pairs.contains(pair)) << pair.first << " has " << pair.second << ", despite: " << reason;

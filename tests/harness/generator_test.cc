@@ -93,7 +93,11 @@ TEST(Generator, FollowersOnSlowDisksFetchSeveralBatchesPerSync) {
 TEST(Generator, EachFocusHasItsFeatureInEveryScenario) {
   for (const auto& [required, workload] : {std::pair{"compaction", "\ntable = "},
                                            {"transactions", "\ntransactions = "},
-                                           {"tiered", "\n[store]\n"},{"groups", "\ngroup = "},{"quorum", "\ncontrollers = "},{"replication", "replica.lag.time.max.ms"},{"zookeeper", "\nensemble = "},
+                                           {"tiered", "\n[store]\n"},
+                                           {"groups", "\ngroup = "},
+                                           {"quorum", "\ncontrollers = "},
+                                           {"replication", "replica.lag.time.max.ms"},
+                                           {"zookeeper", "\nensemble = "},
                                            {"link", "\n[link]\n"}}) {
     for (std::uint64_t seed = 1; seed <= 40; ++seed) {
       const GeneratedScenario generated = generate({.seed = seed, .run_seed = seed, .required = required});

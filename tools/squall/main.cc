@@ -274,8 +274,8 @@ void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {
   command.add_option("--seeds", fuzz.sweep.seeds, "a range A..B, or with a budget A.. (default: 1..)");
   command.add_option(
       "--focus", fuzz.focus,
-      "generate only scenarios with this feature: storage, compaction, transactions, tiered, link or security; or search "
-      "only components, or one component:NAME (default: all)");
+      "generate only scenarios with this feature: storage, compaction, transactions, tiered, link, security, groups, quorum, "
+      "replication, zookeeper or large; or search only components, or one component:NAME (default: all)");
   command.add_flag("--no-components", fuzz.no_components, "give the whole budget to clusters, and none to component searches");
   command.add_flag("--no-feedback", fuzz.no_feedback,
                    "with a budget, run only new seeds, and no mutations of scenarios that reached new states");

@@ -13,12 +13,12 @@ namespace squall::generator {
 
 // The values of `Recipe::required`.
 inline constexpr auto required_feature_names =
-    std::to_array<std::string_view>({"all", "storage", "compaction", "transactions", "tiered", "link", "security", "groups", "quorum",
-                                     "replication", "zookeeper", "large"});
+    std::to_array<std::string_view>({"all", "storage", "compaction", "transactions", "tiered", "link", "security", "groups",
+                                     "quorum", "replication", "zookeeper", "large"});
 
 struct GeneratedScenario {
-  std::string name;  // one of scenario_names()
-  std::string text;  // an ordinary scenario file
+  std::string name;             // one of scenario_names()
+  std::string text;             // an ordinary scenario file
   scenarios::Table document{};  // the same as a tree
 };
 

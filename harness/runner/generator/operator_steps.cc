@@ -34,9 +34,17 @@ void add_voter_changes(Draft& draft, const Choices& choices) {
         .flag("direct", choices.in(action).percent("direct", 40));
     if (Table* step = steps.maybe(action, 80, parameters)) {
       step->time("every", draft.timer(choices.in(action), "every", 50, 400));
-      if (!choices.in(action).percent("then an election", 40)) continue;
+      if (!choices.in(action).percent("then an election", 55)) continue;
       Table election;
       election.word("name", "election-after-" + std::string{action}).word("after", action).number("times", 3);
+      if (choices.in(action).percent("before the commit", 50)) {
+        // The leader has the new voters in its log, and loses its majority. The next leader may discard or commit them.
+        Table isolation = Table{}.word("from", "controller.active").word("to", "all.controllers");
+        isolation.time("for", draft.check_quorum_timeout + draft.timer(choices, "isolation", 5, 100));
+        election.time("delay", choices.scaled("delay", std::chrono::microseconds{100}, std::chrono::milliseconds{10}));
+        draft.faults.push_back(election.table(choices.one_of("cut", {"partition", "clog"}), isolation));
+        continue;
+      }
       election.word("delay", "uniform(1ms, " + time_text(draft.unit) + ")");
       const Table stop = Table{}.word("node", "controller.active").time("for", draft.timer(choices, "downtime", 10, 200));
       draft.faults.push_back(election.table("crash", stop));
@@ -71,7 +79,7 @@ void add_throttles(Draft& draft, const Choices& choices) {
   const auto add = [&](const std::string& name, const Table& change) {
     draft.faults.push_back(Table{}.word("name", name).word("at", "0s").table("alter_config", change));
   };
-  if (draft.disks > 1 && choices.percent("moves", 30)) {
+  if (draft.disks > 1 && choices.percent("moves", 40)) {
     const std::int64_t rate = draft.produced_bytes * choices.scaled("move rate", 1, 8) * 1000 / to_ms(draft.unit);
     add("slow-moves", Table{}.table("config", Table{}.number("replica.alter.log.dirs.io.max.bytes.per.second", rate)));
   }
@@ -124,7 +132,9 @@ void add_operator_steps(Draft& draft, const Choices& choices) {
   if (draft.dynamic_voters && !draft.calm) add_voter_changes(draft, choices);
   StepWriter steps{draft, choices};
   // An unregistered broker is no longer eligible to lead, so the other replicas must not lose data.
-  if (draft.only_stops && draft.mode == Mode::kraft) steps.maybe("unregister_broker", 40, Table{}.word("node", choices.one_of("unregistered", {"any.broker", "leader(orders/0)"})));
+  if (draft.only_stops && draft.mode == Mode::kraft)
+    steps.maybe("unregister_broker", 40,
+                Table{}.word("node", choices.one_of("unregistered", {"any.broker", "leader(orders/0)"})));
   if (!allows_steps(draft)) return;
   Table restart;
   restart.word("node", draft.has_brokers() && choices.percent("only brokers", 60) ? "all.brokers" : "all.servers");

@@ -5,8 +5,8 @@
 
 #include "broker/config/config_keys.h"
 #include "harness/runner/generator/shared_parts.h"
-#include "harness/search/generator/script.h"
 #include "harness/scenario/plan/step_settings.h"
+#include "harness/search/generator/script.h"
 
 namespace squall::generator {
 namespace {
@@ -149,6 +149,9 @@ Table sample_free_settings(const Draft& draft, const Topic* topic, const Choices
   for (const FreeSetting& setting : free_settings) {
     const broker::TopicConfigKey* const topic_row = broker::find_topic_config_key(setting.key);
     if ((topic != nullptr && topic_row == nullptr) || !choices.percent(setting.key, percent)) continue;
+    const bool needs_store =
+        setting.key.starts_with("remote.") || setting.key.starts_with("local.") || setting.key.contains("tiered");
+    if (needs_store && !draft.tables.contains("store")) continue;
     const auto suits = [&](const Topic& one) { return setting.suits(draft, &one); };
     if (!setting.suits(draft, topic) || (topic == nullptr && !std::ranges::all_of(draft.topics, suits))) continue;
     const std::string_view broker_key = topic_row != nullptr ? topic_row->synonyms.front().broker_key : setting.key;

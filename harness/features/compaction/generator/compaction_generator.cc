@@ -105,6 +105,20 @@ void add_swap_faults(Draft& draft, const Choices& choices) {
   draft.faults.push_back(fault);
 }
 
+// A follower is away while the leader removes tombstones and markers. It then leads.
+void add_missed_tombstones(Draft& draft, const Choices& choices) {
+  Table& config = draft.topics.back().config.erase("min.compaction.lag.ms").number("min.insync.replicas", 1);
+  config.millis("delete.retention.ms", draft.timer(choices, "horizon", 10, 60)).word("min.cleanable.dirty.ratio", "0.0");
+  config.millis("segment.ms", draft.share(60));
+  draft.config.millis("log.cleaner.backoff.ms", draft.share(30));
+  const auto stop = [&](const std::string& role, std::int64_t at, std::int64_t lasts) {
+    const Table node = Table{}.word("node", role + "(users/0)").time("for", draft.duration * lasts / 100);
+    draft.faults.push_back(Table{}.word("name", "table-" + role).time("at", draft.duration * at / 100).table("restart", node));
+  };
+  stop("follower", 15, 55);
+  stop("leader", choices.between("handover", 72, 92), 5);
+}
+
 // Unlike a table, the first topic also has consumers, groups, deletions and reassignments. It may become compacted late.
 void compact_first_topic(Draft& draft, const Choices& choices) {
   for (Table& workload : draft.workloads) {
@@ -139,6 +153,8 @@ void add_compaction(Draft& draft, const Choices& choices) {
   draft.clients.push_back({"client(table clients)", draft.weight(Focus::compaction, 1)});
   draft.servers.push_back({"leader(users/0)", draft.weight(Focus::compaction, 4)});
   if (topic.replication > 1) draft.servers.push_back({"follower(users/0)", draft.weight(Focus::compaction, 3)});
+  if (topic.replication > 1 && !draft.calm && choices.percent("missed tombstones", 15))
+    add_missed_tombstones(draft, choices.in("missed"));
   add_swap_faults(draft, choices.in("swap faults"));
   if (draft.disks > 1 && !draft.damages_storage && choices.percent("moves", 50)) {
     Table mover;

@@ -28,6 +28,25 @@ void add_constant_snapshots(Draft& draft, const Choices& choices) {
   draft.faults.push_back(Table{}.word("name", "slow-readers").word("at", "0s").table("fiber_delay", delays));
 }
 
+// A node is away until the others have discarded the log that it needs. A fault then hits the snapshot that it fetches.
+void add_interrupted_snapshots(Draft& draft, const Choices& choices) {
+  draft.config.number("metadata.log.max.record.bytes.between.snapshots", 400).number("metadata.max.retention.bytes", 0);
+  draft.config.number("metadata.log.segment.bytes", 400).millis("metadata.max.idle.interval.ms", draft.share(30));
+  const bool is_voter = draft.controllers > 2 && !draft.combined && choices.percent("voter", 70);
+  const std::string role = is_voter ? "controller" : "broker";
+  const std::string number = std::to_string(is_voter ? draft.controllers : draft.brokers);
+  const Table node = Table{}.word("node", role + "." + number);
+  const Duration back = draft.duration * 6 / 10;
+  Table away = Table{}.word("name", "away-for-snapshot").time("at", back - draft.share(280));
+  draft.faults.push_back(away.table(choices.one_of("absence", {"crash", "pause"}), Table{node}.time("for", draft.share(280))));
+  Table on = Table{}.word("disk", choices.one_of("call", {"create", "write", "sync", "rename", "rename"})).time("since", back);
+  on.table("where", Table{}.word("file", "metadata snapshot").word("node", role + "-" + number));
+  Table fault = Table{}.word("name", "in-snapshot").table("on", on).number("times", 2);
+  if (choices.percent("delayed", 50)) fault.word("delay", "uniform(1us, 4ms)");
+  const std::string_view action = choices.one_of("action", {"crash", "power_cut", "power_cut", "disk_full", "disk_stall"});
+  draft.faults.push_back(fault.table(action, Table{node}.time("for", draft.timer(choices, "for", 10, 150))));
+}
+
 }  // namespace
 
 void add_quorum(Draft& draft, const Choices& choices) {
@@ -49,6 +68,9 @@ void add_quorum(Draft& draft, const Choices& choices) {
     add_snapshot_settings(draft, choices.in("snapshot"));
   if (draft.focus == Focus::metadata && draft.controllers > 1 && !draft.calm && choices.percent("constant snapshots", 15))
     add_constant_snapshots(draft, choices.in("constant"));
+  if (draft.mode == Mode::kraft && !draft.calm &&
+      choices.percent("interrupted snapshots", draft.focus == Focus::metadata ? 15 : 2))
+    add_interrupted_snapshots(draft, choices.in("interrupted"));
   // Only the controllers discard their log, so a broker that was away gets a snapshot on top of a long log.
   if (draft.controllers > 0 && choices.percent("controller snapshots", 10)) {
     Table& own = draft.tables["cluster.controller_config"].number("metadata.max.retention.bytes", 0);

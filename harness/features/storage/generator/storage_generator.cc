@@ -170,10 +170,12 @@ void add_damage(Draft& draft, const std::string& name, const Choices& choices) {
   add_damage_action(fault, draft, target, node, choices);
   draft.faults.push_back(fault);
   const Duration downtime = draft.timer(choices, "downtime", 5, 200);
+  // If all brokers stop, the damaged one may be the only replica that can be elected.
+  const std::string stopped = !on_controller && choices.percent("all stop", 20) ? "all.brokers" : node;
   Table stop;
   stop.word("name", "stop-for-" + name).time("at", std::max(Duration{}, at - downtime * choices.between("lead", 0, 95) / 100));
   draft.faults.push_back(stop.table(choices.one_of("stop", {"restart", "restart", "crash", "power_cut"}),
-                                    Table{}.word("node", node).time("for", downtime)));
+                                    Table{}.word("node", stopped).time("for", downtime)));
 }
 
 }  // namespace

@@ -258,7 +258,7 @@ void script_tiering(Draft& draft, const Choices& choices) {
       {"replicas-lost", 5 * draft.controllers, 350, lose_all_replicas},
       {"metadata-lost", 3 * replicated, 300, lose_remote_metadata},
       {"objects-damaged", 5, 300, damage_objects},
-      {"segments-damaged", 2 * replicated, 250, damage_segments_before_upload},
+      {"segments-damaged", draft.disks > 1 ? 0 : 2 * replicated, 250, damage_segments_before_upload},
       {"disabling", 5, 300, disable_tiering},
       {"transfers", 4, 250, interrupt_transfers},
       {"deletions", 2, 200, delete_tiered_data},

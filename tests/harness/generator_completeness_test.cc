@@ -47,7 +47,7 @@ constexpr auto exemptions = std::to_array<Exemption>({
     {"run/scale", "reduces a scenario to a smaller one, and the servers see only that"},
     {"*/client_id", "selects real clients; `from` selects simulated ones"},
     {"*_write/*, fault/*_write", "also corrupts files without a checksum, where no server can notice it"},
-    {"request_error/api=*, response_*/api=*", "`any` covers the other APIs"},
+    {"request_error/api=*, response_*/api=*, message_hold/api=*", "`any` covers the other APIs"},
     {"request_delay/api=*", "connection_delay delays the requests of the other APIs"},
     {"request_error/error=*", "the broker sees only a missing request, and a fatal error stops the client"},
     {"broker setting/node.id, broker setting/broker.id, broker setting/broker.rack, */process.roles*, *listener*, "

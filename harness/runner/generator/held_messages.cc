@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "harness/runner/generator/shared_parts.h"
+#include "harness/scenario/language/hold_words.h"
 
 namespace squall::generator {
 namespace {
@@ -128,7 +129,11 @@ void add_hold(Draft& draft, const std::string& name, const Choices& choices) {
   add_quorum_holds(draft, broker, patterns);
   add_coordinator_holds(draft, patterns);
   if (patterns.empty()) return;
-  const HoldPattern pattern = choices.weighted("pattern", patterns);
+  HoldPattern pattern = choices.weighted("pattern", patterns);
+  if (choices.percent("any API", 4)) pattern.api = "any";
+  const auto& changes = scenarios::hold_until_words;
+  if (choices.percent("any change", 6))
+    pattern.until = choices.one_of("until", std::vector<std::string_view>(changes.begin(), changes.end()));
   const Duration at = draft.duration * choices.between("at", 1, 30) / 100;
   const bool is_response = choices.percent("response", pattern.response_percent);
   Table hold;

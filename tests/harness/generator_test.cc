@@ -77,7 +77,8 @@ TEST(Generator, FollowersOnSlowDisksFetchSeveralBatchesPerSync) {
   const auto value_of = [](const std::string& text, const std::string& key) {
     const std::string start = "\"" + key + "\" = ";
     const std::size_t at = text.find(start);
-    return at == std::string::npos ? std::int64_t{1} << 20U : std::int64_t{std::stoll(text.substr(at + start.size()))};
+    return at == std::string::npos ? std::int64_t{1} << 20U
+                                   : std::int64_t{std::stoll(text.substr(text.find_first_not_of('"', at + start.size())))};
   };
   int checked = 0;
   for (std::uint64_t seed = 1; seed <= 600; ++seed) {

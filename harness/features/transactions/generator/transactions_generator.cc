@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "harness/search/generator/script.h"
+
 namespace squall::generator {
 namespace {
 
@@ -152,7 +154,8 @@ void add_delayed_requests(Draft& draft, bool has_version_2, const Choices& choic
 // Open transactions must survive a move of their partition, and its compaction.
 void add_ledger_maintenance(Draft& draft, const Choices& choices) {
   Topic& last = draft.topics.back();  // no pipeline reads it
-  if (draft.config.has("log.cleaner.backoff.ms") && draft.required != "link" && choices.percent("compacted", 40)) {
+  // A scripted scenario may drop the topic's writers.
+  if (draft.config.has("log.cleaner.backoff.ms") && !has_episodes(draft.required) && choices.percent("compacted", 40)) {
     last.config.word("cleanup.policy", "compact").number("segment.bytes", choices.scaled("segment.bytes", 1536, 4096));
   }
   std::vector<std::string> operations;

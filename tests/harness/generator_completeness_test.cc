@@ -59,8 +59,7 @@ constexpr auto exemptions = std::to_array<Exemption>({
      "the simulator derives it from the scenario's tables"},
     {"*.class.name, */principal.builder.class, */sasl.*.class", "names a Java class, and only Kafka's own is accepted"},
     {"*/ssl.*, */squall.ssl.kernel.enable*", "configures OpenSSL or the kernel, and the simulator has a model of TLS"},
-    {"*/sasl.login.*, */sasl.oauthbearer.*, */java.security.*", "needs an identity provider or a JAAS file"},
-    {"*/allow.everyone.if.no.acl.found*", "grants what nothing_without_grant expects to be denied; the ACL component has it"},
+    {"*/sasl.login.*, */sasl.oauthbearer.*, */java.security.*", "needs a token endpoint, other claims or a JAAS file"},
     {"*/rlmm.*.retention.ms", "lets the metadata of retained segments expire"},
     {"*/log.cleanup.policy=compact", "rejects the records without a key that admin clients write to their own topics"},
 });

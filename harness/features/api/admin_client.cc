@@ -10,6 +10,7 @@
 #include "harness/features/api/api_feature.h"
 #include "harness/features/api/conformance/group_round.h"
 #include "harness/features/api/conformance/record_round.h"
+#include "harness/features/api/conformance/scratch_topic.h"
 #include "harness/features/api/conformance/topic_requests.h"
 #include "harness/features/api/deletion_watch.h"
 #include "harness/features/api/rare_requests.h"
@@ -105,6 +106,10 @@ class AdminClient {
       case AdminOperation::test_records:
       case AdminOperation::test_topics:
       case AdminOperation::test_cluster:
+      case AdminOperation::test_pipelining:
+      case AdminOperation::test_lifecycle:
+      case AdminOperation::test_transactions:
+      case AdminOperation::test_admin:
       case AdminOperation::test_groups: return test_api(*conformance_, operation);
       case AdminOperation::test_access: return access_->run_round();
       case AdminOperation::replace_topic: return replace();
@@ -123,6 +128,10 @@ class AdminClient {
       if (operation == AdminOperation::test_topics) run_topic_round(api, unused_);
       if (operation == AdminOperation::test_cluster) run_cluster_round(api, unused_);
       if (operation == AdminOperation::test_groups) run_group_round(api);
+      if (operation == AdminOperation::test_pipelining) run_pipelining_round(api, record_topic_, unused_);
+      if (operation == AdminOperation::test_lifecycle) run_lifecycle_round(api, unused_);
+      if (operation == AdminOperation::test_transactions) run_transaction_round(api, unused_);
+      if (operation == AdminOperation::test_admin) run_admin_round(api);
     }
     ++(api.is_active() ? model_.tally.operations : model_.tally.client_errors);
     api.resume_round();

@@ -121,6 +121,10 @@ enum class AdminOperation : std::uint8_t {
   test_cluster,
   test_groups,
   test_access,
+  test_pipelining,
+  test_lifecycle,
+  test_transactions,
+  test_admin,
 };
 
 // What a client of an ensemble does.

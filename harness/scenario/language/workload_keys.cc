@@ -42,9 +42,11 @@ constexpr Heading pipeline_keys{"pipeline",
 
 // By the values of AdminOperation and ZnodeOperation.
 constexpr auto admin_operation_names = std::to_array<std::string_view>(
-    {"create-topic",     "delete-topic", "add-partitions", "delete-records", "alter-config",  "describe",     "list-offsets",
-     "reassign",         "elect-leader", "recreate-topic", "widen-topic",    "replace-topic", "repeat-fetch", "wrong-epoch",
-     "large-assignment", "move-replica", "test-records",   "test-topics",    "test-cluster",  "test-groups",  "test-access"});
+    {"create-topic", "delete-topic",    "add-partitions", "delete-records",    "alter-config",
+     "describe",     "list-offsets",    "reassign",       "elect-leader",      "recreate-topic",
+     "widen-topic",  "replace-topic",   "repeat-fetch",   "wrong-epoch",       "large-assignment",
+     "move-replica", "test-records",    "test-topics",    "test-cluster",      "test-groups",
+     "test-access",  "test-pipelining", "test-lifecycle", "test-transactions", "test-admin"});
 constexpr auto znode_operation_names = std::to_array<std::string_view>(
     {"create", "set", "delete", "multi", "read", "sync", "watch", "list", "sequential", "ephemeral", "test-znodes"});
 
@@ -122,7 +124,8 @@ void add_identity_keys(Keys& keys, WorkloadSpec& spec) {
       "and creates an own topic while it is consumed), repeat-fetch (repeats or skips an epoch of a fetch session), "
       "wrong-epoch (a leader's request to a KRaft controller, with a wrong epoch), large-assignment (up to 16 KiB, in a group "
       "of its own). Rounds of boundary and invalid requests for the check `api_conforms`, on own topics and groups: "
-      "test-records, test-topics, test-cluster, test-groups. With [security], for `nothing_without_grant`: test-access");
+      "test-records, test-topics, test-cluster, test-groups, test-pipelining, test-lifecycle, test-admin, test-transactions "
+      "(needs a transactional workload). With [security], for `nothing_without_grant`: test-access");
   using enum ZnodeOperation;
   add_operations(
       keys.under(znode_keys), spec.znode_operations, znode_operation_names,

@@ -364,12 +364,13 @@ class KafkaLauncher final : public Launcher {
     return std::nullopt;
   }
 
-  // The rounds predict the responses of Kafka 4.4. Two also rely on Squall: on small segments, and on DescribeConfigs listing a
-  // throttle that is not set.
+  // The rounds predict the responses of Kafka 4.4. Most also rely on Squall, such as on small segments, and on DescribeConfigs
+  // listing a throttle that is not set.
   [[nodiscard]] std::optional<LanguageError> find_inapplicable_round(const Scenario& scenario, const Plan& plan) const {
     for (const WorkloadPlan& workload : plan.workloads) {
       const bool needs_squall = std::ranges::any_of(workload.operations, [](AdminOperation one) {
-        return one == AdminOperation::test_records || one == AdminOperation::test_cluster;
+        return one == AdminOperation::test_records || one == AdminOperation::test_cluster ||
+               one >= AdminOperation::test_pipelining;
       });
       if (kafka_.major >= 4 ? !needs_squall : !workload.tests_api()) continue;
       return LanguageError{
@@ -377,7 +378,10 @@ class KafkaLauncher final : public Launcher {
           {},
           fmt::format("workload \"{}\"", workload.name),
           fmt::format("{} cannot run on Kafka {}; remove them, or use another target",
-                      kafka_.major >= 4 ? "test-records and test-cluster" : "the test-* operations", kafka_.version)};
+                      kafka_.major >= 4
+                          ? "test-pipelining, test-lifecycle, test-transactions, test-admin, test-records and test-cluster"
+                          : "the test-* operations",
+                      kafka_.version)};
     }
     return std::nullopt;
   }

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "harness/engine/client_versions.h"
-#include "harness/features/api/conformance/api_client.h"
+#include "harness/features/api/conformance/exchanges.h"
 #include "harness/targets/sim/run_scenario.h"
 #include "protocol/messages/metadata.h"
 #include "tests/harness/service/loaded_run.h"
@@ -23,6 +23,8 @@ Scenario conformance_scenario(const std::string& cluster, const std::string& res
 "replica.fetch.backoff.ms" = 100
 "offsets.topic.num.partitions" = 2
 "group.initial.rebalance.delay.ms" = 0
+"transaction.state.log.num.partitions" = 2
+"squall.metrics.port" = 9404
 [[topic]]
 name = "orders"
 partitions = 2
@@ -41,6 +43,15 @@ TEST(Conformance, BrokersPassInEveryMetadataMode) {
 [[workload]]
 admin = "orders"
 operations = ["test-records", "test-topics", "test-cluster", "test-groups"]
+[[workload]]
+admin = "orders"
+name = "more rounds"
+operations = ["test-pipelining", "test-lifecycle", "test-transactions", "test-admin", "test-groups"]
+[[topic]]
+name = "ledger"
+[[workload]]
+transactions = "ledger"
+rate = "1/s"
 [[workload]]
 consume = "orders"
 group = "billing"
@@ -99,6 +110,33 @@ TEST_F(ApiClientTest, FaultExplainsARetriableErrorButNotAWrongSuccess) {
   model.quiet.fault(FaultKind::partition, cluster.now(), std::chrono::seconds{10});
   EXPECT_EQ(violations_after_code(protocol::ErrorCode::not_leader_or_follower, protocol::ErrorCode::none), 0U);
   EXPECT_EQ(violations_after_code(protocol::ErrorCode::none, protocol::ErrorCode::invalid_record), 1U);
+}
+
+TEST_F(ApiClientTest, ResultsMayHaveAnyOrderButNoneMayBeMissing) {
+  using enum protocol::ErrorCode;
+  const auto violations_for = [this](const std::vector<protocol::ErrorCode>& codes) {
+    return violations_after(
+        [&](conformance::ApiClient& api) { static_cast<void>(expect_codes(api, codes, {"a test", {none, invalid_request}})); });
+  };
+  EXPECT_EQ(violations_for({invalid_request, none}), 0U);
+  EXPECT_EQ(violations_for({none}), 1U);
+}
+
+TEST_F(ApiClientTest, RepeatedResultDoesNotReplaceAnother) {
+  using enum protocol::ErrorCode;
+  const auto compare = [](conformance::ApiClient& api) {
+    EXPECT_FALSE(expect_codes(api, {none, none}, {"a test", {none, invalid_request}}));
+  };
+  EXPECT_EQ(violations_after(compare), 1U);
+}
+
+TEST_F(ApiClientTest, ScrapeIsComparedWithTheExpectedValue) {
+  for (const std::int64_t ready : {1, 0}) {
+    const auto scrape = [ready](conformance::ApiClient& api) {
+      conformance::MetricsScrape{api}.expect("squall_node_ready", ready);
+    };
+    EXPECT_EQ(violations_after(scrape), ready == 1 ? 0U : 1U);
+  }
 }
 
 struct RoundInsideWaiver : ApiClientTest {

@@ -51,6 +51,25 @@ bool ApiClient::connect_to(NodeId broker) {
   return true;
 }
 
+ApiClient::Channel ApiClient::open_channel(NodeId server, ListenerKind listener) {
+  const auto found = std::ranges::find(cluster.servers, server, [](const ServerNode& one) { return one.plan->id; });
+  if (is_active() && found != cluster.servers.end()) {
+    auto opened = client::Connection::open(world, cluster.target.endpoint(found->node, listener),
+                                           cluster.cluster_options(name_, plan.request_timeout, &node_).connection);
+    if (opened) return {std::move(*opened), &*found};
+  }
+  ended_ = true;
+  return {};
+}
+
+void ApiClient::use(const Channel& other) {
+  if (connection_ == nullptr || other.connection == nullptr) return end_round();
+  const bool may_be_idle = cluster.now() - round_start_ > broker_->config->milliseconds("connections.max.idle.ms") / 2;
+  if (other.connection != connection_ && may_be_idle) return disconnect();
+  connection_ = other.connection;
+  broker_ = other.server;
+}
+
 void ApiClient::disconnect() { connection_.reset(); }
 
 // A round can take minutes if each write waits for a follower's long poll, but a workload must exit when the run ends.

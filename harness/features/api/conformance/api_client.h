@@ -1,7 +1,7 @@
 // Sends single Kafka requests in random versions, and reports wrong responses to the check `api_conforms`.
 //
-// Work is divided into rounds. A round uses one connection, and so one process of one broker. It ends at the first request that
-// gets no response or another error code than expected: later calls of that round send nothing.
+// Work is divided into rounds. A round never reconnects, so it sees one process of each broker. It ends at the first request
+// that gets no response or another error code than expected: later calls of that round send nothing.
 #pragma once
 
 #include <fmt/format.h>
@@ -55,6 +55,17 @@ class ApiClient {
   // In a quiet period, waits until every broker knows of all acknowledged metadata changes.
   void await_metadata();
 
+  // ---- more connections in one round ----
+  struct Channel {
+    std::shared_ptr<client::Connection> connection{};
+    const ServerNode* server = nullptr;
+  };
+  [[nodiscard]] Channel channel() const { return {connection_, broker_}; }
+  // May wait. A failure ends the round.
+  [[nodiscard]] Channel open_channel(NodeId server, ListenerKind listener = ListenerKind::client);
+  // Later requests use `other`. A round that has lost one connection sends nothing on the others.
+  void use(const Channel& other);
+
   // ---- requests ----
   // A random version of at least `lowest` that the broker supports. Negative if there is none; `call` then sends nothing.
   template <class Request>
@@ -80,6 +91,11 @@ class ApiClient {
   [[nodiscard]] std::int32_t timeout_ms() const { return static_cast<std::int32_t>(to_ms(plan.request_timeout * 3 / 4)); }
 
   // ---- verdicts on the last response ----
+  // For a request that was not sent by `call`.
+  void set_last_request(std::int16_t api, std::int16_t version) {
+    api_ = api;
+    version_ = version;
+  }
   // Returns `holds`. If it is false, reports the text and ends the round.
   template <class... Arguments>
   bool expect(bool holds, fmt::format_string<Arguments...> text, Arguments&&... arguments) {

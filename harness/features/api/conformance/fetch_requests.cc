@@ -2,6 +2,7 @@
 #include <map>
 
 #include "client/versions.h"
+#include "harness/features/api/conformance/exchanges.h"
 #include "harness/features/api/conformance/record_round.h"
 #include "protocol/messages/fetch.h"
 
@@ -333,5 +334,93 @@ void test_stale_follower(RecordRound& round, const PartitionLog& log) {
 }
 
 void test_fetch_session(RecordRound& round) { SessionTest{round}.run(); }
+
+void send_blocking_fetch(RecordRound& round, Pipeline& pipeline) {
+  FetchRequest request = new_fetch(round.topic);
+  add_fetch(request, round.logs.front().index, round.logs.front().end);
+  request.min_bytes = 1;
+  request.max_wait_ms = 10;
+  pipeline.send(request, fetch_version(round, 0), [&api = round.api](const protocol::FetchResponse& response) {
+    for (const auto& topic : response.responses) {
+      for (const FetchedData& data : topic.partitions)
+        api.expect(data.records.bytes.empty(), "returned the records of a later request");
+    }
+  });
+}
+
+// Appends on another connection must complete a waiting Fetch. Some clients abandon it and continue their session instead.
+void test_long_poll(RecordRound& round, PartitionLog& log) {
+  ApiClient& api = round.api;
+  const ApiClient::Channel writer = api.channel();
+  const ApiClient::Channel reader = api.open_channel(api.broker().plan->id);
+  const std::int16_t version = fetch_version(round, first_fetch_with_sessions);
+  const std::int64_t offset = log.end;
+  FetchRequest request = new_fetch(round.topic);
+  add_fetch(request, log.index, offset);
+  request.session_epoch = api.one_of({-1, 0, 0});
+  const auto opened = api.call(request, version);
+  if (!opened) return;
+  request.session_id = opened->session_id;
+  request.session_epoch = request.session_id == 0 ? -1 : 1;
+  if (request.session_id != 0) request.topics.clear();
+  const std::int32_t batches = api.between(1, 3);
+  request.min_bytes = batches * static_cast<std::int32_t>(protocol::batch_header_bytes);
+  request.max_wait_ms = api.timeout_ms();
+  const Instant expiry = api.cluster.now() + std::chrono::milliseconds{request.max_wait_ms};
+  Instant appended{};
+  const auto check = [&](const protocol::FetchResponse& response) {
+    if (response.error_code != 0 || !api.is_quiet() || appended + api.model.quiet.allowances().response > expiry) return;
+    const auto* const topic = api.only(response.responses);
+    const FetchedData* const data = topic != nullptr ? api.only(topic->partitions) : nullptr;
+    api.expect(data != nullptr && !data->records.bytes.empty() && api.cluster.now() < expiry,
+               "kept waiting after min_bytes had arrived");
+  };
+  api.use(reader);
+  Pipeline pipeline{api};
+  pipeline.send(request, version, check);
+  api.use(writer);
+  const bool abandons = request.session_id != 0 && api.random.chance(1, 2);
+  for (std::int32_t left = abandons ? 1 : batches; left > 0; --left) append_and_commit(round, log);
+  appended = api.cluster.now();
+  if (!abandons) {
+    pipeline.finish();
+    return api.use(writer);
+  }
+  reader.connection->close();
+  request.session_epoch = 2;
+  request.min_bytes = 1;
+  const auto response = api.call(request, version);
+  // The abandoned request may not have arrived.
+  const FetchedData* const data = response && response->error_code == 0 ? only_partition(api, response) : nullptr;
+  if (data == nullptr || !api.expect_code(data->error_code, Code::none, "a partition of a session")) return;
+  check_fetched(api, log, offset, *data, version);
+  api.expect(!data->records.bytes.empty(), "left out the records that an abandoned request was waiting for");
+}
+
+// If only one batch fits in a response, the partitions take turns. A session without partitions is closed.
+void test_session_fairness(RecordRound& round) {
+  ApiClient& api = round.api;
+  const std::int16_t version = fetch_version(round, first_fetch_with_sessions);
+  FetchRequest request = new_fetch(round.topic);
+  for (const PartitionLog& log : round.logs) add_fetch(request, log.index, log.start);
+  request.max_bytes = 1;
+  std::vector<std::int32_t> served;
+  for (request.session_epoch = 0; request.session_epoch < std::ssize(round.logs); ++request.session_epoch) {
+    const auto response = api.call(request, version);
+    if (!response || response->session_id == 0) return;
+    request.session_id = response->session_id;
+    request.topics.clear();
+    for (const auto& topic : response->responses) {
+      for (const FetchedData& data : topic.partitions) {
+        if (!api.expect_code(data.error_code, Code::none, "a partition of a session")) return;
+        if (!data.records.bytes.empty()) served.push_back(data.partition_index);
+      }
+    }
+  }
+  api.expect(std::ranges::equal(served, round.logs, {}, {}, &PartitionLog::index),
+             "did not serve a session's partitions in turn");
+  request.forgotten_topics_data.push_back({round.topic.name, round.topic.id, served});
+  if (const auto closed = api.call(request, version)) api.expect(closed->session_id == 0, "kept an empty session");
+}
 
 }  // namespace squall::scenarios::conformance

@@ -1,13 +1,18 @@
 harness_cold_sources += files(
+  'admin_round.cc',
   'api_client.cc',
   'config_requests.cc',
   'describe_requests.cc',
+  'exchanges.cc',
   'fetch_requests.cc',
   'group_members.cc',
   'group_round.cc',
+  'lifecycle_round.cc',
   'misrouted_requests.cc',
   'offset_requests.cc',
   'produce_requests.cc',
   'record_round.cc',
+  'scratch_topic.cc',
   'topic_requests.cc',
+  'transaction_round.cc',
 )

@@ -2,7 +2,9 @@
 #include <array>
 
 #include "broker/config/config.h"
+#include "harness/features/api/conformance/exchanges.h"
 #include "harness/features/api/conformance/record_round.h"
+#include "protocol/messages/list_offsets.h"
 #include "protocol/messages/produce.h"
 #include "protocol/record_batch_builder.h"
 
@@ -240,6 +242,102 @@ Write sample_idempotent_write(RecordRound& round, const PartitionLog& log) {
   return with("the next batch of a producer", Code::none);
 }
 
+// Overwrites a field of the batch header, and computes the checksum again.
+template <class Field>
+void patch_header(ByteBuffer& batch, std::size_t position, Field value) {
+  store_be(batch.data() + position, value);
+  const protocol::RecordBatchView view{batch};
+  protocol::set_producer_state(batch, view.producer_id(), view.producer_epoch(), view.base_sequence());
+}
+
+Write sample_wrong_header(RecordRound& round) {
+  constexpr std::size_t magic_at = 16;
+  constexpr std::size_t attributes_at = 21;
+  constexpr std::size_t count_at = 57;
+  Write write{build_batch(round, {.records = 2}), "", Code::invalid_record};
+  const auto with = [&](std::string_view subject, std::size_t position, auto value) {
+    write.subject = subject;
+    patch_header(write.batch, position, value);
+    return write;
+  };
+  switch (round.api.random.below(4)) {
+    case 0: return with("a base offset", 0, std::int64_t{1});
+    case 1: write.batch[magic_at] = 1; return {write.batch, "an old format", Code::invalid_record};
+    case 2: return with("a control batch", attributes_at, std::int16_t{0x20});
+    default: return with("a wrong record count", count_at, round.api.one_of({1, 3}));
+  }
+}
+
+// Also adds the batch to `log` if it must be appended.
+Write sample_pipelined_write(RecordRound& round, PartitionLog& log, std::int16_t acks, std::int16_t version) {
+  ApiClient& api = round.api;
+  const bool keeps_producers = api.broker().config->milliseconds("producer.id.expiration.ms") >= std::chrono::days{1};
+  const std::uint64_t choice = api.random.below(keeps_producers ? 12 : 4);
+  Write write = choice == 0   ? sample_wrong_header(round)
+                : choice == 1 ? sample_invalid_write(round)
+                : choice < 4  ? sample_valid_write(round)
+                              : sample_idempotent_write(round, log);
+  if (write.version >= 0 && protocol::RecordBatchView{write.batch}.codec() == protocol::Codec::zstd)
+    write.error = version < first_produce_with_zstd ? Code::unsupported_compression_type : Code::none;
+  // With acks=0, any error closes the connection.
+  if (write.error == Code::invalid_required_acks || (acks == 0 && write.error != Code::none)) write = {build_batch(round, {})};
+  if (write.error != Code::none || write.duplicate_of) return write;
+  if (acks != 0 && api.random.chance(1, 12)) {
+    // The rejected batch must not use up its sequence numbers.
+    write.batch.back() ^= 1U;
+    return {write.batch, "a batch with a wrong checksum", Code::corrupt_message};
+  }
+  ByteBuffer stored = write.batch;
+  protocol::set_base_offset(stored, Offset{log.end});
+  protocol::set_partition_leader_epoch(stored, LeaderEpoch{log.epoch});
+  round.add(log, stored, true);
+  log.end = protocol::RecordBatchView{stored}.next_offset().value();
+  // Some clients leave the maximum timestamp to the broker.
+  constexpr std::size_t max_timestamp_at = 35;
+  if (api.random.chance(1, 4)) patch_header(write.batch, max_timestamp_at, std::int64_t{-1});
+  return write;
+}
+
+void send_pipelined_write(RecordRound& round, Pipeline& pipeline) {
+  struct Part {
+    PartitionLog* log = nullptr;
+    std::int64_t offset = 0;  // the log's end before the write
+    Write write{};
+  };
+  ApiClient& api = round.api;
+  const auto acks = api.one_of<std::int16_t>({-1, -1, 1, round.topic.uses_append_time ? std::int16_t{1} : std::int16_t{0}});
+  const std::int16_t version = api.version<protocol::ProduceRequest>();
+  std::vector<Part> parts;
+  for (PartitionLog& log : round.logs) {
+    if (parts.empty() || api.random.chance(1, 2))
+      parts.push_back({&log, log.end, sample_pipelined_write(round, log, acks, version)});
+  }
+  if (api.random.chance(1, 2)) std::ranges::reverse(parts);
+  protocol::ProduceRequest request{std::nullopt, acks, api.timeout_ms(), {{round.topic.name, round.topic.id, {}}}};
+  for (const Part& part : parts) {
+    auto& data = request.topic_data.front().partition_data.emplace_back();
+    data.index = part.write.partition.value_or(part.log->index);
+    data.records.bytes = part.write.batch;
+  }
+  if (acks == 0) return pipeline.send(request, version, nullptr);
+  pipeline.send(request, version, [&round, &api, parts](const protocol::ProduceResponse& response) {
+    const auto* const topic = api.only(response.responses);
+    if (topic == nullptr || !api.expect(topic->partition_responses.size() == parts.size(), "left out a partition")) return;
+    for (std::size_t at = 0; at < parts.size(); ++at) {
+      const auto& result = topic->partition_responses[at];
+      const Write& write = parts[at].write;
+      const std::int64_t offset = write.error != Code::none ? -1 : write.duplicate_of.value_or(parts[at].offset);
+      if (!api.expect_code(result.error_code, write.error, write.subject)) return;
+      api.expect(result.base_offset == offset, "for {} in a pipeline returned offset {} instead of {}", write.subject,
+                 result.base_offset, offset);
+      if (offset < 0 || write.duplicate_of || !round.topic.uses_append_time) continue;
+      LoggedBatch& batch = *std::ranges::find(parts[at].log->batches, offset, &LoggedBatch::first);
+      protocol::set_log_append_time(batch.bytes, result.log_append_time_ms);
+      std::ranges::fill(batch.timestamps, result.log_append_time_ms);
+    }
+  });
+}
+
 }  // namespace
 
 void append_and_commit(RecordRound& round, PartitionLog& log) { send_write(round, log, {.batch = build_batch(round, {})}); }
@@ -252,6 +350,30 @@ void test_produce(RecordRound& round, PartitionLog& log) {
   if (choice == 1 || !keeps_producers) return send_write(round, log, sample_valid_write(round));
   for (std::int32_t left = api.one_of({1, 1, 2, 8}); left > 0; --left)
     send_write(round, log, sample_idempotent_write(round, log));
+}
+
+// A broker must act as if it handled the requests of a connection one at a time.
+void test_pipelined_writes(RecordRound& round) {
+  ApiClient& api = round.api;
+  if (!api.is_active()) return;
+  Pipeline pipeline{api};
+  if (api.random.chance(2, 3)) send_blocking_fetch(round, pipeline);
+  for (std::int32_t left = api.between(3, 14); left > 0 && api.is_active(); --left) {
+    send_pipelined_write(round, pipeline);
+    if (!api.random.chance(1, 6)) continue;
+    // A replica gets the log end instead of the high watermark.
+    const PartitionLog& log = api.one_of(round.logs);
+    const protocol::ListOffsetsRequest request{0, 0, {{round.topic.name, {{log.index, -1, -1}}}}, api.timeout_ms()};
+    pipeline.send(request, api.version<protocol::ListOffsetsRequest>(),
+                  [&api, end = log.end](const protocol::ListOffsetsResponse& response) {
+                    const auto* const topic = api.only(response.topics);
+                    const auto* const listed = topic != nullptr ? api.only(topic->partitions) : nullptr;
+                    if (listed != nullptr && api.expect_code(listed->error_code, Code::none, "the log end"))
+                      api.expect(listed->offset == end, "in a pipeline returned the log end {} instead of {}", listed->offset,
+                                 end);
+                  });
+  }
+  if (!pipeline.finish()) round.topic.has_unanswered_write = true;
 }
 
 }  // namespace squall::scenarios::conformance

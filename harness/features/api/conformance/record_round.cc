@@ -1,5 +1,6 @@
 #include "harness/features/api/conformance/record_round.h"
 
+#include "harness/features/api/conformance/exchanges.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/metadata.h"
 
@@ -109,6 +110,55 @@ void test_reads(RecordRound& round, PartitionLog& log) {
   choice == 9 ? test_fetch_session(round) : test_fetch(round);
 }
 
+void send_single_requests(RecordRound& round) {
+  ApiClient& api = round.api;
+  for (std::int32_t left = api.between(8, 32); left > 0 && api.is_active(); --left) {
+    PartitionLog& log = api.one_of(round.logs);
+    api.random.chance(2, 5) ? test_produce(round, log) : test_reads(round, log);
+  }
+}
+
+void send_concurrent_requests(RecordRound& round) {
+  ApiClient& api = round.api;
+  test_pipelined_writes(round);
+  for (PartitionLog& log : round.logs) {
+    append_and_commit(round, log);
+    PartitionLog stored{log.index, log.epoch, log.start, log.end};
+    read_log(round, stored);
+    if (!api.is_active()) return;
+    api.expect(std::ranges::equal(stored.batches, log.batches, {}, &LoggedBatch::bytes, &LoggedBatch::bytes),
+               "returned other batches than the pipelined requests wrote");
+  }
+  PartitionLog& log = api.one_of(round.logs);
+  test_list_offsets(round, log);
+  test_long_poll(round, log);
+  test_session_fairness(round);
+  MetricsScrape scrape{api};
+  const std::string labels = fmt::format(R"({{topic="{}",partition="{}"}})", round.topic.name, log.index);
+  scrape.expect("squall_partition_log_start_offset" + labels, log.start);
+  scrape.expect("squall_partition_log_end_offset" + labels, log.end);
+  scrape.expect("squall_partition_high_watermark" + labels, log.end);
+  scrape.expect("squall_partition_leader" + labels, api.broker().plan->id.value());
+}
+
+void run_on_record_topic(ApiClient& api, std::optional<RecordTopic>& topic, UnusedTopics& unused, void (&send)(RecordRound&)) {
+  if (!topic && has_room_for_topic(api, unused)) topic = create_record_topic(api, unused);
+  if (!topic) return;
+  RecordRound round{api, *topic};
+  open_logs(round);
+  if (!round.logs.empty()) send(round);
+  bool is_too_long = false;
+  for (PartitionLog& log : round.logs) {
+    if (log.batches.size() > batches_kept || api.random.chance(1, 4)) test_delete_records(round, log);
+    is_too_long = is_too_long || log.batches.size() > 2 * batches_kept;
+  }
+  const bool was_complete = api.is_active();
+  api.resume_round();
+  api.release_violations(std::ranges::all_of(round.logs, [&](const PartitionLog& log) { return still_leads(round, log); }));
+  if (!was_complete) api.end_round();
+  if (topic->has_unanswered_write || is_too_long) unused.push_back(std::exchange(topic, std::nullopt)->name);
+}
+
 }  // namespace
 
 void RecordRound::add(PartitionLog& log, ByteView batch, bool is_from_this_round) {
@@ -135,24 +185,11 @@ StatedEpoch sample_stated_epoch(ApiClient& api, const PartitionLog& log) {
 }
 
 void run_record_round(ApiClient& api, std::optional<RecordTopic>& topic, UnusedTopics& unused) {
-  if (!topic && has_room_for_topic(api, unused)) topic = create_record_topic(api, unused);
-  if (!topic) return;
-  RecordRound round{api, *topic};
-  open_logs(round);
-  for (std::int32_t left = round.logs.empty() ? 0 : api.between(8, 32); left > 0 && api.is_active(); --left) {
-    PartitionLog& log = api.one_of(round.logs);
-    api.random.chance(2, 5) ? test_produce(round, log) : test_reads(round, log);
-  }
-  bool is_too_long = false;
-  for (PartitionLog& log : round.logs) {
-    if (log.batches.size() > batches_kept || api.random.chance(1, 4)) test_delete_records(round, log);
-    is_too_long = is_too_long || log.batches.size() > 2 * batches_kept;
-  }
-  const bool was_complete = api.is_active();
-  api.resume_round();
-  api.release_violations(std::ranges::all_of(round.logs, [&](const PartitionLog& log) { return still_leads(round, log); }));
-  if (!was_complete) api.end_round();
-  if (topic->has_unanswered_write || is_too_long) unused.push_back(std::exchange(topic, std::nullopt)->name);
+  run_on_record_topic(api, topic, unused, send_single_requests);
+}
+
+void run_pipelining_round(ApiClient& api, std::optional<RecordTopic>& topic, UnusedTopics& unused) {
+  run_on_record_topic(api, topic, unused, send_concurrent_requests);
 }
 
 }  // namespace squall::scenarios::conformance

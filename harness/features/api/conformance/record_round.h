@@ -22,6 +22,8 @@ namespace squall::scenarios::conformance {
 // Timestamps may differ from the broker's clock by this much.
 inline constexpr std::int64_t timestamp_tolerance_ms = std::int64_t{100} * 86'400'000;
 
+class Pipeline;
+
 struct RecordTopic {
   std::string name;
   Uuid id{};
@@ -69,18 +71,24 @@ struct RecordRound {
   [[nodiscard]] std::int64_t sample_offset(const PartitionLog& log);
 };
 
-// Creates `topic` if it is empty.
+// Each creates `topic` if it is empty.
 void run_record_round(ApiClient& api, std::optional<RecordTopic>& topic, UnusedTopics& unused);
+void run_pipelining_round(ApiClient& api, std::optional<RecordTopic>& topic, UnusedTopics& unused);
 
 // produce_requests.cc
 void append_and_commit(RecordRound& round, PartitionLog& log);
 void test_produce(RecordRound& round, PartitionLog& log);
+void test_pipelined_writes(RecordRound& round);
 
 // fetch_requests.cc
 // Fills `log.batches`.
 void read_log(RecordRound& round, PartitionLog& log);
 void test_fetch(RecordRound& round);
 void test_fetch_session(RecordRound& round);
+// Sends a Fetch that waits briefly at the end of the log, so that the next requests queue up in the broker.
+void send_blocking_fetch(RecordRound& round, Pipeline& pipeline);
+void test_long_poll(RecordRound& round, PartitionLog& log);
+void test_session_fairness(RecordRound& round);
 // Sends a follower's Fetch that the leader must reject.
 void test_stale_follower(RecordRound& round, const PartitionLog& log);
 

@@ -269,11 +269,6 @@ std::optional<std::int16_t> send_deletion(ApiClient& api, const std::string& nam
   return result->error_code;
 }
 
-bool may_delete_topics(const ApiClient& api) {
-  return std::ranges::all_of(api.cluster.servers,
-                             [](const ServerNode& one) { return one.config->boolean("delete.topic.enable"); });
-}
-
 void test_deletion(ApiClient& api, const AdminTopic& topic, UnusedTopics& unused) {
   if (!may_delete_topics(api)) return;
   const Uuid id = api.random.chance(1, 2) ? topic.id : Uuid{};
@@ -308,6 +303,11 @@ std::string sample_invalid_topic_name(ApiClient& api) {
   // These are next to the legal ranges.
   const char illegal = api.one_of({'@', '[', '`', '{', '/', ':', ',', '^', ' '});
   return api.new_name() + illegal;
+}
+
+bool may_delete_topics(const ApiClient& api) {
+  return std::ranges::all_of(api.cluster.servers,
+                             [](const ServerNode& one) { return one.config->boolean("delete.topic.enable"); });
 }
 
 bool has_room_for_topic(const ApiClient& api, const UnusedTopics& unused) { return std::ssize(unused) < api.plan.topics; }

@@ -17,6 +17,7 @@ namespace squall::scenarios::conformance {
 // Topics of this client that may exist and are no longer needed.
 using UnusedTopics = std::vector<std::string>;
 [[nodiscard]] bool has_room_for_topic(const ApiClient& api, const UnusedTopics& unused);
+[[nodiscard]] bool may_delete_topics(const ApiClient& api);
 void delete_unused_topics(ApiClient& api, UnusedTopics& unused);
 
 // A topic without records, as the acknowledged requests of one round have made it.

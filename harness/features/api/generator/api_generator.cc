@@ -71,15 +71,20 @@ void add_api_clients(Draft& draft, const Choices& choices) {
     if (choices.in("old versions", index).percent("present", 20)) draft.workloads[index].word("api_versions", "random");
   }
   // More of their checks apply in a quiet period.
-  if (!choices.percent("present", draft.calm ? 60 : 18)) return;
-  std::vector<std::string> operations{"test-records", "test-records", "test-topics", "test-cluster"};
+  if (!choices.percent("present", draft.calm ? 80 : draft.has_transactions ? 35 : 22)) return;
+  std::vector<std::string> operations{"test-records",    "test-records",   "test-topics", "test-cluster",
+                                      "test-pipelining", "test-lifecycle", "test-admin"};
+  if (draft.has_transactions) operations.insert(operations.end(), 4, "test-transactions");
+  if (choices.percent("metrics", 25)) draft.config.number("squall.metrics.port", 9404);
   if (draft.removes_zookeeper_broker) std::erase(operations, "test-topics");  // it creates partitions with a single replica
-  // Without a group, the offsets topic has its default of 50 partitions.
-  const auto has_group = [](const Table& workload) { return workload.has("group"); };
-  if (std::ranges::any_of(draft.workloads, has_group)) operations.insert(operations.end(), 3, "test-groups");
+  // The offsets topic has 50 partitions by default, which would be expensive.
+  if (draft.calm && !draft.config.has("offsets.topic.num.partitions"))
+    draft.config.number("offsets.topic.num.partitions", 1).number("group.initial.rebalance.delay.ms", 0);
+  if (draft.config.has("offsets.topic.num.partitions"))
+    operations.insert(operations.end(), draft.focus == Focus::groups ? 3 : 1, "test-groups");
   Table clients;
   clients.word("admin", draft.topics.front().name).words("operations", operations).word("name", "API clients");
-  clients.word("rate", draft.rate(1)).number("topics", 2).time("stop", draft.duration);
+  clients.word("rate", draft.rate(draft.calm ? 3 : 2)).number("topics", 2).time("stop", draft.duration);
   clients.time("request_timeout", draft.timer(choices, "request timeout", 100, 500));
   draft.workloads.push_back(std::move(clients));
 }

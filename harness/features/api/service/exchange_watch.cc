@@ -72,6 +72,12 @@ bool is_from_transactional_client(Cluster& cluster, const Exchange& exchange) {
   return client != nullptr && cluster.plan.workloads[client->workload].is_transactional();
 }
 
+bool tests_transactions(Cluster& cluster, const Exchange& exchange) {
+  const ClientNode* const client = cluster.client_at(exchange.client);
+  return client != nullptr &&
+         std::ranges::count(cluster.plan.workloads[client->workload].operations, AdminOperation::test_transactions) > 0;
+}
+
 // A client may keep asking for a topic that an admin client has deleted, or has failed to create.
 bool reports_only_absent_topics(const Cluster& cluster, const ResponseSummary& summary) {
   return std::ranges::all_of(summary.errors, [&](const ResponsePart& error) {
@@ -231,7 +237,9 @@ void ExchangeWatch::answered(const Exchange& exchange) {
                         [&] { return fmt::format("{} got a response with {}", text_of(exchange), summary->defect); });
     }
     if (!summary->errors.empty() && !may_be_invalid(exchange)) judge_errors(exchange, *summary, route);
-    if (summary->producer_ids > 0 && !is_from_transactional_client(cluster_, exchange)) judge_producer_ids(exchange, *summary);
+    if (summary->producer_ids > 0 && !is_from_transactional_client(cluster_, exchange) &&
+        !tests_transactions(cluster_, exchange))
+      judge_producer_ids(exchange, *summary);
     if (!summary->records.empty() && wants_large_response(exchange)) judge_fetch_wait(exchange, *summary);
   }
   if (exchange.api != ApiKey::fetch) judge_duration(exchange, summary);
@@ -347,8 +355,9 @@ void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSumma
   if (waits_for_offsets_topic(exchange.api)) wait = std::max(wait, allowances.replication);
   if (exchange.api == ApiKey::list_offsets) wait += store_read_time(cluster_.plan);
   // It may wait for the previous transaction's markers and its last state record, and then for its own writes.
-  const bool is_transactional_write = (exchange.api == ApiKey::produce || exchange.api == ApiKey::init_producer_id) &&
-                                      is_from_transactional_client(cluster_, exchange);
+  const bool is_transactional_write =
+      (exchange.api == ApiKey::produce || exchange.api == ApiKey::init_producer_id) &&
+      (is_from_transactional_client(cluster_, exchange) || tests_transactions(cluster_, exchange));
   if (is_transactional_write || is_transaction_api(exchange.api)) wait = std::chrono::seconds{1} + 4 * allowances.replication;
   const Duration limit = allowances.response + wait + confirmation_wait(exchange, summary);
   const Duration waited = cluster_.now() - exchange.first_in_line;

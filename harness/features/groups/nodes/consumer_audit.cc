@@ -241,7 +241,9 @@ void ConsumerAudit::follow_classic_request(const AuditStep& step) {
 ConsumerAudit::Timers& ConsumerAudit::renew(const AuditStep& step, const std::string& id, const LoggedMember& member) {
   Timers& timers = timers_[id];
   const auto& classic = member.metadata.classic_member_metadata;
-  timers.session_timeout = classic ? member_timeout(classic->session_timeout_ms) : step.config.consumer_session_timeout;
+  timers.session_timeout =
+      classic ? member_timeout(classic->session_timeout_ms)
+              : step.step.at.setting(step.group_id, "consumer.session.timeout.ms", step.config.consumer_session_timeout);
   timers.rebalance_timeout = member_timeout(member.metadata.rebalance_timeout_ms);
   timers.renewed = step.now();
   timers.last_request = step.now();

@@ -163,9 +163,11 @@ void ConsumerAudit::check_heartbeat_response(const AuditStep& step, const Caller
       (!request.server_assignor || request.server_assignor == metadata.server_assignor) &&
       (request.rebalance_timeout_ms < 0 || request.rebalance_timeout_ms == metadata.rebalance_timeout_ms);
   step.expect(step.checks.matches_log, is_recorded, "does not record the subscription and settings of {}", caller.id);
-  const bool matches = response.member_epoch == member.epoch && response.member_id == caller.id &&
-                       response.heartbeat_interval_ms == to_ms(step.config.consumer_heartbeat_interval) &&
-                       (!response.assignment || assigned_partitions(response.assignment->topic_partitions) == member.assigned);
+  const bool matches =
+      response.member_epoch == member.epoch && response.member_id == caller.id &&
+      response.heartbeat_interval_ms == to_ms(step.step.at.setting(step.group_id, "consumer.heartbeat.interval.ms",
+                                                                   step.config.consumer_heartbeat_interval)) &&
+      (!response.assignment || assigned_partitions(response.assignment->topic_partitions) == member.assigned);
   step.expect(step.checks.matches_log, matches,
               "returns another epoch, assignment or heartbeat interval to {} than it has stored", caller.id);
   const bool is_full = request.rebalance_timeout_ms >= 0 &&

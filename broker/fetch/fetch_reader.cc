@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/partition/core/epoch_check.h"
 #include "broker/partition/core/read_replica.h"
@@ -152,6 +153,9 @@ void read_for_replica(FetchService& fetch, const FetchPartition& wanted, const F
                       FetchPass& pass, PartitionRead& read) {
   Partition& partition = *read.partition;
   const Offset leader_end = read.seen_end;
+  SQUALL_ASSERT(partition.leads() && read.epoch == partition.leader_epoch(), "only the current leader serves a follower");
+  SQUALL_ASSERT(read.log_start <= wanted.fetch_offset && wanted.fetch_offset <= leader_end,
+                "only a fetch within the log counts as progress");
   if (!read_unless_restoring(fetch, wanted, limits, left, pass, read)) {
     read.error = ErrorCode::offset_moved_to_tiered_storage;
     return;
@@ -234,6 +238,8 @@ void read_one(FetchService& fetch, const FetchPartition& wanted, const FetchLimi
       return;
     }
   }
+  SQUALL_ASSERT(limits.reads_to_log_end || read.seen_end <= (limits.read_committed ? read.last_stable : read.high_watermark),
+                "a consumer reads only what its isolation level allows");
   read_records(fetch, wanted, limits, left, pass, read);
 }
 
@@ -285,6 +291,8 @@ void read_partitions(FetchService& fetch, const FetchLimits& limits, FetchPass& 
   for (const std::size_t index : pass.due) {
     FetchItem& item = pass.items[index];
     read_item(fetch, limits, pass, item);
+    SQUALL_ASSERT(item.read.range.bytes == 0 || (!item.read.diverging && item.read.preferred == no_node),
+                  "a diverging or redirected fetch returns no records");
     if (item.read.error != ErrorCode::none) item.read.range = {};
     // An error of remote storage waits for the deadline, or the client would retry in a tight loop.
     pass.answer_at_once = pass.answer_at_once || (is_final(item.read) && !item.read.is_remote) || owes(item.read);

@@ -21,6 +21,8 @@ void FetchSession::Line::push(FetchPartitionState& partition) {
 }
 
 void FetchSession::Line::erase(FetchPartitionState& partition) {
+  SQUALL_ASSERT((partition.previous == nullptr ? first : partition.previous->next) == &partition,
+                "a partition is removed from the list that contains it");
   (partition.previous == nullptr ? first : partition.previous->next) = partition.next;
   (partition.next == nullptr ? last : partition.next->previous) = partition.previous;
 }
@@ -71,6 +73,7 @@ void FetchSession::leave_line(FetchPartitionState& partition) {
 }
 
 void FetchSession::line_up(FetchPartitionState& partition) {
+  SQUALL_ASSERT(partition.session == this, "a partition is queued in its own session");
   if (partition.place == Place::due) return;
   leave_line(partition);
   partition.place = Place::due;
@@ -91,6 +94,7 @@ const std::vector<FetchPartitionState*>& FetchSession::take() {
   bool in_order = true;
   while (due_.first != nullptr) {
     FetchPartitionState& partition = *due_.first;
+    SQUALL_ASSERT(partition.place == Place::due, "the due list has only due partitions");
     leave_line(partition);
     partition.place = Place::taken;
     taken_.push(partition);
@@ -170,6 +174,7 @@ FetchSessionCache::Found FetchSessionCache::resume(std::int32_t id, std::int32_t
   }
   if (session->by_topic_id_ != by_topic_id) return {nullptr, FetchSessionError::topic_id};
   session->take_back();
+  SQUALL_ASSERT(!session->gone_, "a closed session is not in the cache");
   for (const FetchPartition& partition : changed) session->put(partition);
   for (const FetchKey& key : forgotten) session->forget(key);
   if (session->partitions_.empty()) {
@@ -191,6 +196,9 @@ FetchSessionCache::SessionRef FetchSessionCache::open(bool by_topic_id, std::spa
   session->used_ = now;
   sessions_.emplace(id, session);
   enlist(*session);
+  SQUALL_ASSERT(sessions_.size() <= slots_, "the cache stays within its slots");
+  SQUALL_ASSERT(by_use_.size() == sessions_.size() && by_worth_.size() == sessions_.size(),
+                "both eviction orders list every session");
   return session;
 }
 
@@ -199,6 +207,7 @@ void FetchSessionCache::close(std::int32_t id) {
   if (session == nullptr) return;
   delist(*session);
   sessions_.erase(id);
+  SQUALL_ASSERT(!sessions_.empty() || partitions_ == 0, "an empty cache counts no partitions");
   session->end();
 }
 
@@ -211,6 +220,7 @@ void FetchSessionCache::enlist(FetchSession& session) {
 }
 
 void FetchSessionCache::delist(const FetchSession& session) {
+  SQUALL_ASSERT(partitions_ >= session.cached_size_, "the cache counts the partitions of every session");
   partitions_ -= session.cached_size_;
   by_use_.erase(session.use_);
   const std::size_t gone = by_worth_.erase(worth_of(session));

@@ -58,6 +58,7 @@ void RequestPipeline::add(RequestContext& context, const RequestTimes& times) {
 
 // The requests of a group share its time equally as local time. The rest of it counts as time in the queue.
 Instant RequestPipeline::execute_staged() {
+  SQUALL_ASSERT(staged_ > 0 && staged_ <= size(), "the staged requests are in the pipeline");
   // Appends to a hung disk must not use up the slots that requests for the other directories need.
   if (world_.metrics().disks().size() > 1) slot_.release();
   const Instant ended = deferred_->execute();
@@ -105,6 +106,7 @@ RequestPipeline::Ended RequestPipeline::flush() {
 }
 
 RequestPipeline::Ended RequestPipeline::finish(Entry& entry) {
+  SQUALL_ASSERT(!has_staged(), "a request is executed before its response is encoded");
   entry.memory = {};  // the peer may take its time to read the response
   frame_.clear();
   protocol::Writer writer{frame_};
@@ -140,7 +142,9 @@ RequestPipeline::Ended RequestPipeline::send_finished(std::size_t count, Instant
 }
 
 void RequestPipeline::remove_oldest(std::size_t count) {
+  SQUALL_ASSERT(count <= size(), "only requests in the pipeline are removed");
   for (Entry& entry : std::span{entries_}.subspan(first_, count)) {
+    SQUALL_ASSERT(record_bytes_ >= entry.size.record_bytes, "the pipeline counts the records of every request");
     record_bytes_ -= entry.size.record_bytes;
     metrics_.node().pipeline_memory->add(-static_cast<std::int64_t>(entry.size.memory_bytes));
   }
@@ -155,6 +159,7 @@ void RequestPipeline::remove_oldest(std::size_t count) {
 }
 
 void RequestPipeline::wait_for_oldest() {
+  SQUALL_ASSERT(!has_staged(), "no request stays staged while the connection waits");
   is_parked_ = true;
   while (!is_woken_ && world_.park_until(deadline()) != runtime::Wake::deadline) {
   }

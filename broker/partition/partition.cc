@@ -98,6 +98,7 @@ RoleChange Partition::apply(const PartitionRegistration& registration, const Bro
     (void)settled_.wait();
   }
   take_over(registration, brokers, role);
+  SQUALL_ASSERT(writers_ == 0 && !leads_, "no write starts during a role change");
   changing_ = false;
   note_role();
   notify();
@@ -128,6 +129,8 @@ void Partition::take_over(const PartitionRegistration& registration, const Broke
 
 // Durable when it returns. An epoch that the log knows was begun before the node was started again.
 bool Partition::begin_epoch(const EpochBegin& begin) {
+  SQUALL_ASSERT(changing_ && writers_ == 0, "a leader epoch starts with no write in flight");
+  SQUALL_ASSERT(begin.start == log_->log_end_offset(), "a leader epoch starts at the log end");
   // The only replica is elected this way after every crash. Its start reports a loss if it finds one.
   if (core_.registration().recovery == RecoveryState::recovering && core_.registration().replicas.size() > 1)
     report_possible_loss(world_, *log_, LossCause::unclean_election);

@@ -90,6 +90,9 @@ void Partition::retention_applied() {
 // The caller is a writer, or changes the role: the core stays the follower that gave the orders.
 std::optional<FetchTag> Partition::carry_out(FollowerEffects effects, MutableBytes records) {
   while (true) {
+    SQUALL_ASSERT(writers_ > 0 || changing_, "a follower's write delays the next role change");
+    SQUALL_ASSERT(!effects.log_start || *effects.log_start <= core_.follower()->high_watermark(),
+                  "a follower's log start passes only committed records");
     if (effects.high_watermark) (void)log_->update_high_watermark(*effects.high_watermark);
     if (effects.log_start) (void)log_->advance_log_start(*effects.log_start);
     if (effects.high_watermark || effects.log_start) watchers_.notify();
@@ -101,6 +104,7 @@ std::optional<FetchTag> Partition::carry_out(FollowerEffects effects, MutableByt
 }
 
 FollowerEffects Partition::obey(const LogOrder& order, MutableBytes records) {
+  SQUALL_ASSERT(!leads_ && order.tag.leader_epoch == leader_epoch(), "a follower changes its log only for the current leader");
   std::expected<void, log::LogError> done;
   if (order.kind == LogOrderKind::truncate) log::check_truncation_of_cleaned(*log_, order.offset);
   if (observer_ != nullptr && order.kind != LogOrderKind::append) observer_->truncating(*this, order.offset);
@@ -117,6 +121,8 @@ FollowerEffects Partition::obey(const LogOrder& order, MutableBytes records) {
 }
 
 FollowerEffects Partition::order_ended(const LogOrder& order, const std::expected<void, log::LogError>& done) {
+  SQUALL_ASSERT(core_.follower() != nullptr && order.tag.leader_epoch == leader_epoch(),
+                "the role does not change during a follower's write");
   FollowerState& follower = *core_.follower();
   watchers_.notify();
   // A truncation also reports corruption in the records that it has kept. The log has a new end then, and awaits its repair.

@@ -23,6 +23,7 @@ ErrorCode Partition::admit_produce(std::int16_t acks) const {
 std::expected<log::AppendInfo, log::AppendError> Partition::append(MutableBytes batches, log::AppendOrigin origin,
                                                                    const log::TransactionRules& rules) {
   SQUALL_ASSERT(leads_ && !is_mirror(), "only a leader takes what clients produce");
+  SQUALL_ASSERT(!changing_ && !awaits_store_, "a leader appends only after its role change and recovery");
   const Writing writing{*this};
   const Offset stable = log_->last_stable_offset();
   auto appended = log_->append(batches, leader_epoch(), origin, rules);
@@ -33,6 +34,7 @@ std::expected<log::AppendInfo, log::AppendError> Partition::append(MutableBytes 
 
 void Partition::append(log::AppendGroup& group) {
   SQUALL_ASSERT(leads_ && !is_mirror(), "only a leader takes what clients produce");
+  SQUALL_ASSERT(!changing_ && !awaits_store_, "a leader appends only after its role change and recovery");
   const Writing writing{*this};
   log::append_group(*log_, group, leader_epoch());
   log_moved();
@@ -40,7 +42,9 @@ void Partition::append(log::AppendGroup& group) {
 
 // A change of role waits for the writer that calls this, so the core has the role in which the log was moved.
 void Partition::log_moved() {
+  SQUALL_ASSERT(writers_ > 0 && core_.leader() != nullptr, "leadership does not end during a write");
   if (alone_) {
+    SQUALL_ASSERT(core_.leader()->followers().empty(), "only a leader without followers commits alone");
     const Offset before = log_->high_watermark();
     const Offset after = log_->update_high_watermark(log_->policy_end_offset());
     if (after > before) watchers_.notify();
@@ -53,6 +57,8 @@ void Partition::log_moved() {
 
 void Partition::carry_out(const LeaderEffects& effects) {
   if (effects.high_watermark) {
+    SQUALL_ASSERT(core_.leader() != nullptr && *effects.high_watermark <= core_.leader()->high_watermark(),
+                  "the log's high watermark comes from the current leadership");
     (void)log_->update_high_watermark(*effects.high_watermark);
     if (observer_ != nullptr) observer_->high_watermark_advanced(*this);
     watchers_.notify();

@@ -86,6 +86,7 @@ void Partition::end_mirror() {
   for (const auto& [id, producer] : log_->producers().producers()) {
     if (producer.current_txn_first_offset != no_offset) open.emplace_back(id, producer.producer_epoch);
   }
+  SQUALL_ASSERT(core_.leader() != nullptr, "only a leader ends a mirror");
   const Offset offset = log_->log_end_offset();
   const std::int64_t now_ms = to_ms(world_.wall_now());
   protocol::RecordBatchBuilder builder;

@@ -41,6 +41,7 @@ void SampledUsage::record(const QuotaWindow& window, Instant now, std::int64_t u
   total_ = total(window, now) + units;
   if (samples_.empty() || now - samples_.back().start >= window.sample) samples_.push_back({now, 0});
   samples_.back().units += units;
+  SQUALL_ASSERT(samples_.size() > 1 || total_ == samples_.back().units, "expired samples do not count towards a quota");
 }
 
 Duration SampledUsage::excess(const QuotaWindow& window, Instant now, QuotaRate rate, std::int64_t more) {

@@ -4,6 +4,7 @@
 #include <mutex>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "log/cleaner/pass.h"
 #include "runtime/deadline.h"
@@ -69,6 +70,7 @@ void ReplicaMover::add(std::unique_ptr<log::LogMove> move) {
 }
 
 void ReplicaMover::end(Moves::iterator move) {
+  SQUALL_ASSERT(turn_.locked(), "a move is removed under the lock that its steps hold");
   moves_.erase(move);
   in_progress_.set(static_cast<std::int64_t>(moves_.size()));
 }
@@ -119,6 +121,7 @@ Duration ReplicaMover::step() {
 
   blocked_steps_ = state == State::blocked ? blocked_steps_ + 1 : 0;
   if (state == State::moved) {
+    SQUALL_ASSERT(move.has_switched(), "a completed move has switched the log to its target");
     completed_.add();
     on_moved_(*move.log());
   } else if (state == State::failed) {

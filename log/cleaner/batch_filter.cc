@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "log/log_config.h"
 #include "log/producers/producer_reset.h"
@@ -27,6 +28,7 @@ bool BatchFilter::is_past_horizon(const protocol::RecordBatchView& batch) const 
 }
 
 bool BatchFilter::remove_or_hold(const protocol::RecordBatchView& batch, Offset offset) {
+  SQUALL_ASSERT(is_past_horizon(batch), "a tombstone or marker stays until its delete horizon");
   const RemovalLimits& limits = input_.limits;
   const bool is_early_marker = batch.is_control() && delete_horizon_ms(batch) > limits.marker_horizon_ms;
   if (offset < limits.passed_end && !is_early_marker) {

@@ -92,6 +92,7 @@ bool OffsetMap::put(const KeyHash& key, Offset offset) {
   while (shard.used >= shard.used_max) {
     if (!grow(shard)) return false;
   }
+  SQUALL_ASSERT(shard.used + 1 < shard.slots.size(), "a free slot remains to end each probe");
   shard.insert({.high = key.high, .low = key.low, .distance = distance});
   ++shard.used;
   ++size_;

@@ -4,6 +4,7 @@
 #include <limits>
 #include <mutex>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "log/cleaner/coordination.h"
 #include "log/cleaner/swap.h"
@@ -171,6 +172,7 @@ class CleaningPass {
       if (!has_room) return std::unexpected(has_room.error());
       if (!*has_room) break;
     }
+    SQUALL_ASSERT(mapped_end_ >= plan_.first_dirty, "a pass does not lower the cleaner checkpoint");
     std::erase_if(plan_.sources, [this](const SourceSegment& source) { return source.segment->base_offset() >= mapped_end_; });
     return {};
   }
@@ -282,6 +284,7 @@ class CleaningPass {
         removed += filtered->records_removed;
         bytes_kept += filtered->bytes.size();
         if (may_extend && filtered->bytes.empty()) {
+          SQUALL_ASSERT(&group.back() != &plan_.sources.back(), "a group grows only within the plan");
           group = {group.data(), group.size() + 1};
           bytes_left = group.back().segment->size();
         }
@@ -406,6 +409,7 @@ bool is_current(const CleaningPlan& plan, const LogState& log) {
 }
 
 PassResult run_pass(LogState& log, CleaningPlan plan, const PassOptions& options, Random& random) {
+  SQUALL_ASSERT(!plan.sources.empty(), "a pass has a segment to clean");
   // Removal and shutdown wait for the pass, so its paths stay valid.
   const auto inside = log.background.enter();
   if (!inside) return {.error = CleaningError::interrupted, .end = plan.first_dirty};

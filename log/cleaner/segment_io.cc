@@ -4,6 +4,7 @@
 #include <array>
 #include <limits>
 
+#include "base/assert.h"
 #include "log/directory/headroom.h"
 #include "log/files.h"
 #include "log/partition/log_state.h"
@@ -180,6 +181,7 @@ CleaningResult<std::shared_ptr<Segment>> CleanedWriter::finish(Offset end) {
   if (done && !transactions_.entries().empty()) done = write_index(transactions_, transaction_index_suffix);
   if (!done) return std::unexpected(done.error());
   if (auto synced = file_->sync(); !synced) return write_failed(synced.error());
+  SQUALL_ASSERT(written_ == size_ && pending_.empty(), "the cleaned file has every kept batch");
   auto segment = std::make_shared<Segment>(log_.world, log_.path, first_->base_offset(), file_, size_);
   segment->integrity.checksums.hash = hash_;
   segment->set_cleaned(std::move(indexes_), std::move(transactions_), index_interval_bytes_);

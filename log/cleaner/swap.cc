@@ -73,6 +73,7 @@ class SegmentSwap {
   void switch_readers() {
     const auto first = std::ranges::find(log_.segments, group_.front().segment);
     SQUALL_ASSERT(log_.segments.end() - first > std::ssize(group_), "the active segment is never replaced");
+    SQUALL_ASSERT(first[std::ssize(group_)]->base_offset() == group_.back().end, "a swap replaces exactly the cleaned range");
     *first = cleaned_;
     log_.segments.erase(first + 1, first + std::ssize(group_));
     for (const SourceSegment& source : group_) {
@@ -86,6 +87,7 @@ class SegmentSwap {
 
   // A replay from a snapshot inside the group could miss a marker that is gone. The snapshot at its base stays.
   runtime::Result<void> retire() {
+    SQUALL_ASSERT(group_.front().segment->is_replaced(), "readers use the cleaned segment before the old files are removed");
     const auto entries = log_.world.list(log_.path);
     if (!entries) return std::unexpected(entries.error());
     for (const runtime::DirectoryEntry& entry : *entries) {
@@ -114,6 +116,11 @@ std::expected<void, LogError> swap_segments(LogState& log, std::span<const Sourc
                                             std::span<const std::string_view> index_suffixes) {
   SQUALL_ASSERT(log.swapping.locked() && cleaned->base_offset() == group.front().segment->base_offset(),
                 "a swap holds the lock, and keeps the base offset");
+  SQUALL_ASSERT(group.back().end <= log.high_watermark, "only committed records are compacted");
+  SQUALL_ASSERT(group.back().end <= log.recovery_point, "only flushed records are compacted");
+  SQUALL_ASSERT(log.cleaning_pauses == 0 && log.moves_in_progress == 0 && !log.truncating,
+                "no swap starts during a pause, move or truncation");
+  SQUALL_ASSERT(cleaned->sealed() && cleaned->indexes_durable(), "a cleaned segment is complete before its swap");
   if (auto done = SegmentSwap{log, group, cleaned, index_suffixes}.run(); !done) {
     return std::unexpected(log.dir->fail(done.error(), "swap segments"));
   }

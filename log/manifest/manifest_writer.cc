@@ -80,6 +80,7 @@ LogManifest ManifestWriter::describe() {
 
 // The copy is not synced: the first file is durable by then, and a start replaces a torn or old copy.
 runtime::Result<void> ManifestWriter::write(const LogManifest& manifest) {
+  SQUALL_ASSERT(turn_.locked(), "manifest writes do not overlap");
   const std::string dir = log_.path;
   const std::string text = to_text(manifest);
   const auto copy = log_.world.open(dir + "/" + std::string{log_manifest_copy_name}, runtime::OpenMode::create);
@@ -119,6 +120,7 @@ std::expected<void, LogError> ManifestWriter::store(Shortage shortage) {
   log_.dir->note_new_generation();
   claimed_end_ = claimed_end_of(manifest);
   last_epoch_ = manifest.epochs.latest();
+  SQUALL_ASSERT(contradictions_ >= contradictions, "each contradiction is resolved once");
   contradictions_ -= contradictions;
   return {};
 }

@@ -82,6 +82,7 @@ LogMove::State LogMove::step(std::uint64_t bytes) {
 void LogMove::abandon() {
   copies_.clear();
   if (is_marked_ || !target_->online()) return;
+  SQUALL_ASSERT(!has_switched(), "a copy that has become the log is never deleted");
   // Renamed first, because a checkpoint of a failed switch may list the log.
   const std::string deleted = path_in(*target_, "delete");
   auto renamed = target_->world().rename(future_path_, deleted);
@@ -94,6 +95,7 @@ void LogMove::abandon() {
 void LogMove::suspend() {
   copies_.clear();
   if (is_marked_ || !target_->online()) return;
+  SQUALL_ASSERT(!has_switched(), "a copy that has become the log is never emptied");
   runtime::World& world = target_->world();
   const auto entries = world.list(future_path_);
   if (!entries) return (void)target_failed(entries.error());

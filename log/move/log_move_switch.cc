@@ -105,6 +105,8 @@ bool LogMove::complete_copy() {
 // state.
 bool LogMove::publish_copy() {
   runtime::World& world = target_->world();
+  SQUALL_ASSERT(std::ranges::all_of(copies_, [](const auto& copy) { return copy.second.is_synced; }),
+                "a copy is durable before it is published");
   constexpr Shortage shortage = Shortage::returns_error;
   if (!target_->checkpoint_recovery_points(shortage) || !target_->checkpoint_log_starts(shortage) ||
       !target_->checkpoint_high_watermarks(shortage)) {
@@ -135,6 +137,7 @@ bool LogMove::publish_copy() {
 // Does not wait. A reader that holds an old segment finishes on the old file, or starts again as after a swap.
 void LogMove::adopt_copy() {
   LogState& log = log_->state();
+  SQUALL_ASSERT(is_marked_ && log.writing.locked(), "a log switches to a published copy under the write lock");
   log.path = target() + "/" + directory_name(log.partition);
   for (std::shared_ptr<Segment>& segment : log.segments) {
     const std::shared_ptr<Segment> moved = segment->moved_to(std::move(copies_.at(segment->base_offset()).file));
@@ -153,6 +156,7 @@ void LogMove::adopt_copy() {
 bool LogMove::retire_original(const std::string& original) {
   LogState& log = log_->state();
   const std::shared_ptr<LogDir> source = log.dir;
+  SQUALL_ASSERT(source != target_ && log.path != original, "the original is deleted only after the log has switched");
   if (!source->online()) return fail("the log is offline");
   const std::string deleted = path_in(*source, "delete");
   auto renamed = log.world.rename(original, deleted);

@@ -16,6 +16,7 @@ bool LeaderEpochs::assign(LeaderEpoch epoch, Offset start) {
   if (!entries_.empty() && entries_.back().epoch == epoch && entries_.back().start <= start) return false;
   std::erase_if(entries_, [&](const EpochStart& entry) { return entry.epoch >= epoch || entry.start >= start; });
   entries_.push_back({epoch, start});
+  check_invariants();
   return true;
 }
 
@@ -23,6 +24,7 @@ EpochEnd LeaderEpochs::end_offset_for(LeaderEpoch epoch, Offset log_end) const {
   if (epoch == no_epoch || entries_.empty() || epoch > latest()) return {};
   if (epoch == latest()) return {epoch, log_end};
   const auto higher = std::ranges::upper_bound(entries_, epoch, {}, &EpochStart::epoch);
+  SQUALL_ASSERT(higher != entries_.end(), "an epoch below the latest has a successor");
   if (higher == entries_.begin()) return {epoch, higher->start};
   return {std::prev(higher)->epoch, higher->start};
 }
@@ -43,6 +45,7 @@ bool LeaderEpochs::truncate_from_start(Offset start) {
   if (in_force == entries_.begin() && in_force->start == start) return false;
   in_force->start = start;
   entries_.erase(entries_.begin(), in_force);
+  check_invariants();
   return true;
 }
 

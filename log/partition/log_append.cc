@@ -61,6 +61,7 @@ std::optional<AppendInfo> duplicate_of(const LogState& log, AppendOrigin origin)
   if (origin != AppendOrigin::client || log.appending->producer_batches.empty()) return std::nullopt;
   const auto kept = log.producers.find_duplicate(log.appending->producer_batches.front());
   if (!kept) return std::nullopt;
+  SQUALL_ASSERT(log.appending->batches.size() == 1, "a duplicate does not share its result with other batches");
   AppendInfo info;
   info.first_offset = kept->first_offset();
   info.last_offset = kept->last_offset;
@@ -109,6 +110,8 @@ std::expected<void, LogError> note_epochs(LogState& log, AppendOrigin origin) {
 
 std::expected<void, LogError> write(LogState& log, ByteView bytes) {
   Segment& active = log.active();
+  SQUALL_ASSERT(!active.sealed() && !active.is_deleted(), "records are written to the active segment");
+  SQUALL_ASSERT(!log.epochs_dirty, "the epoch checkpoint is durable before the records are written");
   if (log.tail_dirty) {
     reached<"log: a half-written append is cut off">();
     if (auto cut = active.file()->truncate(active.size()); !cut) return log.failed(cut.error(), "truncate");
@@ -133,12 +136,16 @@ std::expected<void, LogError> write(LogState& log, ByteView bytes) {
 void apply(LogState& log, ByteView bytes, std::int64_t now_ms) {
   Segment& active = log.active();
   const std::uint64_t start = active.size();
+  SQUALL_ASSERT(log.appending->batches.front().base_offset >= log.log_end, "an append reuses no offset");
+  SQUALL_ASSERT(log.truncating || log.producers.end() == log.log_end, "the producer state covers exactly the log");
   for (const BatchInfo& appended : log.appending->batches) {
     BatchInfo batch = appended;
     batch.position += start;
+    SQUALL_ASSERT(batch.leader_epoch <= log.epochs.latest(), "the epoch history covers every appended batch");
     active.note(batch, log.config->index_interval_bytes);
     if (batch.has_producer_data()) {
       log.producers.update(batch.producer_batch(), now_ms);
+      SQUALL_ASSERT(!batch.transactional || !log.producers.all_stable(), "a transactional batch limits the last stable offset");
     } else if (is_producer_reset(batch)) {
       log.producers.forget_producers();
     } else if (batch.control) {
@@ -151,6 +158,7 @@ void apply(LogState& log, ByteView bytes, std::int64_t now_ms) {
       }
     }
   }
+  SQUALL_ASSERT(active.size() == start + bytes.size(), "the indexed batches cover exactly the written bytes");
   log.log_end = log.appending->batches.back().next_offset();
   log.producers.set_end(log.log_end);
   log.check_invariants();
@@ -198,6 +206,7 @@ std::expected<AppendInfo, AppendError> append_validated(Log& self, MutableBytes 
                                                         const TransactionRules& rules, std::int64_t now_ms) {
   LogState& log = self.state();
   auto& [batches, producer_batches] = log.appending.change();
+  SQUALL_ASSERT(log.writing.locked() && !batches.empty(), "an append holds the write lock and has a batch");
   list_producer_batches(log, origin);
   if (const auto duplicate = duplicate_of(log, origin)) {
     log.world.emit(EventName::duplicate_batch, {{"partition", log.name()}, {"offset", duplicate->first_offset.value()}});
@@ -233,6 +242,8 @@ std::expected<AppendInfo, AppendError> append_validated(Log& self, MutableBytes 
   const bool follows_segment_gap = log.active().base_offset() > log.log_end;
   apply(log, bytes, now_ms);
   const AppendInfo info = info_of(log, origin, now_ms);
+  SQUALL_ASSERT(log.high_watermark <= info.first_offset, "no record is committed before its append");
+  SQUALL_ASSERT(log.recovery_point <= info.first_offset, "no record counts as flushed before its append");
   log.world.emit(EventName::records_appended,
                  {{"partition", log.name()}, {"first", info.first_offset.value()}, {"last", info.last_offset.value()}});
   // Recovery takes a gap between segments for a lost write, unless it lies below the stored recovery point.
@@ -321,6 +332,7 @@ std::size_t append_joined(Log& self, std::span<AppendGroup::Item> items, ByteBuf
   joined.clear();
   joined.reserve(bytes);
   for (const AppendGroup::Item& item : items) joined.insert(joined.end(), item.bytes.begin(), item.bytes.end());
+  SQUALL_ASSERT(joined.size() == bytes, "the joined buffer has exactly the listed batches");
   const auto appended = append_validated(self, joined, epoch, AppendOrigin::client, first.rules, now_ms);
   for (std::size_t i = 0; i < items.size(); ++i) {
     auto& result = items[i].result = appended;
@@ -399,6 +411,7 @@ std::expected<void, LogError> Log::roll() {
 
 std::expected<void, LogError> LogState::make_files() {
   if (!lacks_files) return {};
+  SQUALL_ASSERT(log_end == Offset{0}, "a log without files has no records");
   world.charge(runtime::Cost::opened_log, 1);
   if (auto forgotten = dir->forget_departed(partition); !forgotten) return forgotten;
   // It is there already if a fiber was cancelled in the midst of this.
@@ -467,6 +480,7 @@ std::expected<void, LogError> LogState::start_segment(Offset base) {
 std::expected<void, LogError> LogState::roll(const std::shared_ptr<Log>& self, Offset base) {
   if (needs_replay) return std::unexpected(LogError::corrupt_message);
   const std::shared_ptr<Segment> sealed = segments.back();
+  SQUALL_ASSERT(writing.locked() && base >= log_end, "a roll holds the write lock and does not overlap existing records");
   if (sealed->base_offset() == base) {
     SQUALL_ASSERT(sealed->size() == 0, "a segment that begins at the log end is empty");
     return {};
@@ -485,6 +499,7 @@ std::expected<void, LogError> LogState::roll(const std::shared_ptr<Log>& self, O
     const auto written = write_file_atomically(world, path + "/" + segment_file_name(base, snapshot_suffix), snapshot);
     if (!written) return failed(written.error(), "snapshot");
   }
+  SQUALL_ASSERT(!tail_dirty, "a segment is sealed without a partial write");
   if (auto started = start_segment(base); !started) return started;
   world.emit(runtime::EventName::segment_rolled, {{"partition", name()}, {"base", base.value()}});
   auto inside = background.enter();
@@ -495,6 +510,7 @@ std::expected<void, LogError> LogState::roll(const std::shared_ptr<Log>& self, O
                                    bytes = std::move(snapshot), closing = sealed->begin_closing()] {
     LogState& state = log->state();
     const bool has_snapshot = state.usable() && (is_written || state.write_snapshot(base, bytes));
+    SQUALL_ASSERT(state.snapshots_pending > 0, "a roll counts as pending until its snapshot write ends");
     --state.snapshots_pending;
     if (state.snapshots_dirty) state.flushed.notify_all();
     if (!has_snapshot) return;

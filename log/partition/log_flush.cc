@@ -83,6 +83,7 @@ std::expected<void, LogError> flush_round(LogState& log) {
   if (const auto usable = log.usable(); !usable && usable.error() == LogError::storage_error) return usable;
   if (truncations != log.truncations) reached<"log: a log is cut while it is flushed">();
   if (truncations == log.truncations && end > log.recovery_point) {
+    SQUALL_ASSERT(end <= log.log_end, "the log end falls only in a counted truncation");
     log.recovery_point = end;
     log.world.emit(runtime::EventName::log_flushed, {{"partition", log.name()}, {"offset", end.value()}});
   }
@@ -198,6 +199,7 @@ std::expected<void, LogError> close_cleanly(LogState& log) {
   log.closed = true;  // nothing is appended any more
   if (log.lacks_files) return {};
   if (auto flushed = log.flush_until(log.log_end); !flushed) return flushed;
+  SQUALL_ASSERT(log.recovery_point == log.log_end, "a cleanly closed log is fully flushed");
   log.active().seal();
   for (const auto& segment : log.segments) {
     if (segment->indexes_durable() && !segment->has_lost_transactions()) continue;

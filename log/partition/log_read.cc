@@ -110,6 +110,7 @@ std::expected<ReadResult, LogError> read_range(LogState& log, Offset from, const
                       .log_start_offset = log.first_offset(),
                       .high_watermark = log.high_watermark,
                       .last_stable_offset = log.last_stable()};
+    SQUALL_ASSERT(log.high_watermark <= log.log_end, "a reader never sees a high watermark above the log end");
     const Offset bound = std::min(limits.upper_bound, log.log_end);
     if (from >= bound || (limits.max_bytes == 0 && !limits.min_one_message)) return result;
     if (is_outdated(log)) return std::unexpected(LogError::storage_error);

@@ -104,6 +104,11 @@ void LogState::check_invariants() const {
   SQUALL_ASSERT(recovery_point <= log_end, "nothing beyond the log end is flushed");
   SQUALL_ASSERT(!active().sealed(), "the last segment is active");
   SQUALL_ASSERT(active().base_offset() <= log_end, "the active segment begins at or below the log end");
+  SQUALL_ASSERT(policy_end <= log_end, "the flush policy covers only existing records");
+  SQUALL_ASSERT(copied_end <= log_end, "only existing records count as uploaded");
+  SQUALL_ASSERT(segments.front()->base_offset() <= log_start, "the segments cover the local log start");
+  SQUALL_ASSERT(truncating || segments.size() == 1 || segments[segments.size() - 2]->base_offset() < active().base_offset(),
+                "the active segment starts after its predecessor");
 }
 
 // ---- the accessors of Log ----

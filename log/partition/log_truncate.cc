@@ -19,6 +19,8 @@ namespace squall::log {
 using runtime::EventName;
 
 std::expected<void, LogError> LogState::delete_segments(std::size_t first, std::size_t count) {
+  SQUALL_ASSERT(first + count <= segments.size() && count < segments.size(), "a deletion leaves at least one segment");
+  SQUALL_ASSERT(first == 0 || first + count == segments.size(), "segments are deleted only at either end of the log");
   const std::vector<std::shared_ptr<Segment>> gone(segments.begin() + static_cast<std::ptrdiff_t>(first),
                                                    segments.begin() + static_cast<std::ptrdiff_t>(first + count));
   segments.erase(segments.begin() + static_cast<std::ptrdiff_t>(first),
@@ -50,6 +52,8 @@ std::expected<void, LogError> rebuild_producers(LogState& log) {
 // Everything that depends on the log end is brought down to it. First the recovery point, on disk too: what will be written
 // above is not flushed, whatever an old checkpoint says.
 std::expected<void, LogError> lower_ends(LogState& log, Offset end) {
+  SQUALL_ASSERT(log.writing.locked() && log.swapping.locked(), "a truncation excludes appends and swaps");
+  SQUALL_ASSERT(end < log.log_end, "a truncation lowers the log end");
   ++log.truncations;
   log.truncating = true;
   log.log_end = end;
@@ -147,6 +151,8 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
   }
   const auto at = std::ranges::find(log.segments, segment);
   const auto index = static_cast<std::size_t>(at - log.segments.begin());
+  SQUALL_ASSERT(at != log.segments.end(), "the segment to truncate is still in the log");
+  SQUALL_ASSERT(end <= offset, "a truncation keeps no record at or above its target");
   const std::optional<std::uint64_t> hash = hash_before(log, *segment, *point);
   Bounds before{log};
   if (end < offset && log.config->cleanup_compact) {
@@ -160,6 +166,9 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
     log.manifest.mark_contradicted();
   const bool removes_compacted = end < log.manifest.compacted_end();
   if (auto lowered = lower_ends(log, end); !lowered) return std::unexpected(lowered.error());
+  SQUALL_ASSERT(log.recovery_point <= end && log.high_watermark <= end, "offsets are lowered before records are removed");
+  SQUALL_ASSERT(log.epochs.entries().empty() || log.epochs.entries().back().start < end,
+                "no epoch starts in the truncated range");
   if (auto deleted = log.delete_segments(index + 1, log.segments.size() - index - 1); !deleted) {
     return std::unexpected(deleted.error());
   }
@@ -189,6 +198,8 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
     postpone_replay(log);
     return std::unexpected(LogError::corrupt_message);
   }
+  SQUALL_ASSERT(segment == log.segments.back() && segment->size() == position, "the log ends at the truncation point");
+  SQUALL_ASSERT(log.producers.end() == end, "the producer state is rebuilt up to the new log end");
   log.replay_from.reset();
   return end;
 }
@@ -217,6 +228,7 @@ std::expected<void, LogError> end_emptying(LogState& log) {
 }
 
 std::expected<void, LogError> empty_log(LogState& log, Offset offset) {
+  SQUALL_ASSERT(log.writing.locked() && log.swapping.locked(), "emptying a log excludes appends and swaps");
   log.manifest.begin_emptying(offset);
   if (auto stored = log.manifest.store(); !stored) return stored;
   limit_damage(log, log.log_end, offset);
@@ -273,6 +285,9 @@ std::expected<void, LogError> empty_log(LogState& log, Offset offset) {
   if (auto removed = remove_snapshots_above(log, Offset{-1}); !removed) return log.failed(removed.error(), "truncate");
   log.copied_end = Offset{0};
   log.check_invariants();
+  SQUALL_ASSERT(log.segments.size() == 1 && log.active().size() == 0, "an emptied log has one empty segment");
+  SQUALL_ASSERT(log.active().base_offset() == offset && log.first_offset() == offset, "an emptied log starts at its target");
+  SQUALL_ASSERT(log.epochs.entries().empty() && log.producers.producers().empty(), "an emptied log has no epochs or producers");
   return {};
 }
 
@@ -302,6 +317,8 @@ std::expected<void, LogError> advance_log_start_if(Log& self, Offset offset, con
   if (auto moved = advance_remote_start(log, offset); !moved || offset <= log.log_start) return moved;
   if (auto synced = log.sync_snapshots_below(offset); !synced) return synced;
   if (!is_due()) return {};
+  SQUALL_ASSERT(log.log_start < offset && offset <= log.log_end, "the log start advances within the log");
+  SQUALL_ASSERT(log.remote_start == no_offset, "remote records are deleted before local ones");
   log.log_start = offset;
   log.high_watermark = std::max(log.high_watermark, offset);
   log.producers.on_log_start(offset);

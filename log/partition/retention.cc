@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "base/assert.h"
 #include "log/partition/log_state.h"
 #include "log/tiering/tiering.h"
 #include "runtime/events.h"
@@ -86,7 +87,9 @@ std::expected<std::size_t, LogError> Log::delete_old_segments() {
   if (count == log.segments.size()) {
     if (auto rolled = log.roll(shared_from_this(), log.log_end); !rolled) return std::unexpected(rolled.error());
   }
+  SQUALL_ASSERT(count < log.segments.size(), "retention keeps an active segment");
   const Offset start = log.segments[count]->base_offset();
+  SQUALL_ASSERT(start <= log.high_watermark, "retention deletes only committed records");
   if (auto synced = log.sync_snapshots_below(start); !synced) return std::unexpected(synced.error());
   if (start > log.log_start) {
     if (log.config != config) return 0;  // changed during the disk writes: the next pass decides again
@@ -100,6 +103,7 @@ std::expected<std::size_t, LogError> Log::delete_old_segments() {
       if (auto written = log.write_epochs(); !written) return std::unexpected(written.error());
     }
   }
+  SQUALL_ASSERT(log.segments[count]->base_offset() <= log.log_start, "retention deletes only segments below the log start");
   if (auto deleted = log.delete_segments(0, count); !deleted) return std::unexpected(deleted.error());
   return count;
 }

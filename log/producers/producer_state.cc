@@ -161,6 +161,7 @@ std::expected<VerificationGuard, LogError> ProducerStateManager::begin_verificat
   } else if (batch.producer_epoch == verification.epoch) {
     verification.lowest_sequence = std::min(verification.lowest_sequence, batch.first_sequence);
   }
+  SQUALL_ASSERT(verification.guard != VerificationGuard::none, "a pending verification has a guard");
   return verification.guard;
 }
 
@@ -231,6 +232,8 @@ std::optional<CompletedTransaction> ProducerStateManager::update(const Transacti
   open_transactions_.change().erase(entry.current_txn_first_offset);
   unreplicated_.change().emplace(entry.current_txn_first_offset, marker.offset);
   entry.current_txn_first_offset = no_offset;
+  SQUALL_ASSERT(!unreplicated_->empty() && unreplicated_->begin()->first <= completed.first_offset,
+                "a transaction is unstable until its marker is committed");
   return completed;
 }
 

@@ -324,6 +324,7 @@ std::expected<RecoveryReport, LogError> load_log(LogState& log, LoadInput& input
   log.policy_end = log.log_end;
   log.segment_created_ms = to_ms(log.world.wall_now());
   log.check_invariants();
+  SQUALL_ASSERT(log.needs_replay || log.producers.end() == log.log_end, "recovery replays the producers up to the log end");
   if (report.has(RecoveryCase::unclean)) {
     log.manifest.mark_incomplete();
     emit_recovered(log, input, report);

@@ -38,6 +38,7 @@ void OffsetIndex::learn(std::uint64_t position, std::uint64_t batch_bytes) {
 }
 
 std::optional<std::uint64_t> OffsetIndex::batch_end(std::size_t entry) const {
+  SQUALL_ASSERT(batch_bytes_.size() == entries_.size(), "each index entry has a batch size");
   if (batch_bytes_[entry] == 0) return std::nullopt;
   return position_of(entries_[entry]) + batch_bytes_[entry];
 }

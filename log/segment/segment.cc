@@ -446,6 +446,8 @@ SegmentResult<void> Segment::truncate_to(std::uint64_t position, Offset end) {
   known.built.offsets.truncate_to_position(position);
   known.built.times.truncate_to(end - base_);
   known.transactions.truncate_to(end);
+  SQUALL_ASSERT(known.transactions.entries().empty() || known.transactions.entries().back().last_offset < end,
+                "the transaction index lists no truncated marker");
   if (auto cut = file_->truncate(position); !cut) return segment_error(cut.error());
   if (auto synced = file_->sync(); !synced) return segment_error(synced.error());
   const auto tail = rescan_tail();

@@ -125,6 +125,7 @@ std::expected<void, LogError> move_local_start(Log& self, Offset start, const Lo
     return forget_remote_records(log);
   }
   reached<"tiered: local retention deletes a copied segment">();
+  SQUALL_ASSERT(log.log_start < start && start <= log.high_watermark, "local retention deletes only committed records");
   log.remote_start = log_start;
   log.log_start = start;
   log.world.emit(runtime::EventName::local_log_start_moved, {{"partition", log.name()}, {"offset", start.value()}});
@@ -203,6 +204,7 @@ std::expected<void, LogError> forget_remote_records(LogState& log) {
 }
 
 std::expected<void, LogError> advance_remote_start(LogState& log, Offset offset) {
+  SQUALL_ASSERT(log.writing.locked(), "the remote start moves under the write lock");
   offset = std::min(offset, log.log_start);
   if (log.remote_start == no_offset || (offset <= log.remote_start && offset < log.log_start)) return {};
   log.remote_start = offset;
@@ -216,6 +218,7 @@ std::expected<void, LogError> advance_remote_start(LogState& log, Offset offset)
 
 std::expected<std::size_t, LogError> delete_copied_segments(Log& self, std::size_t at_least) {
   LogState& log = self.state();
+  SQUALL_ASSERT(log.writing.locked() && log.swapping.locked(), "local retention excludes appends and swaps");
   if (log.segments.empty()) return 0;
   const LogConfigRef config = log.config;
   const auto expiry = find_local_expiry(self, at_least);
@@ -225,6 +228,7 @@ std::expected<std::size_t, LogError> delete_copied_segments(Log& self, std::size
     if (auto rolled = log.roll(self.shared_from_this(), log.log_end); !rolled) return std::unexpected(rolled.error());
   }
   if (expiry->count == 0) return 0;
+  SQUALL_ASSERT(expiry->count < log.segments.size(), "local retention keeps an active segment");
   const Offset start = log.segments[expiry->count]->base_offset();
   const auto moved = start > log.log_start ? move_local_start(self, start, config) : log.sync_snapshots_below(start);
   if (!moved) return std::unexpected(moved.error());
@@ -272,6 +276,10 @@ std::expected<void, LogError> Log::restart_after_remote(Offset log_start, Offset
   if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "truncate");
   if (auto ended = end_emptying(log); !ended) return ended;
   log.check_invariants();
+  SQUALL_ASSERT(log.segments.size() == 1 && log.active().base_offset() == local_start,
+                "a restored log has one segment, which follows the remote records");
+  SQUALL_ASSERT(log.first_offset() == log_start && log.producers.end() == local_start,
+                "a restored log has the start and the producer state of the remote records");
   log.world.emit(runtime::EventName::log_truncated, {{"partition", log.name()},
                                                      {"offset", local_start.value()},
                                                      {"high_watermark", old_high_watermark.value()},

@@ -109,6 +109,8 @@ void FollowerState::back_off(Instant now, ErrorCode error) {
 }
 
 void FollowerState::order_append(const FetchAnswered& event, FollowerEffects& effects) {
+  SQUALL_ASSERT(stage_ == FollowerStage::fetching && event.tag == tag(), "only the current fetch is appended");
+  SQUALL_ASSERT(event.error == ErrorCode::none && !event.diverging, "a failed or diverging fetch is not appended");
   stage_ = FollowerStage::ordering;
   ordered_.change() = {{LogOrderKind::append, tag(), log_end_}, event.high_watermark, event.log_start};
   effects.order = ordered_->order;
@@ -116,6 +118,7 @@ void FollowerState::order_append(const FetchAnswered& event, FollowerEffects& ef
 
 // The lower of what we hold and what the leader says is committed; we never know of less than before.
 void FollowerState::learn(Instant now, Offset leader_high_watermark, Offset leader_log_start, FollowerEffects& effects) {
+  SQUALL_ASSERT(stage_ == FollowerStage::fetching, "the high watermark does not advance during an append or truncation");
   if (log_end_ >= leader_high_watermark) reached_high_watermark_at_ = now;
   const Offset committed = std::min(log_end_, leader_high_watermark);
   if (committed > high_watermark_) {
@@ -178,6 +181,9 @@ void FollowerState::retention_applied(Offset log_start) {
 void FollowerState::check_invariants() const {
   SQUALL_ASSERT(log_start_ <= high_watermark_ && high_watermark_ <= log_end_, "what is committed is in the log");
   SQUALL_ASSERT(stage_ == FollowerStage::leaderless || leader_ != no_node, "somebody is followed");
+  SQUALL_ASSERT(stage_ != FollowerStage::leaderless || leader_ == no_node, "a follower with a leader is not idle");
+  SQUALL_ASSERT(stage_ != FollowerStage::ordering || ordered_->order.tag == tag(),
+                "the fetch position is fixed during an append or truncation");
 }
 
 }  // namespace squall::broker

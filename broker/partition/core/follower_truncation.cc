@@ -1,6 +1,7 @@
 // Where a follower's log parts from its leader's, and what is cut off for it.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/partition/core/follower_state.h"
 
@@ -10,6 +11,8 @@ using protocol::ErrorCode;
 
 // While the order runs the log's end is not known, so the tag keeps the old one and the generation tells the orders apart.
 void FollowerState::order_cut(LogOrderKind kind, Offset offset, FollowerEffects& effects) {
+  SQUALL_ASSERT(leader_ != no_node, "a replica without a leader keeps its records");
+  SQUALL_ASSERT(kind == LogOrderKind::start_afresh || offset <= log_end_, "a truncation target is not above the log end");
   ++generation_;
   stage_ = FollowerStage::ordering;
   ordered_.change().order = {kind, tag(), offset};

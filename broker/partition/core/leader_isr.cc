@@ -58,6 +58,12 @@ void LeaderState::maybe_recover(LeaderEffects& effects) {
 
 void LeaderState::propose(const std::vector<NodeId>& in_sync, std::vector<NodeId> joining, LeaderEffects& effects) {
   SQUALL_ASSERT(!pending_, "one AlterPartition is in flight at a time");
+  SQUALL_ASSERT(contains(in_sync, self_) == contains(in_sync_, self_), "a leader does not change its own ISR membership");
+  SQUALL_ASSERT(joining.empty() || in_sync.size() == in_sync_.size() + joining.size(), "an ISR expansion removes no member");
+  SQUALL_ASSERT(std::ranges::all_of(in_sync, [&](NodeId id) { return contains(in_sync_, id) || contains(joining, id); }),
+                "every proposed member is in the maximal ISR");
+  SQUALL_ASSERT(joining.empty() || follower(joining.front())->log_end() >= std::max(high_watermark_, epoch_start_),
+                "a joining replica has every record that may be committed");
   pending_ = std::make_unique<Pending>();
   for (const NodeId id : in_sync) pending_->in_sync.push_back({id, broker_epoch_of(id)});
   joining_ = std::move(joining);
@@ -65,6 +71,7 @@ void LeaderState::propose(const std::vector<NodeId>& in_sync, std::vector<NodeId
 }
 
 void LeaderState::send(LeaderEffects& effects) {
+  SQUALL_ASSERT(pending_ != nullptr && !effects.ask, "a step sends at most one AlterPartition request");
   pending_->tag = {leader_epoch_, partition_epoch_, ++serial_};
   retry_at_.reset();
   AlterPartitionAsk& ask = effects.ask.emplace();

@@ -41,6 +41,8 @@ LeaderEffects LeaderState::begin(Instant now, const PartitionRegistration& regis
 
 LeaderEffects LeaderState::update(Instant now, const PartitionRegistration& registration) {
   LeaderEffects effects;
+  SQUALL_ASSERT(registration.leader == self_ && registration.leader_epoch == leader_epoch_, "an update keeps the leadership");
+  SQUALL_ASSERT(registration.partition_epoch >= partition_epoch_, "the partition epoch never falls");
   partition_epoch_ = registration.partition_epoch;
   for (ReplicaProgress& replica : followers_) {
     if (contains(in_sync_, replica.id()) && !contains(registration.in_sync, replica.id())) replica.left_isr();
@@ -58,6 +60,7 @@ LeaderEffects LeaderState::update(Instant now, const PartitionRegistration& regi
 
 LeaderEffects LeaderState::update_assignment(Instant now, const PartitionRegistration& registration) {
   LeaderEffects effects;
+  SQUALL_ASSERT(registration.partition_epoch == partition_epoch_, "an assignment update keeps the partition epoch");
   // The controller refuses whoever is no replica, and then we wait for news of the partition: these are the news.
   const auto is_replica = [&](const IsrMember& member) { return contains(registration.replicas, member.id); };
   if (pending_ && !std::ranges::all_of(pending_->in_sync, is_replica)) drop_pending();
@@ -155,6 +158,9 @@ void LeaderState::check_invariants() const {
   SQUALL_ASSERT(joining_.empty() || pending_ != nullptr, "who is joining is in the ask in flight");
   SQUALL_ASSERT(std::ranges::none_of(joining_, [&](NodeId id) { return contains(in_sync_, id); }), "a member does not join");
   SQUALL_ASSERT(!retry_at_ || pending_ != nullptr, "only what was asked is asked again");
+  SQUALL_ASSERT(epoch_start_ <= log_.log_end, "a leader's log does not shrink below the start of its epoch");
+  SQUALL_ASSERT(!pending_ || (pending_->tag.leader_epoch == leader_epoch_ && pending_->tag.partition_epoch == partition_epoch_),
+                "a pending ISR change is based on the current epochs");
 }
 
 }  // namespace squall::broker

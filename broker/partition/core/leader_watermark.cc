@@ -20,6 +20,10 @@ void LeaderState::advance(Instant now, LeaderEffects& effects) {
     if (counts) committed = replica.log_end();
   }
   if (committed > high_watermark_) {
+    SQUALL_ASSERT(
+        std::ranges::none_of(followers_,
+                             [&](const ReplicaProgress& one) { return one.log_end() < committed && in_maximal(one.id()); }),
+        "every member of the maximal ISR has the committed records");
     high_watermark_ = committed;
     effects.high_watermark = committed;
   }
@@ -64,6 +68,7 @@ LeaderEffects LeaderState::step(Instant now, const ReplicaFetched& event) {
   // A broker keeps fetching during its controlled shutdown. That says nothing about the lag of its next incarnation.
   if (replica.broker_epoch() != event.fetch.broker_epoch && !in_maximal(event.replica)) replica.left_isr();
   replica.fetched(now, event.fetch);
+  SQUALL_ASSERT(replica.log_end() <= log_.log_end, "a follower's progress is within the leader's log");
   maybe_expand(now, replica, effects);
   advance(now, effects);
   check_invariants();

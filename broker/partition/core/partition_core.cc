@@ -37,6 +37,7 @@ PartitionEffects PartitionCore::step(Instant now, const MetadataChanged& event) 
   } else {
     lead(now, event, new_epoch, effects);
   }
+  SQUALL_ASSERT(partition_epoch() >= known, "the partition epoch never falls");
   check_invariants();
   return effects;
 }
@@ -76,12 +77,19 @@ bool PartitionCore::may_throttle_fetches(Instant now) const {
 }
 
 void PartitionCore::check_invariants() const {
+  SQUALL_ASSERT(contains(registration_.replicas, self_) != std::holds_alternative<std::monostate>(role_),
+                "a broker has a role exactly if it is a replica");
   if (const LeaderState* leading = leader()) {
     SQUALL_ASSERT(leading->leader_epoch() == registration_.leader_epoch, "a leader leads the newest epoch");
+    SQUALL_ASSERT(registration_.leader == self_, "only the elected replica leads");
+    SQUALL_ASSERT(leading->partition_epoch() >= registration_.partition_epoch,
+                  "the leader's ISR is not older than the metadata");
     leading->check_invariants();
   }
   if (const FollowerState* following = follower()) {
     SQUALL_ASSERT(following->leader() == registration_.leader, "the leader of the newest epoch is followed");
+    SQUALL_ASSERT(following->leader_epoch() == registration_.leader_epoch, "a follower fetches in the newest epoch");
+    SQUALL_ASSERT(following->leader() != self_, "a replica does not follow itself");
     following->check_invariants();
   }
 }

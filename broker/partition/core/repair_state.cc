@@ -20,6 +20,11 @@ RepairDecision RepairState::decide(const DamagedReplica& replica) {
   SQUALL_ASSERT(decision.is_offline || !replica.leads || !replica.lacks_end, "a leader has its whole end");
   SQUALL_ASSERT(decision.step != RepairStep::replace || (!replica.leads && !replica.is_electable),
                 "no electable log is replaced");
+  SQUALL_ASSERT(decision.step != RepairStep::accept_loss || is_loss_accepted_ || replica.allows_unclean_election,
+                "accepting a loss needs the operator's consent or unclean elections");
+  SQUALL_ASSERT(decision.step != RepairStep::accept_loss || (replica.leads && decision.is_offline && has_failed_offline_),
+                "only an offline leader that has found no copy accepts a loss");
+  SQUALL_ASSERT(!decision.withdraws || replica.has_other_in_sync, "the last ISR member does not withdraw");
   return decision;
 }
 

@@ -97,6 +97,7 @@ bool FetchSource::holds_throttled() const {
 void FetchSource::wake(Instant now, bool throttled) {
   while (!backing_off_.empty() && backing_off_.begin()->first <= now) {
     Entry& entry = *find(backing_off_.begin()->second);
+    SQUALL_ASSERT(entry.backing_off == backing_off_.begin()->first, "an entry and the backoff queue have the same deadline");
     stop_backing_off(entry);
     note_change(entry);
   }
@@ -115,6 +116,7 @@ bool FetchSource::settle(Entry& entry, Instant now, bool throttled) {
     return true;
   }
   if (entry.told) {
+    SQUALL_ASSERT(told_ > 0, "every partition in the session is counted");
     plan_.forget.push_back(entry.key);
     entry.told.reset();
     --told_;
@@ -137,6 +139,7 @@ void FetchSource::forget_told() {
 void FetchSource::plan_changes(Instant now, bool throttled) {
   std::ranges::sort(changed_, {}, &Changed::key);
   for (const auto& [key, entry] : changed_) {
+    SQUALL_ASSERT(entry->changed, "a changed partition is listed once");
     entry->changed = false;
     if (!settle(*entry, now, throttled)) entries_.erase(key.topic_id, key.partition);
   }
@@ -166,6 +169,8 @@ const FetchPlan* FetchSource::plan(Instant now, bool throttled) {
   if (lost_) forget_told();
   plan_changes(now, throttled);
   if (session_epoch_ == 0) sort_by_turn();
+  SQUALL_ASSERT(session_epoch_ != 0 || (plan_.fetch.size() == told_ && plan_.forget.empty()),
+                "a full fetch lists the whole session and forgets nothing");
   check_invariants();
   if (told_ == 0 && plan_.forget.empty()) return nullptr;
   in_flight_ = true;
@@ -221,6 +226,8 @@ void FetchSource::check_invariants() const {
   SQUALL_ASSERT(told_ <= entries_.size(), "what the source has is known here");
   SQUALL_ASSERT(throttleable_.size() <= entries_.size() && backing_off_.size() <= entries_.size(),
                 "no set outgrows the entries");
+  SQUALL_ASSERT(session_epoch_ == 0 || (session_epoch_ > 0 && session_id_ != 0 && !lost_),
+                "an incremental fetch has a live session");
 }
 
 }  // namespace squall::broker

@@ -106,6 +106,8 @@ void AclIndex::add(const AclRecord& acl) {
   const bool prefixed = acl_matching::is_prefixed(acl);
   const auto [pattern, is_new] = (prefixed ? index->prefixed : index->literal).try_emplace(acl.resource_name);
   if (prefixed && is_new) ++index->prefix_lengths[acl.resource_name.size()];
+  SQUALL_ASSERT(!prefixed || index->prefix_lengths.contains(acl.resource_name.size()),
+                "lookups try the length of every prefix");
   pattern->second[std::string{acl_matching::name_of_principal(acl.principal)}].push_back({&acl, IpNetwork::parse(acl.host)});
 }
 
@@ -118,11 +120,13 @@ void AclIndex::remove(const AclRecord& acl) {
   SQUALL_ASSERT(pattern != patterns.end(), "the pattern of every ACL is indexed");
   const auto rules = pattern->second.find(acl_matching::name_of_principal(acl.principal));
   SQUALL_ASSERT(rules != pattern->second.end(), "the principal of every ACL is indexed");
+  SQUALL_ASSERT(std::ranges::count(rules->second, &acl, &Rule::acl) > 0, "every ACL has a rule in the index");
   std::erase_if(rules->second, [&](const Rule& rule) { return rule.acl == &acl; });
   if (rules->second.empty()) pattern->second.erase(rules);
   if (!pattern->second.empty()) return;
   patterns.erase(pattern);
   const std::size_t length = acl.resource_name.size();
+  SQUALL_ASSERT(!prefixed || index->prefix_lengths.contains(length), "the length of every prefix is counted");
   if (prefixed && --index->prefix_lengths[length] == 0) index->prefix_lengths.erase(length);
 }
 

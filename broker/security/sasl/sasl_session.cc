@@ -35,6 +35,7 @@ SaslSession::Action SaslSession::on_request(std::int16_t api_key, bool is_suppor
 
 // A handshake that starts no re-authentication goes to its handler, which rejects it.
 SaslSession::Action SaslSession::on_request_in_session(std::int16_t api_key, Instant now) {
+  SQUALL_ASSERT(user_.has_value(), "an open session has an authenticated user");
   if (expires_at_ == end_of_time) return Action::serve;
   if (protocol::ApiKey{api_key} == protocol::ApiKey::sasl_handshake && now >= next_reauthentication_) {
     next_reauthentication_ = now + std::chrono::seconds{1};
@@ -68,6 +69,7 @@ protocol::sasl::ServerStep SaslSession::on_step(protocol::sasl::ServerStep step,
   }
   if (step.outcome == Outcome::failure) fail();
   if (step.outcome != Outcome::success) return step;
+  SQUALL_ASSERT(!user_ || (step.user == *user_ && requested_ == mechanism_), "re-authentication keeps the user and mechanism");
   phase_ = Phase::open;
   user_ = step.user;
   mechanism_ = requested_;

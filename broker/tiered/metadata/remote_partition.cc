@@ -43,6 +43,8 @@ void RemotePartition::update(Uuid segment, RemoteSegmentState state) {
   auto changed = std::make_shared<RemoteSegment>(*at->second);
   changed->state = state;
   const std::pair key{changed->end_offset, segment};
+  SQUALL_ASSERT(finished_.contains(key) == (at->second->state == RemoteSegmentState::copy_finished),
+                "the offset index lists exactly the finished copies");
   if (state == RemoteSegmentState::copy_finished) {
     offsets_per_segment_max_ = std::max(offsets_per_segment_max_, changed->end_offset - changed->start_offset);
     finished_.emplace(key, changed);
@@ -79,6 +81,7 @@ void RemotePartition::delete_records(Offset end, LeaderEpoch epoch) {
   if (end <= deleted_end(epoch)) return;
   std::erase_if(deleted_ends_, [&](const auto& entry) { return entry.first <= epoch && entry.second <= end; });
   deleted_ends_.emplace(epoch, end);
+  SQUALL_ASSERT(deleted_end(epoch) == end, "a recorded deletion takes effect");
 }
 
 Offset RemotePartition::deleted_end(LeaderEpoch epoch) const {
@@ -120,6 +123,7 @@ void RemotePartition::for_each_containing(Offset offset, Visit visit) const {
   if (offset < Offset{0} || offset == Offset{INT64_MAX}) return;
   for (auto at = finished_.lower_bound({offset + 1, Uuid{}});
        at != finished_.end() && at->first.first - offset <= offsets_per_segment_max_; ++at) {
+    SQUALL_ASSERT(at->second->state == RemoteSegmentState::copy_finished, "only finished copies are read");
     if (at->second->start_offset <= offset) visit(at->second);
   }
 }
@@ -153,6 +157,9 @@ std::vector<RemoteSpan> RemotePartition::spans(Offset from, Offset to, const Lin
   std::vector<RemoteSpan> found;
   while (from < to) {
     if (auto span = find(from, lineage)) {
+      SQUALL_ASSERT(span->from == from && span->to > from, "spans advance without overlap");
+      SQUALL_ASSERT(span->segment->start_offset <= from && span->to <= lineage.end,
+                    "a span has only offsets of its segment and the log");
       from = span->to;
       found.push_back(*std::move(span));
       continue;

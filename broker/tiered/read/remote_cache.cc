@@ -37,6 +37,7 @@ CacheRef RemoteCache::unless_outdated(CacheRef entry, Instant now) {
 void RemoteCache::add(const CacheRef& entry, std::uint64_t bytes, Urgency urgency, Instant now) {
   const bool is_new = entries_.emplace(entry->key, entry).second;
   SQUALL_ASSERT(is_new, "a part is downloaded once at a time");
+  SQUALL_ASSERT(entry->place_ == Place::queued, "a new entry is not counted in the cache yet");
   entry->charged_bytes_ = bytes;
   entry->urgency_ = urgency;
   entry->wanted_at_ = now;
@@ -110,6 +111,8 @@ CacheRef RemoteCache::start_next(Instant now) {
     if (entry->is_demanded()) reached<"tiered: a download waits for room in the cache">();
     return nullptr;
   }
+  SQUALL_ASSERT(entry->place_ == Place::queued, "a download starts once");
+  SQUALL_ASSERT((entry->is_demanded() ? demanded_ : ahead_).front() == entry, "an entry waits in the queue of its urgency");
   (entry->is_demanded() ? demanded_ : ahead_).pop_front();
   move(*entry, Place::loading);
   evict();
@@ -130,6 +133,7 @@ bool RemoteCache::has_room_for(const CacheEntry& entry) const {
 
 void RemoteCache::finish(CacheEntry& entry, std::uint64_t bytes, Instant now) {
   SQUALL_ASSERT(entry.place_ == Place::loading, "only a started download ends");
+  SQUALL_ASSERT(reserved_bytes_ >= entry.charged_bytes_, "a download in flight has reserved its bytes");
   reserved_bytes_ = reserved_bytes_ - entry.charged_bytes_ + bytes;
   entry.charged_bytes_ = bytes;
   entry.has_ended = true;
@@ -140,6 +144,7 @@ void RemoteCache::finish(CacheEntry& entry, std::uint64_t bytes, Instant now) {
 
 void RemoteCache::move(CacheEntry& entry, Place place) {
   const Place old = std::exchange(entry.place_, place);
+  SQUALL_ASSERT(old != Place::gone, "an erased entry does not return to the cache");
   if (old == Place::reserved) reserved_.erase(entry.position_);
   if (old == Place::idle) idle_.erase(entry.position_);
   if (old == Place::reserved || old == Place::loading) reserved_bytes_ -= entry.charged_bytes_;
@@ -148,6 +153,7 @@ void RemoteCache::move(CacheEntry& entry, Place place) {
   if (place == Place::idle) entry.position_ = idle_.insert(idle_.end(), &entry);
   if (place == Place::reserved || place == Place::loading) reserved_bytes_ += entry.charged_bytes_;
   if (place == Place::idle) idle_bytes_ += entry.charged_bytes_;
+  SQUALL_ASSERT(!idle_.empty() || idle_bytes_ == 0, "only idle entries count as idle bytes");
 }
 
 void RemoteCache::evict() {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/tiered/segment_layout.h"
 #include "broker/tiered/upload/recorded_start.h"
@@ -30,6 +31,8 @@ std::vector<RemoteChange> updates_of(const std::vector<RemoteSegmentRef>& segmen
   std::vector<RemoteChange> changes;
   changes.reserve(segments.size());
   for (const RemoteSegmentRef& segment : segments) {
+    SQUALL_ASSERT(segment->state < state, "a remote segment's state only advances");
+    SQUALL_ASSERT(!is_abort || segment->state == RemoteSegmentState::copy_started, "only an unfinished copy is aborted");
     changes.emplace_back(
         RemoteSegmentUpdate{.segment = segment->id, .state = state, .is_abort = is_abort, .metadata_offset = metadata_offset});
   }
@@ -248,6 +251,8 @@ std::expected<bool, std::string> RemoteCleaner::finish_deletions(const RemotePar
   if (segments.empty()) return false;
   std::vector<std::string> keys;
   for (const RemoteSegmentRef& segment : segments) {
+    SQUALL_ASSERT(segment->state == RemoteSegmentState::delete_started,
+                  "a deletion is recorded before the objects are removed");
     for (const SegmentObject object : segment_objects) keys.push_back(object_key(context_.cluster_id, id, *segment, object));
   }
   if (auto removed = context_.store.remove_all(keys); !removed) return std::unexpected(std::move(removed.error().message));

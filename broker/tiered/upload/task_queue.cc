@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "base/assert.h"
 #include "client/backoff.h"
 #include "runtime/deadline.h"
 #include "runtime/task.h"
@@ -23,6 +24,8 @@ void PartitionTaskQueue::run() {
   while (!stopped_) {
     const std::uint64_t seen = changes_.count();
     std::erase_if(tasks, [](const runtime::Task<void>& task) { return task.done(); });
+    SQUALL_ASSERT(std::ssize(waiting_) + running_ == std::ssize(entries_),
+                  "each partition's task is either waiting or running");
     const Instant due = waiting_.empty() || running_ >= limit_ ? end_of_time : waiting_.begin()->first;
     if (due > world_.now()) {
       (void)changes_.wait_for_more(seen, due);
@@ -55,6 +58,7 @@ void PartitionTaskQueue::wake(const RemotePartitionId& id) {
 }
 
 void PartitionTaskQueue::schedule(const RemotePartitionId& id, Entry& entry, Instant due) {
+  SQUALL_ASSERT(!entry.is_running, "a partition runs one task at a time");
   waiting_.erase({entry.due, id});
   entry.due = due;
   waiting_.emplace(due, id);
@@ -64,6 +68,7 @@ void PartitionTaskQueue::schedule(const RemotePartitionId& id, Entry& entry, Ins
 void PartitionTaskQueue::finish(const RemotePartitionId& id, TaskResult result) {
   --running_;
   Entry& entry = entries_.at(id);
+  SQUALL_ASSERT(entry.is_running && running_ >= 0, "only a running task finishes");
   entry.is_running = false;
   entry.failures = result == TaskResult::failed ? entry.failures + 1 : 0;
   const bool is_woken = std::exchange(entry.is_woken, false);

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/tiered/store/store_io.h"
 #include "broker/tiered/upload/remote_policy.h"
@@ -27,6 +28,7 @@ Uuid new_segment_id(runtime::World& world) {
 class UploadRegistration {
  public:
   UploadRegistration(TieredContext& context, const RemotePartitionId& id, Uuid segment) : context_{context}, id_{id} {
+    SQUALL_ASSERT(!context.uploads.contains(id), "a partition has one upload in flight");
     context.uploads[id] = segment;
   }
   ~UploadRegistration() { context_.uploads.erase(id_); }
@@ -289,6 +291,7 @@ std::expected<void, SegmentUploader::Failure> SegmentUploader::copy(Upload& uplo
 }
 
 std::expected<void, SegmentUploader::Failure> SegmentUploader::write_objects(Upload& upload) {
+  SQUALL_ASSERT(context_.uploads.contains(upload.id), "an upload is registered, so that the cleaner does not abort it");
   const auto key = [&](SegmentObject object) { return object_key(context_.cluster_id, upload.id, upload.segment, object); };
   const auto put = [&](SegmentObject object, const ByteBuffer& bytes) -> StoreResult<void> {
     if (bytes.size() <= small_object_bytes_max) return context_.store.put(key(object), bytes);

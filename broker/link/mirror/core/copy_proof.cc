@@ -40,6 +40,8 @@ bool CopyProof::covers(LeaderEpoch source_epoch, std::int64_t now_ms, std::int64
 
 void CopyProof::reach_target() {
   SQUALL_ASSERT(target_ && state_ != CopyState::stale, "only a copy that continues reaches a sync point");
+  SQUALL_ASSERT(state_ != CopyState::unverified || (recount_ && recount_->records == doubted_.records),
+                "an unverified copy is proven only by a matching recount");
   sync_ = target_.value_or(SyncPoint{});
   state_ = CopyState::proven;
   is_adopted_ = false;
@@ -111,6 +113,7 @@ std::optional<Offset> CopyProof::recount_at() const { return recount_ ? std::opt
 // has all that were copied, the copy has missed none that matters.
 void CopyProof::recounted(ByteView batches, bool ends_in_hole) {
   if (!recount_) return;
+  SQUALL_ASSERT(state_ == CopyState::unverified && target_, "only an unverified copy with a target is recounted");
   const FetchedRange range = fetched_range(batches, recount_->end, doubted_.end);
   recount_->end = range.end;
   recount_->records += range.records;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "protocol/record_batch.h"
 
@@ -166,6 +167,7 @@ void MirrorCore::fail_as_truncated(const MirrorLog& log, const std::string& evid
 
 // A response may end inside a batch.
 void MirrorCore::take_batches(Instant now, ByteView records, MirrorEffects& effects) {
+  SQUALL_ASSERT(is_mirroring(), "a failed or stopped mirror accepts no batches");
   protocol::BatchCursor cursor{records};
   for (protocol::RecordBatchView batch; cursor.next(batch);) {
     if (batch.partition_leader_epoch() >= setup_.leader_epoch) return see_source_epoch(batch.partition_leader_epoch());
@@ -231,10 +233,14 @@ MirrorEffects MirrorCore::fetched(Instant now, const SourceRequest& request, con
   window_used_ += effects.append_bytes;
   const Offset start = std::min(response.log_start, log.high_watermark);
   if (start > log.start && failure_.empty() && setup_.follows_log_start) effects.log_start = start;
+  SQUALL_ASSERT(effects.append_bytes <= response.records.size(), "a mirror appends a prefix of the response");
+  SQUALL_ASSERT(proof_.state() != protocol::CopyState::stale, "a stale mirror does not change its log");
   return effects;
 }
 
 MirrorEffects MirrorCore::skip_to(Instant now, Offset start, const MirrorLog& log) {
+  SQUALL_ASSERT(is_mirroring() && !log.is_being_written && start > log.end,
+                "only an active mirror with no write in flight skips offsets, and only forwards");
   if (!setup_.follows_log_start && log.start < log.end) {
     failure_ = fmt::format(
         "the source deleted the offsets from {} up to {} before they were copied, and follow.log.start is false. Fail the "

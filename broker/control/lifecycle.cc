@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/node/metadata_image.h"
 #include "protocol/messages/broker_heartbeat.h"
@@ -185,6 +186,7 @@ void BrokerLifecycle::State::tell_refusal() {
 }
 
 Duration BrokerLifecycle::State::heartbeat_once() {
+  SQUALL_ASSERT(!may_shut_down || wants_shut_down, "a controlled shutdown is granted only on request");
   protocol::BrokerHeartbeatRequest request;
   request.broker_id = options.node_id.value();
   request.broker_epoch = epoch;
@@ -213,6 +215,7 @@ Duration BrokerLifecycle::State::heartbeat_once() {
 }
 
 void BrokerLifecycle::State::note_heartbeat(const protocol::BrokerHeartbeatResponse& answer) {
+  SQUALL_ASSERT(registered && state != LifecycleState::starting, "heartbeats follow a registration");
   fenced = answer.is_fenced;
   if (!fenced && state == LifecycleState::recovery) state = LifecycleState::running;
   if (wants_shut_down && answer.should_shut_down) {

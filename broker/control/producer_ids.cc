@@ -2,6 +2,7 @@
 
 #include <mutex>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/control/control_plane.h"
 #include "broker/node/node_observer.h"
@@ -37,6 +38,7 @@ std::expected<ProducerId, ErrorCode> ProducerIds::next() {
     left_ = block->producer_id_len;
     if (observer_ != nullptr) observer_->producer_ids_received(next_, left_);
   }
+  SQUALL_ASSERT(left_ > 0, "a producer id comes from an allocated block");
   --left_;
   return ProducerId{next_++};
 }

@@ -135,7 +135,13 @@ void CoordinatorShard::stepped(bool wrote) {
 }
 
 void CoordinatorShard::release_committed() {
+  SQUALL_ASSERT(committed_ <= appended_, "only appended records are committed");
+  if (written_.empty()) {
+    SQUALL_ASSERT(unappended_.empty(), "no producer waits for a finished append");
+    SQUALL_ASSERT(held_.empty() || held_.rbegin()->first <= appended_, "every awaited position has a record in the log");
+  }
   while (!marks_.empty() && marks_.front().end <= partition_->high_watermark()) {
+    SQUALL_ASSERT(marks_.front().position > committed_, "positions are committed in order");
     committed_ = marks_.front().position;
     marks_.pop_front();
   }
@@ -155,6 +161,7 @@ bool CoordinatorShard::append_written() {
 
 // Appends as many whole steps as fit. A step that is larger than a batch is split, so each record must be valid by itself.
 bool CoordinatorShard::append_batch() {
+  SQUALL_ASSERT(loaded_ && leads(), "a coordinator appends only within the leadership in which it loaded");
   const std::int64_t now_ms = to_ms(world_.wall_now());
   const auto bytes_of = [](const CoordinatorRecord& record) {
     const protocol::NullableBytes value = record.value ? protocol::NullableBytes{*record.value} : std::nullopt;
@@ -181,11 +188,14 @@ bool CoordinatorShard::append_batch() {
     if (!step.empty()) break;
     written_.pop_front();
   }
+  SQUALL_ASSERT(builder_.record_count() > 0, "every append makes progress");
+  SQUALL_ASSERT(!transaction || steps - written_.size() <= 1, "a transactional batch has the records of one step");
   const bool ends_transactional_step = transaction && written_.size() < steps;
   const auto appended =
       partition_->append(builder_.finish(), transaction ? log::AppendOrigin::coordinator : log::AppendOrigin::client);
   if (!appended) return false;
   if (ends_transactional_step) {
+    SQUALL_ASSERT(unappended_.contains(transaction->producer_id), "every queued transactional step is tracked");
     unappended_.erase(unappended_.find(transaction->producer_id));
     transaction_appended_.wake_all();
   }

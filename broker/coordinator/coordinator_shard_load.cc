@@ -1,6 +1,7 @@
 // Loading: the whole partition is replayed before the first request is served.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "broker/coordinator/coordinator_shard.h"
 #include "log/cleaner/pause.h"
 #include "log/partition/validation.h"
@@ -14,6 +15,8 @@ constexpr std::uint64_t load_bytes = std::uint64_t{1} << 20;
 }  // namespace
 
 bool CoordinatorShard::load() {
+  SQUALL_ASSERT(!loaded_ && written_.empty() && unappended_.empty(), "no queued record survives a reload");
+  SQUALL_ASSERT(marks_.empty() && held_.empty(), "no pending response survives a reload");
   begin_load();
   // A leader's log has no other writer, and is never truncated.
   const Offset end = partition_->log().log_end_offset();

@@ -171,6 +171,7 @@ void GroupShard::carry_out(const GroupStep::Input& input, const GroupMoment& at,
 }
 
 void GroupShard::emit(const GroupNews& news) const {
+  SQUALL_ASSERT(is_committed(news.after), "a group's state is reported only after its commit");
   using runtime::EventName;
   const auto members = static_cast<std::int64_t>(news.members);
   if (news.stable) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "protocol/internal_topics.h"
 #include "runtime/cost.h"
@@ -90,6 +91,8 @@ ErrorCode MarkerWriter::append(Write& write, std::int64_t now_ms, protocol::Reco
   const Marker& marker = *write.marker;
   if (!partition.online()) return ErrorCode::not_leader_or_follower;
   if (const ErrorCode error = partition.admit_produce(-1); error != ErrorCode::none) return error;
+  SQUALL_ASSERT(marker.producer_id >= 0 && marker.producer_epoch >= 0, "a marker has a valid producer");
+  SQUALL_ASSERT(write.end == no_offset, "a request appends each marker once");
   builder.start({.transactional = true,
                  .control = true,
                  .producer_id = ProducerId{marker.producer_id},

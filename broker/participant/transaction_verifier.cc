@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/partition/topic_lookup.h"
@@ -188,6 +189,8 @@ std::optional<TransactionVerifier::Result> TransactionVerifier::ask(const Transa
 
 void TransactionVerifier::send_queued(NodeId coordinator, Destination& destination) {
   const InFlight in_flight{destination};
+  SQUALL_ASSERT(!in_flight.calls().empty(), "an unsent verification is queued");
+  SQUALL_ASSERT(destination.requests_in_flight <= verification_connections, "each verification request has a connection");
   protocol::AddPartitionsToTxnRequest request;
   for (const auto& [id, call] : in_flight.calls()) request.transactions.push_back(call->transaction);
   auto response = channel_.call(coordinator, request, runtime::deadline_in(world_, verification_timeout));

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 
 namespace squall::broker {
@@ -141,6 +142,7 @@ void MarkerSender::drain(NodeId broker) {
       settle(batch, response.value_or(protocol::WriteTxnMarkersResponse{}));
     }
   }
+  SQUALL_ASSERT(destination.fibers > 0 && destination.fibers <= marker_requests_per_broker, "marker requests are bounded");
   --destination.fibers;
 }
 
@@ -198,12 +200,15 @@ void MarkerSender::settle(const std::vector<Attempt>& batch, const protocol::Wri
 
 // The caller holds a reference to `job`.
 void MarkerSender::finish_target(Job& job, Target& target) {
+  SQUALL_ASSERT(!target.done && job.remaining > 0, "each partition's marker is counted once");
   target.done = true;
   pending_.add(-1);
   if (--job.remaining == 0) finish_job(job);
 }
 
 void MarkerSender::finish_job(Job& job) {
+  SQUALL_ASSERT(job.owner != nullptr, "a cancelled or finished transaction is not reported");
+  SQUALL_ASSERT(std::ranges::all_of(job.targets, &Target::done), "a transaction completes only after all its markers");
   std::exchange(job.owner, nullptr)->markers_written(job.id);
   jobs_.erase(job.number);
 }

@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/assert.h"
 #include "broker/node/transaction_version.h"
 #include "protocol/framing.h"
 #include "runtime/events.h"
@@ -86,6 +87,8 @@ std::optional<LeaderEpoch> TransactionShard::coordinator_epoch() const {
 
 // The shard's fiber completes the transaction, once the partition accepts writes.
 void TransactionShard::markers_written(const std::string& id) {
+  const TransactionMetadata* const transaction = coordinator_ ? coordinator_->find(id) : nullptr;
+  SQUALL_ASSERT(transaction != nullptr && transaction->is_prepared(), "markers do not outlive the coordinator that sent them");
   completable_.push_back(id);
   wake();
 }
@@ -97,6 +100,7 @@ void TransactionShard::run_timers(bool /*resumed*/) {
 }
 
 void TransactionShard::carry_out(TransactionEffects effects) {
+  SQUALL_ASSERT(effects.changes.size() <= effects.records.size(), "every state change has a record");
   const bool wrote = !effects.records.empty();
   if (wrote) write(std::move(effects.records));
   for (TransactionChange& change : effects.changes) {
@@ -126,6 +130,7 @@ void TransactionShard::emit(const TransactionChange& change, bool durable) const
 }
 
 void TransactionShard::report_committed(const TransactionChange& change) {
+  SQUALL_ASSERT(is_committed(change.after), "a state change is reported as durable only after its commit");
   emit(change, true);
   if (change.state == TransactionState::prepare_commit) metrics_.committed.add();
   if (change.state == TransactionState::prepare_abort) metrics_.aborted.add();

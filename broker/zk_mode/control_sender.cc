@@ -3,6 +3,7 @@
 #include <deque>
 #include <utility>
 
+#include "base/assert.h"
 #include "broker/zk_mode/metadata_updates.h"
 #include "client/connection.h"
 #include "runtime/cost.h"
@@ -46,6 +47,7 @@ void ControlSender::State::run() {
     if (stopped) return;
     const zookeeper::ControlRequest request = queue.front();
     if (send(request)) {
+      SQUALL_ASSERT(!queue.empty() && queue.front().tag == request.tag, "control requests complete in order");
       queue.pop_front();
     } else if (news.wait_until(runtime::deadline_in(world, control_retry_pause), [this] { return stopped; })) {
       return;

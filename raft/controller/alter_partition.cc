@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "raft/controller/leadership.h"
 #include "raft/controller/partition_change.h"
@@ -86,11 +87,21 @@ void alter(const DecisionContext& context, PartitionKey key, const ElectionRules
   const PartitionImage& partition = *image.find(key);
   std::vector<NodeId> isr;
   for (const auto& member : members(wanted)) isr.emplace_back(member.broker_id);
+  SQUALL_ASSERT(
+      LeaderEpoch{wanted.leader_epoch} == partition.leader_epoch && wanted.partition_epoch == partition.partition_epoch,
+      "an ISR change is based on the current partition state");
+  SQUALL_ASSERT(has(isr, partition.leader), "a leader stays in the ISR that it proposes");
+  for (const NodeId node : isr) {
+    SQUALL_ASSERT(partition.replicas.contains(node) && image.is_active(node), "an accepted ISR has only active replicas");
+  }
   PartitionChange change{image, key, rules.min_isr()};
   change.isr(std::move(isr)).recovery(static_cast<LeaderRecovery>(wanted.leader_recovery_state)).elect(rules.election());
   auto record = change.build();
   if (!record) return tell(partition, answer);
   const PartitionImage changed = changed_by(partition, *record);
+  SQUALL_ASSERT(changed.partition_epoch > partition.partition_epoch, "every change bumps the partition epoch");
+  SQUALL_ASSERT(changed.leader == partition.leader || changed.leader_epoch > partition.leader_epoch,
+                "a new leader has a new epoch");
   records.emplace_back(std::move(*record));
   if (changed.leader != partition.leader) {
     answer.error_code = protocol::to_wire(ErrorCode::new_leader_elected);

@@ -45,6 +45,7 @@ Controller::Image Controller::published_image() const {
 
 Records Controller::become_active(LeaderEpoch epoch, Instant now) {
   SQUALL_ASSERT(!is_active(), "a controller becomes active once in an epoch");
+  SQUALL_ASSERT(uncommitted_.empty() && image_ == committed_, "no uncommitted decision survives a resignation");
   epoch_ = epoch;
   const BrokerImage* own = settings_.own_broker ? image_->brokers.get(settings_.node_id) : nullptr;
   const bool own_is_gone = own != nullptr && own->incarnation != *settings_.own_broker;
@@ -105,6 +106,7 @@ void Controller::forget_decision() {
 
 void Controller::committed(Offset high_watermark) {
   while (!uncommitted_.empty() && uncommitted_.front().end <= high_watermark) {
+    SQUALL_ASSERT(uncommitted_.front().end >= committed_->end_offset, "images are committed in log order");
     committed_ = std::move(uncommitted_.front().image);
     uncommitted_.pop_front();
   }
@@ -144,6 +146,8 @@ void Controller::check_epochs(const MetadataImage& before, const MetadataImage& 
 void Controller::check_invariants() const {
   SQUALL_ASSERT(committed_->end_offset <= image_->end_offset, "what is committed was replayed");
   SQUALL_ASSERT(is_active() || uncommitted_.empty(), "a standby has nothing that is not committed");
+  SQUALL_ASSERT(image_ == (uncommitted_.empty() ? committed_ : uncommitted_.back().image),
+                "the newest image is committed or queued for commit");
   for (const PartitionKey& key : touched_) {
     const PartitionImage* partition = image_->find(key);
     SQUALL_ASSERT(partition == nullptr || !wrong_with(*partition), "a partition is well formed");

@@ -10,6 +10,7 @@
 // Who may stop is fenced with the same answer.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "raft/controller/brokers.h"
 #include "raft/controller/leadership.h"
@@ -90,6 +91,11 @@ Decision<protocol::BrokerHeartbeatResponse> decide_heartbeat(const DecisionConte
   }
   const BrokerImage& broker = *context.image.brokers.get(id);
   const Next next = next_state(context, sessions, broker, request);
+  SQUALL_ASSERT(broker.epoch == request.broker_epoch, "only the current registration's heartbeat changes a broker");
+  SQUALL_ASSERT(next != Next::unfences || !broker.in_controlled_shutdown, "a broker in controlled shutdown is never unfenced");
+  SQUALL_ASSERT(
+      next != Next::stops || broker.fenced || request.want_fence || !context.image.index.any(PartitionRole::leads, id),
+      "a controlled shutdown ends only after all leaderships have moved");
   bool fenced = broker.fenced;
   switch (next) {
     case Next::stays: take_offline(context, broker, request.offline_log_dirs, decision.records); break;
@@ -124,6 +130,8 @@ Decision<protocol::BrokerHeartbeatResponse> decide_heartbeat(const DecisionConte
   decision.response.is_caught_up = request.current_metadata_offset >= broker.epoch;
   decision.response.is_fenced = fenced;
   decision.response.should_shut_down = next == Next::stops;
+  SQUALL_ASSERT(!broker.fenced || fenced || decision.response.is_caught_up, "a broker is unfenced only after it has caught up");
+  SQUALL_ASSERT(!decision.response.should_shut_down || fenced, "a broker that may stop is fenced");
   return decision;
 }
 

@@ -110,6 +110,15 @@ PartitionChange::Elected PartitionChange::elected() const {
 
 void PartitionChange::run_election(protocol::PartitionChangeRecord& record) {
   const Elected outcome = elected();
+  if (outcome.leader != no_node) {
+    SQUALL_ASSERT(outcome.leader != going_ && (outcome.leader == coming_ || image_.is_active(outcome.leader)),
+                  "only an active broker is elected");
+    SQUALL_ASSERT(outcome.unclean || has(isr_.empty() ? eligible_ : isr_, outcome.leader),
+                  "a clean election chooses from the ISR, or from the ELR if the ISR is empty");
+    SQUALL_ASSERT(!outcome.unclean || election_ == Election::unclean ||
+                      (isr_.empty() && eligible_.empty() && now_.last_known_leaders().contains(outcome.leader)),
+                  "only the last known leader is elected uncleanly without permission");
+  }
   if (outcome.leader == now_.leader) return;
   if (outcome.leader == no_node) reached<"controller: a partition is left without a leader">();
   record.leader = outcome.leader.value();
@@ -197,6 +206,15 @@ std::optional<protocol::PartitionChangeRecord> PartitionChange::build() {
   note_last_known_leader(record);
   note_assignment(record);
   if (recovery_ != now_.recovery) record.leader_recovery_state = static_cast<std::int8_t>(recovery_);
+  SQUALL_ASSERT(eligible_.empty() || isr_.size() < min_isr_, "the ELR is empty while the high watermark can advance");
+  for (const NodeId node : eligible_) {
+    SQUALL_ASSERT(node != unclean_shutdown_, "an unclean shutdown removes a replica from the ELR");
+    SQUALL_ASSERT(now_.in_sync_replicas.contains(node) || now_.eligible_leader_replicas().contains(node),
+                  "a replica enters the ELR only from the ISR");
+  }
+  SQUALL_ASSERT(replicas_.size() >= now_.replicas.size() || record.leader != no_leader_change,
+                "removing a replica bumps the leader epoch");
+  SQUALL_ASSERT(!record.replicas || !version_.has_directories() || record.directories, "directories change with the replicas");
   protocol::PartitionChangeRecord nothing;
   nothing.topic_id = key_.topic;
   nothing.partition_id = key_.partition;

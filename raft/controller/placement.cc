@@ -83,6 +83,7 @@ std::vector<std::int32_t> ReplicaPlacer::place(std::size_t factor) {
     std::size_t& turn = &rack == &racks_[first] ? rack.leading_turn : rack.following_turn;
     turn = (turn + 1) % rack.unfenced.size();
   }
+  SQUALL_ASSERT(replicas.size() == factor && racks_[first].taken > 0, "a placement is complete and has an unfenced leader");
   ++placed_;
   next_rack_ = (next_rack_ + 1) % leading_racks_.size();
   return replicas;

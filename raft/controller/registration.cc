@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "base/assert.h"
 #include "base/quote.h"
 #include "base/reached.h"
 #include "raft/controller/brokers.h"
@@ -147,6 +148,8 @@ Decision<protocol::BrokerRegistrationResponse> decide_registration(const Decisio
   if (again) reached<"controller: a broker registers twice in one life">();
   if (again && is_registered_as(context.image, id, decision.records.front())) decision.records.clear();
   if (known == nullptr || again) return decision;
+  SQUALL_ASSERT(known->in_controlled_shutdown || !sessions.is_valid(id, known->epoch, now),
+                "a new incarnation never replaces a live one");
   const bool clean = request.previous_broker_epoch == known->epoch;
   if (clean || !elr_enabled(context.image)) {
     remove_from_in_sync(context, id, decision.records);

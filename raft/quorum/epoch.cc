@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "raft/quorum/quorum.h"
 
@@ -20,6 +21,7 @@ bool Quorum::consistent(NodeId leader, LeaderEpoch epoch) const {
 
 // `epoch` is not below ours, and consistent.
 void Quorum::learn_leader(Instant now, NodeId leader, LeaderEpoch epoch, Endpoints endpoints) {
+  SQUALL_ASSERT(epoch >= epoch_ && consistent(leader, epoch), "stale and conflicting leaders are rejected");
   if (endpoints.empty() && leader != no_node) {
     if (const Voter* voter = voters().find(leader)) endpoints = voter->endpoints;
   }

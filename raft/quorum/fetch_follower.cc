@@ -18,6 +18,7 @@ bool Quorum::may_fetch() const {
 }
 
 FetchRequest Quorum::fetch_request() const {
+  SQUALL_ASSERT(!must_flush() || log_.flushed_end() == log_.end(), "a voter acknowledges only flushed records");
   return {.replica = config_.local,
           .epoch = epoch_,
           .position = log_.last(),
@@ -106,6 +107,8 @@ void Quorum::compare_electorate(const Electorate& electorate) {
 // Only what continues our log, in epochs that can be: a batch of a later epoch than ours was read from a log that changed under
 // the reader (KAFKA-18723).
 void Quorum::append_fetched(RequestId id, const FetchResponse& response) {
+  SQUALL_ASSERT(response.current.epoch == epoch_ && response.current.leader == leader(),
+                "records come from the current leader");
   const Offset base = log_.end();
   for (const FetchedBatch& batch : response.batches) {
     if (batch.base != log_.end() || batch.end <= batch.base) break;

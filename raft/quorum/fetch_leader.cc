@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "raft/quorum/quorum.h"
 
@@ -33,6 +34,7 @@ void Quorum::on_fetch(Instant now, RequestToken token, const FetchRequest& reque
     return;
   }
 
+  SQUALL_ASSERT(is_leader() && request.epoch == epoch_, "only the leader of the requested epoch serves a fetch");
   const FetchPosition position = log_.compare(request.position.offset, request.position.epoch);
   if (position.kind != FetchPosition::Kind::valid) {
     // A position that is not ours is no acknowledgement (KAFKA-13141), but a sign of life.
@@ -52,6 +54,7 @@ void Quorum::on_fetch(Instant now, RequestToken token, const FetchRequest& reque
 }
 
 FetchResponse Quorum::fetch_answer(Offset offset) const {
+  SQUALL_ASSERT(offset <= log_.end(), "a fetch response starts within the log");
   const auto& leader = std::get<Leader>(role_);
   return {.error = ErrorCode::none,
           .current = current_leader(),
@@ -89,6 +92,7 @@ void Quorum::record_contact(Instant now, const ReplicaKey& key) {
 }
 
 void Quorum::record_fetch(Instant now, const ReplicaKey& key, Offset offset) {
+  SQUALL_ASSERT(offset >= log_.start() && offset <= log_.end(), "only a position within the log is an acknowledgement");
   if (key.id < NodeId{0} || key.id == config_.local.id) return;
   Replica& from = replica(key);
   if (offset >= log_.end()) {

@@ -23,6 +23,17 @@ void Quorum::check_invariants() const {
     SQUALL_ASSERT(leader->high_watermark == no_offset || leader->high_watermark > leader->epoch_start,
                   "a leader commits a record of its own epoch first");
     SQUALL_ASSERT(leader->high_watermark <= high_watermark_, "a leader knows what it commits");
+    SQUALL_ASSERT(!is_repairing_, "a voter with an incomplete log does not lead");
+    for (const Replica& one : leader->replicas) {
+      SQUALL_ASSERT(one.key.id != config_.local.id, "a leader does not count itself as a follower");
+      SQUALL_ASSERT(one.end <= log_.end(), "a replica acknowledges only records that the leader has");
+    }
+    for (const ParkedFetch& fetch : leader->parked) {
+      SQUALL_ASSERT(fetch.offset == log_.end() && fetch.high_watermark >= leader->high_watermark,
+                    "a fetch waits only while there is nothing to send");
+    }
+    const Offset change = leader->operation ? leader->operation->offset : no_offset;
+    SQUALL_ASSERT(change == no_offset || change >= leader->high_watermark, "a committed voter change has had its response");
     if (leader->high_watermark != no_offset) {
       int uncommitted = 0;
       for (const auto& entry : voters_.sets.entries()) uncommitted += entry.offset >= leader->high_watermark ? 1 : 0;

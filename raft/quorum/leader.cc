@@ -49,6 +49,9 @@ void Quorum::advance_high_watermark() {
   const Offset agreed = ends[voters().majority() - 1];
   if (agreed <= leader.epoch_start || agreed <= leader.high_watermark) return;
   SQUALL_ASSERT(agreed >= high_watermark_, "a leader has all that was committed before");
+  const auto copies = std::ranges::count_if(ends, [&](Offset end) { return end >= agreed; });
+  SQUALL_ASSERT(2 * static_cast<std::size_t>(copies) > voters().size(), "a majority has flushed each committed record");
+  SQUALL_ASSERT(log_.epoch_before(agreed) == epoch_, "the high watermark advances only to a record of the leader's epoch");
   leader.high_watermark = agreed;
   high_watermark_ = agreed;
   complete_operation();

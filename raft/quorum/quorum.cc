@@ -34,8 +34,19 @@ void Quorum::step(Instant now, const Event& event, Effects& effects) {
   SQUALL_ASSERT(persisted_, "a quorum is started before its first step");
   if (failed_) return;
   out_ = &effects;
+  const ElectionState before = *persisted_;
+  const Offset high_watermark_before = high_watermark_;
+  const Offset end_before = log_.end();
+  const bool was_leader = is_leader();
   handle(now, event);
   finish_step(now);
+  SQUALL_ASSERT(high_watermark_ >= high_watermark_before, "the high watermark never decreases");
+  SQUALL_ASSERT(epoch_ >= before.epoch, "the quorum epoch never decreases");
+  if (epoch_ != before.epoch) return;
+  SQUALL_ASSERT(before.voted.id == no_node || persisted_->voted == before.voted, "a vote is final within its epoch");
+  SQUALL_ASSERT(before.leader == no_node || persisted_->leader == before.leader, "an epoch has one leader");
+  SQUALL_ASSERT(was_leader || !is_leader() || before.leader == no_node, "a resigned leader does not resume its epoch");
+  SQUALL_ASSERT(!was_leader || log_.end() >= end_before, "a leader never truncates its log");
 }
 
 Effects Quorum::step(Instant now, const Event& event) {

@@ -142,6 +142,7 @@ void Quorum::become_prospective(Instant now) {
 void Quorum::become_candidate(Instant now) {
   SQUALL_ASSERT(may_stand(), "only voters stand for election");
   SQUALL_ASSERT(!is_leader(), "a leader does not stand for election");
+  SQUALL_ASSERT(std::holds_alternative<Prospective>(role_), "an election follows a pre-vote");
   Candidate candidate{.votes = Tally{voters()}, .election_deadline = election_deadline(now)};
   candidate.votes.record(config_.local.id, true);
   leave_role();
@@ -159,6 +160,7 @@ void Quorum::become_leader(Instant now) {
                          .granting_voters = candidate->votes.granting(),
                          .kraft_version = std::nullopt,
                          .voter_set = nullptr};
+  SQUALL_ASSERT(2 * start.granting_voters.size() > voters().size(), "a majority of the current voters elects the leader");
   for (const Voter& voter : voters().voters()) start.voters.push_back(voter.key);
   leave_role();
   Leader leader{.epoch_start = log_.end()};

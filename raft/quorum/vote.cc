@@ -66,6 +66,14 @@ void Quorum::on_vote(Instant now, RequestToken token, const VoteRequest& request
       granted = can_grant(request);
     }
   }
+  if (granted) {
+    SQUALL_ASSERT(request.epoch == epoch_, "a vote is granted in the current epoch");
+    SQUALL_ASSERT(!is_leader() && !is_repairing_, "leaders and voters with an incomplete log grant no vote");
+    const bool is_repeated = !request.pre_vote && election_state().voted.id != no_node;
+    SQUALL_ASSERT(is_repeated || request.last >= log_.durable(), "a candidate's log is at least as recent as its voter's");
+    SQUALL_ASSERT(!granted || request.pre_vote || election_state().voted.id == request.candidate.id,
+                  "a granted vote is recorded");
+  }
   if (granted && request.pre_vote) give_way(now);
   if (granted && !request.pre_vote && election_state().voted.id == no_node) become_voted(now, request.candidate);
   respond(token, VoteResponse{.error = error, .current = current_leader(), .granted = granted});
@@ -91,6 +99,7 @@ void Quorum::on_vote_response(Instant now, NodeId from, const VoteResponse& resp
 }
 
 void Quorum::ask_for_votes(Instant now, const Tally& votes, bool pre_vote) {
+  SQUALL_ASSERT(pre_vote || election_state().voted == config_.local, "a candidate has voted for itself");
   for (const auto& [key, vote] : votes.votes()) {
     if (vote != Tally::Vote::unknown || key.id == config_.local.id) continue;
     send(now, key.id,

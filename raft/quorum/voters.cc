@@ -47,6 +47,11 @@ ErrorCode Quorum::check_voter_change(std::string& why) const {
 }
 
 Offset Quorum::append_voters(VoterSet voters, std::optional<std::int16_t> version) {
+  SQUALL_ASSERT(voters_.sets.last().offset < std::get<Leader>(role_).high_watermark,
+                "voters change only after the epoch and the previous change are committed");
+  SQUALL_ASSERT(voters.size() <= this->voters().size() + 1 && this->voters().size() <= voters.size() + 1,
+                "a change adds or removes at most one voter");
+  SQUALL_ASSERT(version || kraft_version() >= dynamic_voters_version, "static voters never change");
   const Offset base = log_.end();
   if (version) voters_.append(base, *version);
   const Offset offset = base + (version ? 1 : 0);
@@ -191,6 +196,11 @@ void Quorum::on_upgrade_kraft_version() {
 void Quorum::end_operation(ErrorCode error, std::string message) {
   auto& operation = std::get<Leader>(role_).operation;
   SQUALL_ASSERT(operation, "there is an operation to end");
+  if (error == ErrorCode::none) {
+    SQUALL_ASSERT(operation->offset != no_offset, "a successful voter change is in the log");
+    SQUALL_ASSERT(!operation->ack_when_committed || operation->offset < high_watermark_,
+                  "a voter change is committed before it is acknowledged");
+  }
   const RequestToken token = operation->token;
   const bool is_add = operation->is_add;
   operation.reset();

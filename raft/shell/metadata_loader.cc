@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "raft/controller/feature_support.h"
 #include "raft/metadata/image_builder.h"
@@ -229,6 +230,7 @@ void MetadataLoader::State::note_replayed(Image image, Change change) {
 void MetadataLoader::State::publish() {
   if (ready == nullptr) return;
   const Image image = std::exchange(ready, nullptr);
+  SQUALL_ASSERT(image->before_transaction == nullptr, "an open metadata transaction is never published");
   Change change = std::exchange(ready_delta, {});
   MetadataDelta told{.topics = {}, .brokers = change.brokers, .all = change.all};
   while (!change.topics.empty()) told.topics.push_back(std::move(change.topics.extract(change.topics.begin()).value()));

@@ -263,6 +263,7 @@ bool QuorumNode::State::finish_repair() {
 }
 
 bool QuorumNode::State::carry_out(Effects effects, Offset high_watermark) {
+  SQUALL_ASSERT(high_watermark >= committed, "the published high watermark never exceeds the quorum's");
   if (core.is_repairing() && !begin_repair()) return false;
   if (effects.election && !store(*effects.election)) return false;
   if (!carry_out_log(effects.log)) return false;
@@ -396,6 +397,8 @@ bool QuorumNode::State::carry_out_one(const LogOperation& operation) {
 
 // No sync is under way while the log is cut: what it would tell is of records that are no more.
 bool QuorumNode::State::replace_log(const LogOperation& operation) {
+  const auto* const truncation = std::get_if<Truncate>(&operation);
+  SQUALL_ASSERT(truncation == nullptr || truncation->end >= committed, "published records are never truncated");
   while (flushing && !ended()) {
     reached<"metadata: the log is to be cut while it is synced">();
     wishes.wait();

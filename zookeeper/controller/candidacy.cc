@@ -1,6 +1,7 @@
 // Who is the controller: the one whose session owns /controller.
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "zookeeper/controller/controller.h"
 #include "zookeeper/controller/znodes.h"
@@ -95,6 +96,7 @@ void Controller::confirm(ControllerEpoch epoch) {
 }
 
 void Controller::begin_term(ControllerEpoch epoch, std::int32_t guard) {
+  SQUALL_ASSERT(!term_ && cluster_.topics().empty(), "a term starts without the state of an earlier one");
   term_ = Term{epoch, guard};
   seen_controller_ = settings_.node_id;
   reach(Phase::elected);

@@ -147,6 +147,7 @@ void Controller::list(std::string_view path, OnChildren found) {
 CheckRequest Controller::guard() const { return {.path = std::string{controller_epoch_path}, .version = term_->guard}; }
 
 void Controller::write(std::size_t count, std::function<MultiOperation(std::size_t)> operation, OnWritten written) {
+  SQUALL_ASSERT(term_, "only the elected controller writes");
   const auto answered = [this, written = std::move(written)](std::size_t i, ErrorCode error, ZnodeResponse& response) {
     const auto* const multi = std::get_if<MultiResponse>(&response);
     if (multi == nullptr || multi->results.size() != 2) return written(i, error, MultiResult{});
@@ -174,6 +175,7 @@ void Controller::write_together(std::vector<MultiOperation> operations, std::fun
 // ---- telling brokers ----
 
 void Controller::flush() {
+  SQUALL_ASSERT(term_, "only the elected controller sends control requests");
   const ControlSender sender{.controller = settings_.node_id, .epoch = term_->epoch, .listener = settings_.listener};
   send(batch_.take(cluster_, sender));
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "zookeeper/controller/controller.h"
 #include "zookeeper/controller/znodes.h"
 
@@ -88,6 +89,9 @@ std::optional<IsrChange> consider(const Cluster& cluster, NodeId asker, const To
     fill(result, now);
     return std::nullopt;
   }
+  SQUALL_ASSERT(asker == now.leader && wanted.leader_epoch == now.leader_epoch, "only the current leader changes the ISR");
+  SQUALL_ASSERT(wanted.partition_epoch == now.partition_epoch, "an ISR change is based on the current partition state");
+  SQUALL_ASSERT(has(wanted.in_sync, asker), "a leader stays in the ISR that it proposes");
   return IsrChange{ref, std::move(wanted), &result};
 }
 

@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/config_text.h"
 #include "base/reached.h"
 #include "zookeeper/controller/controller.h"
@@ -89,6 +90,13 @@ void Controller::write_states(const std::shared_ptr<const Rewrite>& change) {
     std::optional<LeaderAndIsr> next;
     if (partition != nullptr && partition->state) next = change->decide(ref, *partition);
     if (next) {
+      SQUALL_ASSERT(next->partition_epoch == partition->state->partition_epoch,
+                    "a write is conditional on the version that was read");
+      SQUALL_ASSERT(next->leader == partition->state->leader || next->leader_epoch != partition->state->leader_epoch,
+                    "a new leader has a new epoch");
+      SQUALL_ASSERT(next->leader == partition->state->leader || next->leader == no_node ||
+                        has(partition->state->in_sync, next->leader) || next->recovery == LeaderRecovery::recovering,
+                    "a leader from outside the ISR is marked as recovering");
       next->controller_epoch = term_->epoch;
       wanted->push_back({ref, without_dead_brokers(cluster_, std::move(*next))});
     } else if (change->left) {

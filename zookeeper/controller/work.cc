@@ -3,6 +3,8 @@
 #include <iterator>
 #include <utility>
 
+#include "base/assert.h"
+
 namespace squall::zookeeper {
 
 void Work::plan_added() {
@@ -25,6 +27,7 @@ void Work::run(std::vector<ZnodeAsk>& asks) {
       for (const std::size_t index : std::exchange(again_, {})) send(open, index, asks);
       while (open.next < open.round.count && in_flight_.size() < in_flight_max_) send(open, open.next++, asks);
       if (open.answered < open.round.count) return;
+      SQUALL_ASSERT(in_flight_.empty() && open.next == open.round.count, "a round ends only after all its responses");
       round_.reset();
     }
     plan_added();
@@ -49,6 +52,8 @@ bool Work::answered(ZnodeAnswered& event) {
     again_.push_back(index);
     return true;
   }
+  SQUALL_ASSERT(round_ && round_->answered + in_flight_.size() + again_.size() < round_->next,
+                "each request of a round is counted once");
   ++round_->answered;
   const std::shared_ptr<OpenRound> round = round_;  // outlives a drop
   round->round.answer(index, event.error, event.response);

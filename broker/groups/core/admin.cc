@@ -1,4 +1,5 @@
 // Groups as administrators see them: listed, described, deleted.
+#include "base/assert.h"
 #include "broker/groups/core/group_coordinator.h"
 
 namespace squall::broker {
@@ -109,6 +110,7 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const DeleteGroup& re
 
 // With all that it has committed. It is gone when this returns, unless somebody is about to join.
 void GroupCoordinator::delete_group(Group& group) {
+  SQUALL_ASSERT(!group.has_members(), "only an empty group is deleted");
   const std::string id = group.id;
   const GroupOffsets offsets = group.offsets;
   for (const auto& [topic, partitions] : offsets) {
@@ -122,6 +124,7 @@ void GroupCoordinator::delete_group(Group& group) {
   } else if (group.recorded) {
     erase(protocol::GroupMetadataKey{id});
   }
+  SQUALL_ASSERT(group.offsets.empty() && group.pending_offsets.empty(), "a deleted group leaves no offsets");
   forget_if_idle(id);
 }
 

@@ -116,6 +116,15 @@ Assignments assign(std::string_view assignor, const std::vector<AssignedMember>&
   } else {
     assign_uniformly(places, subscribers, topics);
   }
+  std::int64_t unassigned = 0;
+  for (const auto& [topic, who] : subscribers) unassigned += topics.at(topic);
+  for (const Place& place : places) {
+    for (const GroupPartition& partition : place.partitions) {
+      SQUALL_ASSERT(partition.index < topics.at(partition.topic), "no partition beyond the end of a topic is assigned");
+      if (partition.index >= 0) --unassigned;  // a classic leader may have assigned any index before an upgrade
+    }
+  }
+  SQUALL_ASSERT(unassigned == 0, "the targets have as many partitions as the subscribed topics");
   Assignments assignments;
   for (Place& place : places) {
     std::ranges::sort(place.partitions);

@@ -136,6 +136,27 @@ void ConsumerGroup::check_invariants() const {
 
 namespace {
 
+void assert_safe_handover(const ConsumerGroup& group, const ConsumerMember& member, const Reconciled& next,
+                          const std::optional<PartitionSet>& reported) {
+  // A loaded record may have a state that this release does not know.
+  if (member.state < MemberState::stable || member.state > MemberState::unreleased) return;
+  const PartitionSet& target = group.target_of(member.id);
+  SQUALL_ASSERT(std::ranges::includes(target, next.assigned), "a member is assigned only partitions of its target");
+  SQUALL_ASSERT(std::ranges::includes(member.assigned, next.revoking), "a member revokes only partitions that it was assigned");
+  SQUALL_ASSERT((next.state == MemberState::unrevoked) == !next.revoking.empty(), "the coordinator waits for every revocation");
+  SQUALL_ASSERT(next.state != MemberState::stable || next.assigned == target, "a stable member has its whole target");
+  SQUALL_ASSERT(!next.revoking.empty() || next.epoch == group.assignment_epoch,
+                "a member with nothing to revoke reaches the assignment epoch");
+  for (const GroupPartition& gained : without(next.assigned, member.assigned)) {
+    const auto owner = group.owners.find(gained);
+    SQUALL_ASSERT(owner == group.owners.end() || owner->second == member.id, "a partition is released before it is reassigned");
+  }
+  for (const GroupPartition& had : member.assigned) {
+    SQUALL_ASSERT(holds(next.assigned, had) || holds(next.revoking, had) || (reported && !holds(*reported, had)),
+                  "a partition is released only after its owner stops reporting it");
+  }
+}
+
 Reconciled next_step(const ConsumerGroup& group, const ConsumerMember& member, std::int32_t epoch,
                      const std::optional<PartitionSet>& reported) {
   const PartitionSet& target = group.target_of(member.id);
@@ -175,6 +196,7 @@ std::optional<Reconciled> reconcile(const ConsumerGroup& group, const ConsumerMe
   }
   const bool same = next.epoch == member.epoch && next.state == member.state && next.assigned == member.assigned &&
                     next.revoking == member.revoking;
+  if (!same) assert_safe_handover(group, member, next, reported);
   return same ? std::nullopt : std::optional{std::move(next)};
 }
 

@@ -2,6 +2,7 @@
 // leaves.
 #include <utility>
 
+#include "base/assert.h"
 #include "broker/groups/core/group_coordinator.h"
 
 namespace squall::broker {
@@ -83,6 +84,7 @@ GroupCoordinator::Verdict GroupCoordinator::open_consumer_group(const GroupMomen
   if (group.consumer) return std::nullopt;
   if (group.reserved) return Refusal{ErrorCode::group_id_not_found, "Group " + id + " is not a consumer group."};
   if (group.classic.state != ClassicState::empty) return upgrade(at, group);
+  SQUALL_ASSERT(group.classic.members.empty(), "a group with members changes protocol only by an upgrade");
   const std::int32_t generation = group.classic.generation;
   if (group.recorded) erase(protocol::GroupMetadataKey{id});
   group.classic = ClassicGroup{};
@@ -97,6 +99,8 @@ GroupCoordinator::Verdict GroupCoordinator::follow_heartbeat(const GroupCall& ca
   if (Verdict refused = admit(request, group, id)) return refused;
   ConsumerGroup& consumer = *group.consumer;
   const ConsumerMember* const known = consumer.find(id);
+  SQUALL_ASSERT(request.member_epoch == 0 || (known != nullptr && request.member_epoch <= known->epoch),
+                "an admitted member is joining, or states an epoch that it has reached");
   const PartitionSet had = known == nullptr ? PartitionSet{} : known->assigned;
   auto metadata = known == nullptr ? ConsumerMember::no_metadata() : known->metadata;
   metadata.client_id = call.client_id;

@@ -1,6 +1,7 @@
 // Members of the consumer protocol: who may speak for whom, and how they go.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/groups/core/group_coordinator.h"
 
@@ -122,8 +123,11 @@ void GroupCoordinator::erase_consumer_group(Group& group) {
   std::vector<std::string> expressions;
   for (const auto& [expression, resolved] : consumer.regexes) expressions.push_back(expression);
   for (const std::string& expression : expressions) erase(protocol::ConsumerGroupRegularExpressionKey{group.id, expression});
+  SQUALL_ASSERT(consumer.members.empty() && consumer.regexes.empty(), "a group's tombstone follows those of its parts");
+  SQUALL_ASSERT(consumer.owners.empty(), "a removed member owns no partition");
   erase(protocol::ConsumerGroupTargetAssignmentMetadataKey{group.id});
   erase(protocol::ConsumerGroupMetadataKey{group.id});
+  SQUALL_ASSERT(!group.consumer && !group.recorded, "the tombstone removes the consumer group");
 }
 
 }  // namespace squall::broker

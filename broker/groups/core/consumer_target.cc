@@ -2,6 +2,7 @@
 // member to it.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/crc32c.h"
 #include "broker/groups/core/group_coordinator.h"
 #include "protocol/writer.h"
@@ -122,6 +123,7 @@ void GroupCoordinator::assign_targets(const GroupMoment& at, Group& group) {
   }
   const std::string assignor = consumer.preferred_assignor();
   const Assignments targets = assign(is_assignor(assignor) ? assignor : uniform_assignor, members, sizes);
+  SQUALL_ASSERT(targets.size() == consumer.members.size(), "every member gets a target assignment");
   for (const auto& [id, target] : targets) {
     if (consumer.targets.contains(id) && consumer.target_of(id) == target) continue;
     protocol::ConsumerGroupTargetAssignmentMemberValue record;

@@ -2,6 +2,7 @@
 // one has left. Who has which partition stays as it is; members of the classic protocol are asked to join again.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/groups/core/consumer_protocol.h"
 #include "broker/groups/core/group_coordinator.h"
@@ -37,6 +38,7 @@ std::optional<ConsumerMember> upgraded(const GroupTopics& topics, const ClassicM
 }
 
 ClassicMember downgraded(const GroupTopics& topics, const ConsumerMember& member) {
+  SQUALL_ASSERT(member.is_classic(), "a group is downgraded only when all remaining members are classic");
   const ClassicSide& classic = *member.metadata.classic_member_metadata;
   ClassicMember result;
   result.id = member.id;
@@ -71,6 +73,9 @@ GroupCoordinator::Verdict GroupCoordinator::upgrade(const GroupMoment& at, Group
   }
   refuse_syncs(at, group, ErrorCode::rebalance_in_progress);
   reached<"groups: a group moves to the consumer protocol while it works">();
+  for (const auto& [id, member] : classic.members) {
+    SQUALL_ASSERT(!member.join && !member.sync, "an upgrade leaves no classic request waiting");
+  }
   const std::int32_t generation = classic.generation;
   if (group.recorded) erase(protocol::GroupMetadataKey{group.id});
   group.classic = ClassicGroup{};
@@ -96,6 +101,7 @@ GroupCoordinator::Verdict GroupCoordinator::upgrade(const GroupMoment& at, Group
 
 // One without members takes the protocol of whoever comes; its generations go on from its epochs.
 void GroupCoordinator::become_classic(Group& group) {
+  SQUALL_ASSERT(group.consumer && group.consumer->members.empty(), "a group with members changes protocol only by a downgrade");
   const std::int32_t epoch = group.consumer->epoch;
   erase_consumer_group(group);
   group.classic.generation = epoch;

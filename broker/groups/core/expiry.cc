@@ -1,6 +1,7 @@
 // What time does to groups: sessions, rebalances and offsets come to their end.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/groups/core/group_coordinator.h"
 
@@ -10,6 +11,8 @@ GroupEffects GroupCoordinator::tick(const GroupMoment& at) {
   std::vector<std::string> due;
   while (!alarms_.empty() && alarms_.begin()->first <= at.now) {
     due.push_back(alarms_.begin()->second);
+    SQUALL_ASSERT(find(due.back()) != nullptr && find(due.back())->alarm == alarms_.begin()->first,
+                  "the timer queue matches the groups");
     find(due.back())->alarm = end_of_time;
     alarms_.erase(alarms_.begin());
   }

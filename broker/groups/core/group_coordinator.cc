@@ -87,6 +87,7 @@ void GroupCoordinator::note_written(const protocol::GroupKey& key) {
 }
 
 void GroupCoordinator::reply(GroupRequestId request, GroupPosition after, GroupAnswer answer) {
+  SQUALL_ASSERT(after <= position_, "a response waits only for records that were written");
   effects_.replies.push_back({request, after, std::move(answer)});
 }
 

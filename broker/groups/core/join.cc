@@ -1,6 +1,7 @@
 // JoinGroup: who may come in, under which id, and who replaces whom (KIP-394, KIP-345, KIP-814).
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "base/uuid.h"
 #include "broker/groups/core/group_coordinator.h"
@@ -148,6 +149,9 @@ void GroupCoordinator::join_again(const GroupCall& call, const JoinGroupRequest&
 }
 
 void GroupCoordinator::add_member(const GroupCall& call, const JoinGroupRequest& request, Group& group, const std::string& id) {
+  SQUALL_ASSERT(!request.group_instance_id || !group.classic.static_ids.contains(*request.group_instance_id),
+                "a known instance replaces its member instead of adding one");
+  SQUALL_ASSERT(!group.consumer, "a group has one protocol");
   ClassicGroup& classic = group.classic;
   if (classic.members.empty()) classic.protocol_type = request.protocol_type;
   if (classic.initial) classic.initial->came = true;
@@ -202,6 +206,7 @@ void GroupCoordinator::replace_static(const GroupCall& call, const JoinGroupRequ
   if (classic.state == ClassicState::completing_rebalance || classic.select_protocol() != classic.protocol) {
     return prepare_rebalance(call.at, group, "static-member-changed");
   }
+  SQUALL_ASSERT(classic.state == ClassicState::stable && classic.assigned, "only a stable group skips the rebalance");
   back.join.reset();
   if (!write(protocol::GroupMetadataKey{group.id}, group_metadata_version, record_of(classic, classic.state_since_ms))) {
     return refuse_join(call.request, id, ErrorCode::unknown_server_error);
@@ -221,6 +226,11 @@ void GroupCoordinator::reply_joined(GroupRequestId request, const Group& group, 
                                     bool skip_assignment) {
   const ClassicGroup& classic = group.classic;
   JoinGroupResponse response;
+  SQUALL_ASSERT(classic.state == ClassicState::completing_rebalance || classic.state == ClassicState::stable,
+                "JoinGroup succeeds only after the join phase");
+  SQUALL_ASSERT(!with_members || classic.is_leader(member.id), "only the leader gets the member list");
+  SQUALL_ASSERT(!skip_assignment || classic.assigned, "the leader skips only an assignment that exists");
+  SQUALL_ASSERT(!member.join, "a JoinGroup request gets one response");
   response.generation_id = classic.generation;
   response.protocol_type = classic.protocol_type;
   response.protocol_name = classic.protocol;

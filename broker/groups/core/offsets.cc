@@ -1,4 +1,5 @@
 // What groups have committed: OffsetCommit, OffsetFetch, OffsetDelete.
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/groups/core/group_coordinator.h"
 
@@ -94,6 +95,16 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const protocol::Offse
   Group* const group = find(request.group_id);
   const ErrorCode refused = check_commit(call, request, group);
   if (refused == ErrorCode::none && group != nullptr) {
+    const std::int32_t epoch = request.generation_id_or_member_epoch;
+    if (group->consumer) {
+      const ConsumerMember* const sender = group->consumer->find(request.member_id);
+      SQUALL_ASSERT(group->consumer->members.empty() || (sender != nullptr && epoch <= sender->epoch),
+                    "only a member commits for an active group, in an epoch that it has reached");
+    } else {
+      SQUALL_ASSERT(
+          group->classic.state == ClassicState::empty || (epoch == group->classic.generation && group->classic.assigned),
+          "only the current, assigned generation commits for an active group");
+    }
     if (ClassicMember* const member = group->classic.find(request.member_id)) renew_session(call.at, *group, *member);
   }
   protocol::OffsetCommitResponse response;

@@ -1,6 +1,7 @@
 // A rebalance: members are asked to join again, and when all have, or the time is up, the next generation begins.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/groups/core/group_coordinator.h"
 
@@ -17,6 +18,8 @@ void GroupCoordinator::rebalance_or_complete(const GroupMoment& at, Group& group
 }
 
 void GroupCoordinator::prepare_rebalance(const GroupMoment& at, Group& group, std::string_view reason) {
+  SQUALL_ASSERT(group.classic.state != ClassicState::preparing_rebalance, "a running join phase is not restarted");
+  SQUALL_ASSERT(group.classic.join_ends == end_of_time && !group.classic.initial, "the join timer ends with its phase");
   ClassicGroup& classic = group.classic;
   if (classic.state == ClassicState::completing_rebalance) refuse_syncs(at, group, ErrorCode::rebalance_in_progress);
   for (auto& [id, member] : classic.members) member.owes_sync = false;
@@ -60,6 +63,8 @@ void GroupCoordinator::extend_or_complete_join(const GroupMoment& at, Group& gro
 }
 
 void GroupCoordinator::complete_join(const GroupMoment& at, Group& group) {
+  SQUALL_ASSERT(group.classic.state == ClassicState::preparing_rebalance, "a generation starts from a join phase");
+  SQUALL_ASSERT(group.classic.sync_ends == end_of_time, "the sync timer does not run during the join phase");
   ClassicGroup& classic = group.classic;
   std::vector<std::string> missing;
   for (const auto& [id, member] : classic.members) {
@@ -84,11 +89,16 @@ void GroupCoordinator::complete_join(const GroupMoment& at, Group& group) {
     return;
   }
   ++classic.generation;
+  const ClassicMember* const leader = classic.leader ? classic.find(*classic.leader) : nullptr;
+  SQUALL_ASSERT(leader != nullptr && leader->join, "the leader of a generation has joined it");
   classic.protocol = classic.select_protocol();
   classic.state = ClassicState::completing_rebalance;
   classic.assigned = false;
   classic.state_since_ms = at.wall_ms;
   for (auto& [id, member] : classic.members) {
+    SQUALL_ASSERT(member.join || member.instance_id, "only a static member stays without rejoining");
+    SQUALL_ASSERT(!member.sync && !member.owes_sync, "no SyncGroup state carries over to the next generation");
+    SQUALL_ASSERT(member.metadata(*classic.protocol) != nullptr, "every member supports the selected protocol");
     if (member.join) reply_joined(*std::exchange(member.join, std::nullopt), group, member, classic.is_leader(id));
     member.is_new = false;
     member.owes_sync = true;

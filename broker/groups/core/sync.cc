@@ -1,6 +1,7 @@
 // SyncGroup: the leader hands in who does what; that is written down, and only then told.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/groups/core/group_coordinator.h"
 
@@ -27,6 +28,8 @@ ErrorCode check_sync(const ClassicGroup& group, const SyncGroupRequest& request)
 }
 
 SyncGroupResponse assignment_of(const ClassicGroup& group, const ClassicMember& member) {
+  SQUALL_ASSERT(group.state == ClassicState::stable && group.assigned, "an assignment is written before it is sent");
+  SQUALL_ASSERT(!member.owes_sync, "a member that has synced cannot miss the sync deadline");
   SyncGroupResponse response;
   response.protocol_type = group.protocol_type;
   response.protocol_name = group.protocol;
@@ -56,6 +59,8 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const SyncGroupReques
   }
   ClassicGroup& classic = group->classic;
   ClassicMember& member = *classic.find(request.member_id);
+  SQUALL_ASSERT(request.generation_id == classic.generation, "only a member of the current generation syncs");
+  SQUALL_ASSERT(!member.join, "no member waits for JoinGroup and SyncGroup at once");
   member.owes_sync = false;
   if (classic.all_synced()) classic.sync_ends = end_of_time;
   if (classic.state == ClassicState::stable) {
@@ -71,6 +76,8 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const SyncGroupReques
 // A member that the leader has forgotten gets nothing.
 void GroupCoordinator::finish_rebalance(const GroupMoment& at, Group& group, const SyncGroupRequest& request) {
   ClassicGroup& classic = group.classic;
+  SQUALL_ASSERT(classic.state == ClassicState::completing_rebalance && !classic.assigned, "a generation is assigned once");
+  SQUALL_ASSERT(classic.is_leader(request.member_id), "only the leader assigns partitions");
   protocol::GroupMetadataValue record = record_of(classic, at.wall_ms);
   for (auto& member : record.members) {
     const auto given =

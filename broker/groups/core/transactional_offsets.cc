@@ -4,6 +4,7 @@
 // same record, so a reload gives the same result.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/groups/core/group_coordinator.h"
 #include "protocol/record.h"
@@ -60,6 +61,7 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const TransactionalCo
       results.partitions.push_back({partition.partition_index, to_wire(error)});
     }
   }
+  SQUALL_ASSERT(fenced == ErrorCode::none || effects_.records.empty(), "a fenced transactional commit writes nothing");
   effects_.transaction = {.producer_id = request.producer_id, .producer_epoch = request.producer_epoch, .is_marker = false};
   reply(call.request, position_, std::move(response));
   return take();
@@ -110,6 +112,8 @@ GroupEffects GroupCoordinator::end_transaction(GroupRequestId request, const Off
     if (Group* const group = find(id)) group->written = position_;
     forget_if_idle(id);
   }
+  SQUALL_ASSERT(effects_.records.size() == 1, "a control batch contains only its marker");
+  SQUALL_ASSERT(!open_transactions_.contains(marker.producer_id), "a marker closes its transaction");
   reply(request, position_, MarkerWritten{});
   return take();
 }
@@ -132,6 +136,8 @@ void GroupCoordinator::complete_pending(Group& group, ProducerId producer, bool 
       std::for_each(commits.begin(), own, [](PendingOffset& earlier) { earlier.superseded = true; });
     }
     commits.erase(own);
+    SQUALL_ASSERT(std::ranges::count(commits, producer, &PendingOffset::producer_id) == 0,
+                  "a producer has one pending offset per partition");
   }
   std::erase_if(group.pending_offsets, [](const auto& entry) { return entry.second.empty(); });
 }

@@ -1,6 +1,7 @@
 // Two-phase commit: the decision is stored (PrepareCommit or PrepareAbort), markers are written, and the transaction completes.
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/transactions/core/transaction_coordinator.h"
 
@@ -60,6 +61,8 @@ TransactionResponse TransactionCoordinator::end_bumping_epoch(Step& step, const 
     reached<"transactions: EndTxn replaces an exhausted producer id">();
     next.next_id = step.unused_id;
   }
+  SQUALL_ASSERT(current.producer.epoch < final_epoch - 1 || next.next_id != no_producer,
+                "the next transaction gets a usable epoch");
   next.client_version = request.client_version;
   next.last_epoch = current.producer.epoch;
   ++next.producer.epoch;
@@ -96,6 +99,7 @@ TransactionResponse TransactionCoordinator::repeat_end(Step& step, const EndTran
 // The markers carry a new epoch, so the partitions reject the producer's later writes. An exhausted producer id is replaced by
 // the next request that needs an epoch.
 void TransactionCoordinator::abort_and_fence(Step& step, Cause cause) {
+  SQUALL_ASSERT(step.entry->metadata.state == TransactionState::ongoing, "the coordinator aborts only an ongoing transaction");
   TransactionMetadata next = step.entry->metadata;
   const bool may_resume = step.at.cluster_version >= epoch_bump_version;
   next.client_version = may_resume ? epoch_bump_version : std::int16_t{0};
@@ -118,9 +122,11 @@ void TransactionCoordinator::request_markers(Step& step) {
                                   .commit = current.state == TransactionState::prepare_commit,
                                   .version = current.client_version,
                                   .partitions = current.partitions});
+  SQUALL_ASSERT(current.is_prepared(), "markers follow a stored outcome");
 }
 
 void TransactionCoordinator::complete(Step& step) {
+  SQUALL_ASSERT(step.entry->metadata.is_prepared(), "only a prepared transaction completes");
   step.entry->metadata.partitions.clear();
   TransactionMetadata next = step.entry->metadata;
   next.state = completed_state(next.state == TransactionState::prepare_commit);

@@ -2,6 +2,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "broker/transactions/core/transaction_coordinator.h"
 
@@ -66,6 +67,8 @@ TransactionResponse TransactionCoordinator::bump_epoch(Step& step, const InitTra
     reached<"transactions: InitProducerId replaces an exhausted producer id">();
     next.producer = {step.unused_id, ProducerEpoch{0}};
   }
+  SQUALL_ASSERT(next.producer.epoch != final_epoch, "the final epoch is reserved for markers");
+  SQUALL_ASSERT(is_retry || next.producer != current.producer, "InitProducerId fences the previous producer");
   next.state = TransactionState::empty;
   next.timeout_ms = request.timeout_ms;
   next.start_ms = -1;

@@ -28,6 +28,29 @@ bool is_valid_transition(TransactionState from, const TransactionMetadata& to) {
   return false;
 }
 
+void assert_transition_rules(const TransactionMetadata& from, const TransactionMetadata& to, TransactionChange::Cause cause) {
+  const bool fences = to.producer.epoch > from.producer.epoch || to.producer.epoch == final_epoch;
+  SQUALL_ASSERT(to.producer.id == from.producer.id || (!to.is_open() && to.producer.epoch == ProducerEpoch{0}),
+                "a new producer id starts at epoch 0, between transactions");
+  SQUALL_ASSERT(cause == TransactionChange::Cause::progress || (to.state == TransactionState::prepare_abort && fences),
+                "the coordinator ends a transaction only by aborting it and fencing its producer");
+  if (to.state == TransactionState::ongoing) {
+    SQUALL_ASSERT(to.producer == from.producer && to.producer.epoch != final_epoch,
+                  "an ongoing transaction can still be fenced");
+    SQUALL_ASSERT(partition_count(to.partitions) >= partition_count(from.partitions), "a transaction never loses a partition");
+    SQUALL_ASSERT(!from.is_open() || to.start_ms == from.start_ms, "adding a partition does not extend the timeout");
+  }
+  if (to.is_prepared()) {
+    SQUALL_ASSERT(to.partitions == from.partitions, "the outcome covers exactly the partitions of the transaction");
+    SQUALL_ASSERT(to.client_version < epoch_bump_version || fences, "transaction version 2 bumps the epoch for the markers");
+  }
+  if (from.is_prepared()) {
+    SQUALL_ASSERT(to.next_id == no_producer, "completion consumes the next producer id");
+    SQUALL_ASSERT(from.next_id == no_producer ? to.producer == from.producer : to.producer.id == from.next_id,
+                  "completion installs the producer that EndTxn returned");
+  }
+}
+
 ErrorCode check_transactional_producer(const TransactionMetadata& metadata, TransactionalProducer producer) {
   if (producer.id != metadata.producer.id) return ErrorCode::invalid_producer_id_mapping;
   if (producer.epoch != metadata.producer.epoch || producer.epoch == final_epoch) return ErrorCode::producer_fenced;
@@ -96,10 +119,13 @@ void TransactionCoordinator::decide(const TransactionMoment& at, Held request, T
             .id = request.request.id,
             .entry = found == entries_.end() ? nullptr : &found->second,
             .unused_id = request.request.unused_id};
+  SQUALL_ASSERT(step.entry == nullptr || step.entry->held.empty() || step.entry->metadata.is_prepared(),
+                "held requests resume when their transaction completes");
   Decision decision = std::visit([&](const auto& body) { return this->handle(step, body); }, request.request.body);
   if (decision) {
     // Errors wait too, because they may rest on a change that is not committed.
     const CoordinatorPosition after = step.entry == nullptr ? last_tombstone_ : step.entry->position;
+    SQUALL_ASSERT(after <= position_, "a response waits only for records that were written");
     effects.replies.push_back({request.request_id, after, std::move(*decision)});
     return;
   }
@@ -118,6 +144,7 @@ TransactionCoordinator::Decision TransactionCoordinator::handle(Step& step, cons
     reached<"transactions: a fenced producer cannot add partitions">();
     return TransactionResponse{.error = error};
   }
+  SQUALL_ASSERT(request.producer == current.producer, "only the current producer adds partitions");
   const bool begins = current.state != TransactionState::ongoing;
   const TransactionPartitions added = partitions_missing_from(current.partitions, request.partitions);
   if (!begins && added.empty()) return TransactionResponse{};
@@ -145,6 +172,9 @@ TransactionCoordinator::Decision TransactionCoordinator::handle(Step& step, cons
     return TransactionResponse{.error = error};
   }
   if (current.is_prepared()) return TransactionResponse{.error = ErrorCode::concurrent_transactions};
+  SQUALL_ASSERT(request.producer == current.producer, "only the current producer's writes are verified");
+  SQUALL_ASSERT(current.state == TransactionState::ongoing || current.partitions.empty(),
+                "writes are verified only against an ongoing transaction");
   return TransactionResponse{.missing = partitions_missing_from(current.partitions, request.partitions)};
 }
 
@@ -172,6 +202,8 @@ void TransactionCoordinator::store(Step& step, TransactionMetadata next, Cause c
   SQUALL_ASSERT(next.producer.id != current.producer.id || next.producer.epoch >= current.producer.epoch,
                 "the epoch of a producer id never decreases");
   SQUALL_ASSERT(next.is_open() || next.partitions.empty(), "only an open transaction has partitions");
+  SQUALL_ASSERT(!current.is_open() || open_count_ > 0, "every open transaction is counted");
+  assert_transition_rules(current, next, cause);
   // A repeated InitProducerId changes neither, and must remain repeatable.
   const bool is_repeated = next.state == TransactionState::empty && next.producer == current.producer;
   if (!is_repeated) next.previous_id = current.producer.id;
@@ -183,6 +215,7 @@ void TransactionCoordinator::store(Step& step, TransactionMetadata next, Cause c
   step.entry->position = ++position_;
   step.effects.changes.push_back(
       {step.id, position_, current.state, current.producer, partition_count(current.partitions), cause});
+  SQUALL_ASSERT(open_count_ <= entries_.size(), "a transactional id has at most one open transaction");
 }
 
 // ---- timers ----
@@ -211,6 +244,7 @@ void TransactionCoordinator::reject_overdue(const TransactionMoment& at, Transac
   next_hold_check_ = end_of_time;
   for (auto id = holding_.begin(); id != holding_.end();) {
     Entry& entry = entries_.at(*id);
+    SQUALL_ASSERT(!entry.held.empty() && entry.metadata.is_prepared(), "the index of held requests matches the entries");
     for (Held& held : std::exchange(entry.held, {})) {
       if (at.now < held.until) {
         next_hold_check_ = std::min(next_hold_check_, held.until);
@@ -246,6 +280,8 @@ void TransactionCoordinator::expire_ids(const TransactionMoment& at, Transaction
       continue;
     }
     reached<"transactions: a transactional id expires">();
+    SQUALL_ASSERT(current.partitions.empty() && entry->second.held.empty(),
+                  "an expired id leaves no partition or request waiting");
     effects.records.push_back(transaction_record(entry->first, nullptr, at.cluster_version));
     last_tombstone_ = ++position_;
     entry = entries_.erase(entry);

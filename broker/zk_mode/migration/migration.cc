@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "broker/zk_mode/migration/migration_znodes.h"
 
 namespace squall::broker {
@@ -154,6 +155,7 @@ void Migration::claim_from(std::int32_t version, zookeeper::ControllerEpoch epoc
 }
 
 void Migration::begin_term(zookeeper::ControllerEpoch epoch, std::int32_t guard) {
+  SQUALL_ASSERT(led_ && session_ != zookeeper::no_session, "only the quorum leader claims /controller");
   term_ = Term{epoch, guard};
   news_ = true;
   reach("claimed");
@@ -202,6 +204,7 @@ void Migration::list(std::string_view path, bool watch, std::function<void(Names
 }
 
 void Migration::write(std::size_t count, std::function<Operations(std::size_t)> operations, OnWritten written) {
+  SQUALL_ASSERT(term_ && led_, "znodes are written only under a claimed controller epoch");
   const zookeeper::CheckRequest guard{.path = std::string{zookeeper::controller_epoch_path}, .version = term_->guard};
   const auto answered = [this, written = std::move(written)](std::size_t i, ZnodeError error, ZnodeResponse& response) {
     const auto* const multi = std::get_if<zookeeper::MultiResponse>(&response);

@@ -3,6 +3,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/assert.h"
 #include "broker/zk_mode/migration/migration.h"
 #include "broker/zk_mode/migration/migration_znodes.h"
 
@@ -35,6 +36,7 @@ bool is_assigned(const zookeeper::Topic& known, const zookeeper::TopicAssignment
 }  // namespace
 
 void Migration::mirror() {
+  SQUALL_ASSERT(term_ && read_ && !copying_, "znodes are overwritten only after they were read and copied");
   const Image image = image_;
   auto names = std::make_shared<std::set<std::string>>(std::exchange(changed_, {}));
   if (std::exchange(all_, false)) {

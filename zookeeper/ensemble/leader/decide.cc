@@ -111,6 +111,7 @@ struct Judge {
 
   void remove(std::string_view path) {
     auto parent = draft.find(parent_of(path));
+    SQUALL_ASSERT(parent && parent->children > 0, "the pending tree counts each child in its parent");
     --parent->children;
     draft.put(parent_of(path), parent);
     draft.put(path, std::nullopt);

@@ -2,6 +2,7 @@
 //
 // What is refused gets a place, too. The asker is told it before the transaction, on the same link, and answers when it has
 // applied it: by then a majority has confirmed that this was the leader.
+#include "base/assert.h"
 #include "zookeeper/ensemble/server/leadership.h"
 
 namespace squall::zookeeper {
@@ -18,6 +19,7 @@ void Server::tell(Step& step, Asker asker, const Word& answer) {
 }
 
 Zxid Server::propose(Step& step, Asker asker, Ordered ordered, std::vector<Change> changes) {
+  SQUALL_ASSERT(ordered.error == ErrorCode::ok || changes.empty(), "a rejected request changes nothing");
   ordered.zxid = zab_.next_zxid();
   if (ordered.serial != 0) tell(step, asker, Word{ordered});
   ByteBuffer payload;

@@ -44,6 +44,8 @@ void Zab::begin_broadcast(Step& step, Leading& leading) {
   const auto follow =
       std::ranges::count_if(leading.learners, [](const auto& one) { return one.second.phase == Learner::Phase::following; });
   if (static_cast<std::size_t>(follow) + 1 < majority()) return;
+  SQUALL_ASSERT(is_durable(), "a leader's history is durable before it is committed");
+  SQUALL_ASSERT(leader_epoch(history_.last()) < leading.epoch, "a new epoch has no transactions yet");
   leading.phase = Leading::Phase::broadcasting;
   leading.gives_up_at = end_of_time;
   // A majority has this history, and has promised to follow no leader that lacks it.
@@ -54,11 +56,13 @@ void Zab::begin_broadcast(Step& step, Leading& leading) {
 }
 
 void Zab::admit(Step& step, LinkId link) {
+  SQUALL_ASSERT(may_propose() && follower(link) != no_server, "only a synchronised follower of an established leader serves");
   send(step, link, Commit{committed_});
   send(step, link, UpToDate{});
 }
 
 void Zab::advance_commit(Step& step, Leading& leading) {
+  SQUALL_ASSERT(leading.phase == Leading::Phase::broadcasting, "only an established leader commits");
   std::vector<Zxid> durable{durable_};
   for (const auto& [link, learner] : leading.learners) {
     if (learner.phase == Learner::Phase::following) durable.push_back(learner.durable);
@@ -67,6 +71,9 @@ void Zab::advance_commit(Step& step, Leading& leading) {
   std::ranges::sort(durable, std::greater{});
   const Zxid committed = durable[majority() - 1];
   if (committed <= committed_) return;
+  const auto copies = std::ranges::count_if(durable, [&](Zxid last) { return last >= committed; });
+  SQUALL_ASSERT(2 * static_cast<std::size_t>(copies) > config_.voters.size(),
+                "a majority has flushed each committed transaction");
   committed_ = committed;
   for (const auto& [link, learner] : leading.learners) {
     if (learner.phase != Learner::Phase::discovering) send(step, link, Commit{committed_});

@@ -3,6 +3,7 @@
 // Safety does not depend on them: a server that is chosen though others know more finds out when it begins its epoch.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "zookeeper/ensemble/zab/zab.h"
 
@@ -103,6 +104,8 @@ void Zab::hear_settled(Step& step, Looking& looking, const Notification& heard) 
 }
 
 void Zab::count_votes(Step& step, Looking& looking) {
+  SQUALL_ASSERT(looking.proposal >= own_vote(), "a server never votes for a history older than its own");
+  SQUALL_ASSERT(looking.votes.size() <= config_.voters.size(), "only voters are counted");
   const auto agree = static_cast<std::size_t>(
       std::ranges::count_if(looking.votes, [&](const auto& one) { return one.second == looking.proposal; }));
   if (agree == config_.voters.size()) return settle(step, looking.proposal.leader);

@@ -1,6 +1,7 @@
 // The follower's part: it takes over its leader's history, then what the leader adds to it.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "zookeeper/ensemble/zab/zab.h"
 
@@ -14,6 +15,7 @@ constexpr Duration dial_pause = std::chrono::milliseconds{100};
 }  // namespace
 
 void Zab::follow(Step& step, ServerId leader) {
+  SQUALL_ASSERT(leader != config_.local && is_voter(leader), "a server follows another voter");
   auto& following = role_.emplace<Following>();
   following.leader = leader;
   following.gives_up_at = step.now + config_.init_limit * config_.tick_time;
@@ -98,6 +100,7 @@ void Zab::handle(Step& step, const SnapshotReceived& event) {
 }
 
 void Zab::take_proposal(Step& step, const Proposal& proposal) {
+  SQUALL_ASSERT(epoch() != Epoch{}, "proposals are accepted only after the leader's epoch");
   if (proposal.entry.zxid <= history_.last()) return look(step);
   append(step, proposal.entry);
 }
@@ -117,6 +120,7 @@ void Zab::acknowledge(Step& step, Following& following) {
   } else if (epochs_.current != following.epoch) {
     return;
   }
+  SQUALL_ASSERT(epochs_.current == following.epoch, "a follower stores the epoch before it acknowledges in it");
   send(step, following.link, Ack{durable_});
 }
 

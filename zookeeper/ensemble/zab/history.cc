@@ -39,6 +39,7 @@ void History::truncate(Zxid zxid) {
     bytes_ -= entries_.back().payload->size() + entry_bytes;
     entries_.pop_back();
   }
+  SQUALL_ASSERT(last() == zxid && entries_.empty() == (bytes_ == 0), "truncation keeps the history and its size consistent");
 }
 
 void History::trim(Zxid until, std::size_t bytes_max) {

@@ -2,6 +2,7 @@
 // disks.
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/reached.h"
 #include "zookeeper/ensemble/zab/zab.h"
 
@@ -56,6 +57,7 @@ void Zab::greet(Step& step, Leading& leading, LinkId link, const FollowerInfo& i
 }
 
 void Zab::begin_epoch(Step& step, Leading& leading) {
+  SQUALL_ASSERT(leading.phase == Leading::Phase::discovering, "a leader chooses its epoch once");
   if (leading.learners.size() + 1 < majority()) return;
   Epoch newest = epochs_.accepted;
   for (const auto& [link, learner] : leading.learners) newest = std::max(newest, learner.accepted);
@@ -82,6 +84,7 @@ void Zab::hear_history(Step& step, Leading& leading, LinkId link, const AckEpoch
 }
 
 void Zab::confirm_epoch(Step& step, Leading& leading) {
+  SQUALL_ASSERT(leading.phase == Leading::Phase::confirming, "an epoch is confirmed once, after it is chosen");
   const auto acked = std::ranges::count_if(leading.learners, [](const auto& one) { return one.second.acked_epoch; });
   if (static_cast<std::size_t>(acked) + 1 < majority()) return;
   leading.phase = Leading::Phase::synchronising;
@@ -94,6 +97,9 @@ void Zab::confirm_epoch(Step& step, Leading& leading) {
 
 // From here on the link carries all that is proposed and committed.
 void Zab::synchronise(Step& step, Leading& leading, LinkId link, Learner& learner) {
+  SQUALL_ASSERT(leading.phase >= Leading::Phase::synchronising, "a majority accepts the epoch before any history changes");
+  SQUALL_ASSERT(learner.has_told && learner.phase == Learner::Phase::discovering,
+                "a follower is synchronised once, from its reported position");
   learner.phase = Learner::Phase::synchronising;
   Zxid from = committed_;
   if (learner.last < history_.start()) {

@@ -23,9 +23,11 @@ void Zab::start(Instant now, ZabEffects& effects) {
 }
 
 void Zab::step(Instant now, const ZabEvent& event, ZabEffects& effects) {
+  const Zxid committed_before = committed_;
   Step step{now, effects};
   std::visit([&](const auto& one) { handle(step, one); }, event);
   finish(step);
+  SQUALL_ASSERT(committed_ >= committed_before, "the commit point never decreases");
 }
 
 void Zab::finish(Step& step) {
@@ -84,6 +86,7 @@ void Zab::append(Step& step, Entry entry) {
 }
 
 void Zab::store(Step& step, Epochs epochs) {
+  SQUALL_ASSERT(epochs.accepted >= epochs_.accepted && epochs.current >= epochs_.current, "stored epochs never decrease");
   epochs_ = epochs;
   step.out.disk.push_back(StoreEpochs{epochs});
 }
@@ -146,9 +149,13 @@ void Zab::check_invariants() const {
   SQUALL_ASSERT(durable_ <= history_.last(), "only what is there is durable");
   SQUALL_ASSERT(epochs_.current <= epochs_.accepted, "no epoch is current that was not accepted");
   SQUALL_ASSERT(leader_epoch(history_.last()) <= epochs_.accepted, "transactions are of accepted epochs");
+  SQUALL_ASSERT(epoch() == Epoch{} || epoch() == epochs_.accepted, "a server acts only in the last epoch that it accepted");
   const auto* leading = std::get_if<Leading>(&role_);
   if (leading == nullptr || leading->phase != Leading::Phase::broadcasting) return;
   SQUALL_ASSERT(epochs_.current == leading->epoch, "a leader has its own epoch's history");
+  SQUALL_ASSERT(leading->learners.size() < config_.voters.size(), "a follower is counted once");
+  SQUALL_ASSERT(leading->counter == 0 || history_.last() == zxid_in(leading->epoch, leading->counter),
+                "the leader's history ends with its last proposal");
 }
 
 std::string_view role_name(const ZabRole& role) {

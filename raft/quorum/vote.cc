@@ -71,8 +71,8 @@ void Quorum::on_vote(Instant now, RequestToken token, const VoteRequest& request
     SQUALL_ASSERT(!is_leader() && !is_repairing_, "leaders and voters with an incomplete log grant no vote");
     const bool is_repeated = !request.pre_vote && election_state().voted.id != no_node;
     SQUALL_ASSERT(is_repeated || request.last >= log_.durable(), "a candidate's log is at least as recent as its voter's");
-    SQUALL_ASSERT(!granted || request.pre_vote || election_state().voted.id == request.candidate.id,
-                  "a granted vote is recorded");
+    SQUALL_ASSERT(!is_repeated || election_state().voted.id == request.candidate.id,
+                  "a vote is repeated only for the same candidate");
   }
   if (granted && request.pre_vote) give_way(now);
   if (granted && !request.pre_vote && election_state().voted.id == no_node) become_voted(now, request.candidate);

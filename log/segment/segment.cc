@@ -429,7 +429,10 @@ void Segment::restart() {
 
 SegmentResult<void> Segment::truncate_to(std::uint64_t position, Offset end) {
   SQUALL_ASSERT(position <= size_, "truncation does not grow a segment");
-  if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());
+  if (auto loaded = load_indexes(); !loaded) {
+    if (position > 0 || loaded.error().code != LogError::corrupt_message) return std::unexpected(loaded.error());
+    loaded_ = true;  // no batch stays, so the empty indexes are correct
+  }
   size_ = position;
   integrity = position == 0
                   ? SegmentIntegrity{}

@@ -121,5 +121,19 @@ TEST_F(OldBatchTruncationTest, CorruptRangeAroundTheCutBlocksItUntilItIsRepaired
   });
 }
 
+TEST_F(CorruptTruncationTest, EmptyingReusesASegmentWhoseIndexCannotBeRebuilt) {
+  with_log([&](Log& log) {
+    fill(log);
+    world_->sleep_until(world_->now() + std::chrono::seconds{1});
+    log.state().segments.front()->drop_indexes();
+    ASSERT_FALSE(log.state().segments.front()->has_indexes_loaded());
+    disk_.erase(path(segment_file_name(Offset{0}, index_suffix)));
+    std::ranges::fill(disk_.file(segment(0))->cached, std::uint8_t{0xFF});
+    ASSERT_TRUE(log.truncate_fully_and_start_at(Offset{0}).has_value());
+    ASSERT_TRUE(append(log).has_value());
+  });
+  with_log([&](Log& log) { EXPECT_EQ(all_batches(log, Offset{0}).size(), 1U); });
+}
+
 }  // namespace
 }  // namespace squall::log

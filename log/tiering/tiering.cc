@@ -110,7 +110,7 @@ std::expected<void, LogError> ensure_snapshot(Log& self, Offset at) {
   return {};
 }
 
-// Leaves the start where it is if `config`, by which the segments have expired, is replaced during the disk writes.
+// Leaves the start where it is if `config` is replaced, or `copied_end` falls below `start`, during the disk writes.
 std::expected<void, LogError> move_local_start(Log& self, Offset start, const LogConfigRef& config) {
   LogState& log = self.state();
   if (auto stored = ensure_snapshot(self, start); !stored) return stored;
@@ -118,7 +118,7 @@ std::expected<void, LogError> move_local_start(Log& self, Offset start, const Lo
   if (log_start == log.log_start || log.epochs.at(start - 1) != log.epochs.at(log.log_start - 1)) {
     if (auto written = write_remote_checkpoint(log, log_start, start, log.epochs); !written) return written;
   }
-  if (log.config != config) {
+  if (log.config != config || start > log.copied_end) {
     if (log_start < log.log_start) return {};
     // After a later move of the log start, recovery would take the unused checkpoint for proof of remote records.
     log.remote_start = log_start;

@@ -286,5 +286,18 @@ TEST_F(TieredLog, NearlyFullDiskStopsProducersThenReplicationButNoMarkers) {
   }));
 }
 
+TEST_F(TieredLog, LocalRetentionKeepsSegmentsIfTheCopiedEndFallsDuringItsWrites) {
+  with_log([&](Log& log) {
+    fill(log);
+    world_->fault = [&](std::string_view, const std::string& file) -> std::optional<runtime::IoError> {
+      if (file.contains(remote_checkpoint_name)) log.set_copied_end(Offset{0});
+      return std::nullopt;
+    };
+    EXPECT_TRUE(delete_below(log, 6));
+    world_->fault = nullptr;
+    EXPECT_EQ(starts(log), pair_of(0, 0));
+  });
+}
+
 }  // namespace
 }  // namespace squall::log

@@ -31,6 +31,13 @@ runtime::Result<std::vector<Offset>> snapshots_of(LogState& log) {
 
 std::string snapshot_path(const LogState& log, Offset at) { return log.path + "/" + segment_file_name(at, snapshot_suffix); }
 
+// The CRC does not cover the file name, so it also passes for the snapshot of a later offset.
+bool has_only_offsets_below(std::span<const ProducerEntry> entries, Offset end) {
+  return std::ranges::all_of(entries, [&](const ProducerEntry& entry) {
+    return entry.current_txn_first_offset < end && (entry.batches().empty() || entry.batches().back().last_offset < end);
+  });
+}
+
 // The newest snapshot at or below `limit` that can be read; the producers are set to it. Where the replay begins.
 runtime::Result<Offset> load_snapshot(LogState& log, std::vector<Offset> offsets, Offset limit, std::int64_t now_ms,
                                       RecoveryReport* report) {
@@ -43,7 +50,7 @@ runtime::Result<Offset> load_snapshot(LogState& log, std::vector<Offset> offsets
     if (!bytes) return std::unexpected(bytes.error());
     if (!*bytes) continue;
     const auto entries = decode_producer_snapshot(**bytes);
-    if (entries) {
+    if (entries && has_only_offsets_below(*entries, at)) {
       log.producers.reset(*entries, at, now_ms);
       return at;
     }

@@ -460,6 +460,14 @@ TEST_F(RecoveryTest, NoByteThatIsFlippedAnywhereLosesAFlushedRecordOrStopsTheLoa
   }
 }
 
+TEST_F(RecoveryTest, SnapshotOfALaterOffsetCountsAsCorrupt) {
+  make_log();
+  const std::string last = path("00000000000000000018.snapshot");
+  disk_.put(path("00000000000000000012.snapshot"), disk_.file(last)->cached);
+  disk_.erase(last);
+  EXPECT_TRUE(load(clean_, expect_all).has(RecoveryCase::snapshot_corrupt));
+}
+
 // A truncation has deleted segment 0 and the log has grown again. The power cut keeps segment 6, but not all of segment 0.
 TEST_F(RecoveryTest, DeletedMetadataSegmentExcusesNoGap) {
   const TopicPartition metadata{"__cluster_metadata", PartitionIndex{0}};

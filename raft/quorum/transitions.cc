@@ -40,6 +40,7 @@ void Quorum::restore(Instant now) {
   } else {
     role_ = Unattached{.voted = election.voted, .election_deadline = election_deadline(now)};
   }
+  if (!may_stand()) return;
   // Alone, there is nobody to wait for.
   if (voters().is_only_voter(config_.local) && !std::holds_alternative<Candidate>(role_)) become_prospective(now);
 }

@@ -335,5 +335,12 @@ TEST(Clusters, AVoterThatAnswersAsItShouldIsNoStrangerAnyMore) {
   EXPECT_EQ(node.answered(3, VoteResponse{.error = ErrorCode::inconsistent_cluster_id}).find("fatal"), std::string::npos);
 }
 
+TEST(SoleVoter, DoesNotStandWhileItsLogIsIncomplete) {
+  Script node{{.voters = voters({1}), .is_repairing = true}};
+  EXPECT_EQ(node.role(), "unattached");
+  node.pass(std::chrono::minutes{1});
+  EXPECT_EQ(node.role(), "unattached");
+}
+
 }  // namespace
 }  // namespace squall::raft::testing

@@ -154,5 +154,23 @@ TEST(Zab, KeepsOneOrderWhateverHappens) {
   }
 }
 
+TEST(Zab, FollowerLeavesALeaderThatSendsAZxidOfALaterEpoch) {
+  for (const bool is_snapshot : {false, true}) {
+    Zab zab{{.voters = {ServerId{1}, ServerId{2}, ServerId{3}}}, {}};
+    ZabEffects effects;
+    zab.start({}, effects);
+    const auto step = [&](const ZabEvent& event) { zab.step({}, event, effects); };
+    step(NotificationReceived{{.from = ServerId{2}, .state = ServerState::leading, .vote = {.leader = ServerId{2}}}});
+    const LinkId link = zab.link_to_leader();
+    step(MessageReceived{link, LeaderInfo{Epoch{1}}});
+    if (!is_snapshot) step(MessageReceived{link, Diff{}});
+    ASSERT_EQ(zab.epoch(), Epoch{1});
+    const Entry entry{.zxid = zxid_in(Epoch{2}, 1), .payload = std::make_shared<const ByteBuffer>()};
+    step(is_snapshot ? ZabEvent{SnapshotReceived{link, entry.zxid}} : ZabEvent{MessageReceived{link, Proposal{entry}}});
+    EXPECT_EQ(zab.leader(), no_server);
+    EXPECT_EQ(zab.history().last(), Zxid{});
+  }
+}
+
 }  // namespace
 }  // namespace squall::zookeeper::testing

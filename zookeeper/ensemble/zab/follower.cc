@@ -91,6 +91,7 @@ void Zab::handle(Step& step, const SnapshotReceived& event) {
     contradict("the leader's snapshot lacks transactions that were committed here");
     return look(step);
   }
+  if (leader_epoch(event.zxid) > epochs_.accepted) return look(step);
   following->phase = Following::Phase::synchronising;
   history_ = History{event.zxid};
   committed_ = event.zxid;
@@ -102,6 +103,7 @@ void Zab::handle(Step& step, const SnapshotReceived& event) {
 void Zab::take_proposal(Step& step, const Proposal& proposal) {
   SQUALL_ASSERT(epoch() != Epoch{}, "proposals are accepted only after the leader's epoch");
   if (proposal.entry.zxid <= history_.last()) return look(step);
+  if (leader_epoch(proposal.entry.zxid) > epochs_.accepted) return look(step);
   append(step, proposal.entry);
 }
 

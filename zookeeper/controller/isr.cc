@@ -89,6 +89,14 @@ std::optional<IsrChange> consider(const Cluster& cluster, NodeId asker, const To
     fill(result, now);
     return std::nullopt;
   }
+  for (const NodeId id : wanted.in_sync) {
+    const bool is_repeated = std::ranges::count(wanted.in_sync, id) > 1;
+    if (!is_repeated && (has(partition->assignment.replicas, id) || has(now.in_sync, id))) continue;
+    // After INVALID_REQUEST a leader waits for a new partition state, which a change of the assignment alone does not bring.
+    result.error_code =
+        protocol::to_wire(is_repeated ? protocol::ErrorCode::invalid_request : protocol::ErrorCode::ineligible_replica);
+    return std::nullopt;
+  }
   SQUALL_ASSERT(asker == now.leader && wanted.leader_epoch == now.leader_epoch, "only the current leader changes the ISR");
   SQUALL_ASSERT(wanted.partition_epoch == now.partition_epoch, "an ISR change is based on the current partition state");
   SQUALL_ASSERT(has(wanted.in_sync, asker), "a leader stays in the ISR that it proposes");

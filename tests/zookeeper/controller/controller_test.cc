@@ -580,5 +580,15 @@ TEST(ZnodeController, OfAllWhoCameBackWithoutAControllerTheLastLeads) {
   cluster.expect_converged();
 }
 
+TEST(ZnodeController, RejectsAnIsrWithADuplicateOrANonReplica) {
+  Cluster3 cluster;
+  cluster.create_topic("orders", {ids({1, 2})});
+  cluster.settle();
+  const ToldState told = cluster.role(1, "orders");
+  EXPECT_EQ(cluster.alter(1, "orders", ids({1, 1}), told), code(protocol::ErrorCode::invalid_request));
+  EXPECT_EQ(cluster.alter(1, "orders", ids({1, 2, 0}), told), code(protocol::ErrorCode::ineligible_replica));
+  EXPECT_EQ(cluster.alter(1, "orders", ids({1}), told), code(protocol::ErrorCode::none));
+}
+
 }  // namespace
 }  // namespace squall::zookeeper::testing

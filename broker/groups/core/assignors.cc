@@ -57,7 +57,7 @@ void assign_uniformly(std::vector<Place>& places, const Subscribers& subscribers
   for (Place& place : places) {
     for (const GroupPartition& partition : place.member->has) {
       const auto size = topics.find(partition.topic);
-      const bool exists = size != topics.end() && partition.index < size->second;
+      const bool exists = size != topics.end() && partition.index >= 0 && partition.index < size->second;
       if (!exists || !std::ranges::binary_search(place.member->topics, partition.topic)) continue;
       if (taken.emplace(partition, true).second) place.partitions.push_back(partition);
     }
@@ -120,8 +120,9 @@ Assignments assign(std::string_view assignor, const std::vector<AssignedMember>&
   for (const auto& [topic, who] : subscribers) unassigned += topics.at(topic);
   for (const Place& place : places) {
     for (const GroupPartition& partition : place.partitions) {
-      SQUALL_ASSERT(partition.index < topics.at(partition.topic), "no partition beyond the end of a topic is assigned");
-      if (partition.index >= 0) --unassigned;  // a classic leader may have assigned any index before an upgrade
+      SQUALL_ASSERT(partition.index >= 0 && partition.index < topics.at(partition.topic),
+                    "only existing partitions are assigned");
+      --unassigned;
     }
   }
   SQUALL_ASSERT(unassigned == 0, "the targets have as many partitions as the subscribed topics");

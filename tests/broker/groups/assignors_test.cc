@@ -89,5 +89,9 @@ TEST(Assignors, EveryPartitionHasOneOwnerWhoSubscribesToIt) {
   }
 }
 
+TEST(UniformAssignor, DropsANegativeIndexFromAClassicLeader) {
+  EXPECT_EQ(assign("uniform", {member("x", {a}, range(a, -1, 2))}, {{a, 3}}).at("x"), range(a, 0, 3));
+}
+
 }  // namespace
 }  // namespace squall::broker

@@ -39,6 +39,7 @@ foreach name : [
   'remote_cleanup_with_one_busy_worker',
   'repair_of_divergent_tail_with_short_timeout',
   'slow_read_committed',
+  'slow_reopening_after_accepted_loss',
 ]
   test(name, squall, args: ['run', files('regressions' / name + '.toml'), '--brief'], suite: 'commands')
 endforeach

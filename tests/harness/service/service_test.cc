@@ -488,6 +488,16 @@ TEST_F(ServiceTest, NeitherADiskSizeNorTheServersOwnReportExplainsAStorageError)
   EXPECT_EQ(counts("responses_valid").violations, 1U);
 }
 
+TEST_F(ServiceTest, ADelayDoesNotExtendTheWaiverOfARepairedReplicaThatIsOnline) {
+  lose_file(NodeId{1}, "orders-0");
+  model.quiet.fault(FaultKind::disk_stall, cluster.now(), std::chrono::minutes{1});
+  pass(std::chrono::seconds{1});
+  is_damaged = false;
+  pass(std::chrono::seconds{10});
+  fail_produce(protocol::ErrorCode::kafka_storage_error);
+  EXPECT_EQ(counts("responses_valid").violations, 1U);
+}
+
 TEST_F(ServiceTest, ChecksAndQuietPeriodsResumeAfterARepair) {
   lose_file(NodeId{1}, "orders-0");
   pass(std::chrono::seconds{20});

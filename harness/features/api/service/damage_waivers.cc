@@ -7,6 +7,7 @@
 #include "harness/features/api/history/api_waivers.h"
 #include "harness/features/quorum/history/quorum_waivers.h"
 #include "harness/features/zookeeper/history/zookeeper_waivers.h"
+#include "harness/targets/node_inspector.h"
 #include "raft/metadata/metadata_image.h"
 #include "raft/metadata/metadata_topic.h"
 #include "runtime/events.h"
@@ -79,8 +80,18 @@ void DamageWaivers::update() {
   for (const auto& [log, server] : atlas.damaged_replicas()) {
     if (atlas.is_unrepaired(server, log)) renew_replica(log, server);
   }
-  std::erase_if(renewed_, [now, reopening](const auto& one) {
-    if (now >= one.second + reopening) one.first->until = now;
+  // A fault that slows the broker also delays that.
+  const bool is_delayed = now - reopening < std::max(model_.quiet.undelayed_from(), model_.quiet.limited_until());
+  const auto is_offline = [&](const StoredSubject& replica) {
+    if (replica.partition < 0 || cluster_.inspector == nullptr) return false;
+    return std::ranges::any_of(cluster_.servers, [&](const ServerNode& server) {
+      const ServerInspector* const process =
+          server.plan->id == replica.server ? cluster_.inspector->server(server.node) : nullptr;
+      return process != nullptr && !process->log_extent(replica.topic, replica.partition);
+    });
+  };
+  std::erase_if(renewed_, [&](const auto& one) {
+    if (now >= one.second + reopening && !(is_delayed && is_offline(one.first->scope))) one.first->until = now;
     return one.first->until == now;
   });
 }

@@ -54,6 +54,12 @@ class Coverage(unittest.TestCase):
                          {"log": (3, 3), "raft": (3, 6), "raft/quorum": (3, 3)})
         self.assertEqual(list(result["least_covered"]), ["raft/unused.cc"])
 
+    def test_unreached_lines_and_branches_are_listed(self):
+        (self.root / "log/flush.cc").write_text("int flush() {\n  if (getpid() == 0) return 1;\n  return 0;\n}\n")
+        self.measure(compiler_flags(self.root / "instrumented.txt"))
+        self.assertEqual((self.root / "out/unreached.txt").read_text().splitlines(),
+                         ["log/flush.cc:2: branch not taken: if (getpid() == 0) return 1;", "raft/unused.cc:1: not run, to line 3: int unused() {"])
+
     def test_a_program_without_instrumentation_is_rejected(self):
         run = self.measure([])
         self.assertEqual(run.returncode, 1)

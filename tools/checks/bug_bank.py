@@ -31,6 +31,7 @@ def parse_options() -> tuple[argparse.Namespace, list[Sample]]:
     add("--bugs", type=Path, action="append", metavar="FOLDER", help="directory of patches; may be repeated (default: tests/bugs)")
     add("--cpu-minutes", type=float, default=10, metavar="N", help="CPU time to search for each mutant (default: 10)")
     add("--min-caught", type=float, default=100, metavar="PERCENT", help="fail if a smaller share of a folder is caught (default: 100)")
+    add("--fuzz-options", default="", metavar="TEXT", help="more options for the search, as in --fuzz-options='--without corpus'")
     add("--first-seed", type=int, default=1, metavar="N", help="the first seed of every search (default: 1)")
     add("--only", type=lambda names: names.split(","), metavar="NAME,...", help="test only these patches (file names without .patch)")
     add("--jobs", type=int, default=len(os.sched_getaffinity(0)), metavar="N", help="mutants searched for at once (default: one per core)")
@@ -86,9 +87,9 @@ def score_sample(program: Program, sample: Sample, options: argparse.Namespace) 
     if absent := [name for name in names if f"mutant:{name}\0".encode() not in binary]:
         raise ValueError(f"{program.path} does not contain {', '.join(absent)}; build it with --build-only and the same --bugs")
     out, budget_s = options.out / sample.folder.name, options.cpu_minutes * 60
-    results = Results(out / "results.json", sample, hashlib.sha256(binary).hexdigest(), options.first_seed)
+    results = Results(out / "results.json", sample, hashlib.sha256(binary + options.fuzz_options.encode()).hexdigest(), options.first_seed)
     if options.resume and results.is_outdated:
-        raise ValueError(f"{results.path} is from another program or --first-seed; omit --resume to start again")
+        raise ValueError(f"{results.path} is from another program or --first-seed or --fuzz-options; omit --resume to start again")
 
     def score_mutant(name: str) -> tuple[str, Score]:
         (out / name).mkdir(parents=True, exist_ok=True)
@@ -126,6 +127,7 @@ def main() -> int:
                 return 0
             if not options.only and not is_unchanged_without_mutant(program, Program(build / "tools/squall"), options.jobs):
                 return 1
+        program.fuzz_options = options.fuzz_options.split()
         passed = [score_sample(program, sample, options) for sample in samples]
     except (ValueError, RuntimeError, OSError) as error:
         print(error, file=sys.stderr)

@@ -50,6 +50,7 @@ class Program:
 
     def __init__(self, path: Path) -> None:
         self.path = path
+        self.fuzz_options: list[str] = []
 
     def call(self, mutant: str, *arguments: str, limited: bool = False) -> Output:
         command = ["prlimit", "--core=0", *[f"--cpu={RUN_CPU_S}"] * limited, str(self.path), *arguments, "--json"]
@@ -94,7 +95,7 @@ def search(program: Program, mutant: str, budget_s: float, first_seed: int, out:
     while score.check is None and score.cpu_s < budget_s:
         remaining_ms = math.ceil((budget_s - score.cpu_s) * 1000)
         fuzz = program.call(mutant, "fuzz", "--cpu-budget", f"{remaining_ms}ms", "--jobs", "1",
-                            "--seeds", f"{first_seed}..{first_seed + SEEDS_PER_ATTEMPT - 1}", "--out", str(out))
+                            "--seeds", f"{first_seed}..{first_seed + SEEDS_PER_ATTEMPT - 1}", "--out", str(out), *program.fuzz_options)
         score.cpu_s = round(score.cpu_s + fuzz.cpu_s, 3)
         score.runs += fuzz.json.get("runs", 0)
         failures = fuzz.json.get("failures")

@@ -18,6 +18,7 @@
 #include "harness/runner/abstract_state.h"
 #include "harness/runner/features.h"
 #include "harness/runner/gates.h"
+#include "harness/runner/reached_state.h"
 #include "harness/scenario/language/destination.h"
 #include "harness/scenario/plan/freeze.h"
 #include "harness/targets/node_inspector.h"
@@ -113,13 +114,29 @@ class ScenarioRun {
     AssembledCluster& added = clusters_.emplace_back(target, scenario, std::move(plan), state_);
     added.run.faults.on_fire(options_.on_fault);
     if (options_.apache_kafka) added.run.model.history.allow_stale_high_watermarks();
-    const auto report_state = [this, &added](const runtime::ProductEvent& event) {
-      const auto state = added.run.under_faults ? added.states.at(event) : std::nullopt;
-      if (state) options_.on_state(*state, target_.now() - added.run.cluster.begun);
-    };
-    if (options_.on_state) added.run.hooks.on_event(report_state, Turn::late);
+    if (options_.on_state) report_states(added);
     added.run.attach();
     return added;
+  }
+
+  void report_states(AssembledCluster& added) {
+    ClusterRun& run = added.run;
+    const auto report = [this, &run](ReachedState state, NodeIndex node) {
+      state.at = target_.now() - run.cluster.begun;
+      state.node = run.cluster.node_names[node];
+      options_.on_state(state);
+    };
+    const auto on_event = [report, &added](const runtime::ProductEvent& event) {
+      const auto state = added.run.under_faults ? added.states.at(event) : std::nullopt;
+      if (state) report({.number = *state, .partition = event.text("partition").value_or("")}, event.node);
+    };
+    run.hooks.on_rare_event(on_event, Turn::late);
+    run.hooks.on(RunStage::start, [report, &run] {
+      if (run.cluster.target.inspector() == nullptr) return;  // real processes report no probes
+      run.cluster.target.fault_injector()->observe(TriggerSource::probe, [report, &run](const NodeActivity& hit) {
+        if (run.under_faults && run.cluster.has_node(hit.node)) report({.probe = hit.name}, hit.node);
+      });
+    });
   }
 
   std::vector<ClusterRun*> connect_clusters() {

@@ -45,6 +45,7 @@ class ImpactMeter;
 class Target;
 struct ApplicationsResult;
 struct OutputLine;
+struct ReachedState;
 struct RunResult;
 
 struct RunnerOptions {
@@ -57,11 +58,10 @@ struct RunnerOptions {
   std::function<void(const runtime::ProductEvent&)> on_event;
   std::function<void(const Firing&)> on_fault;  // one that struck something
   WriteObserver on_write;
-  std::function<void(const OutputLine&)> on_output;  // of applications
-  bool record_inputs = false;                        // see `ApplicationsResult::inputs`
-  // Receives each abstract cluster state (abstract_state.h) under faults, with the time since the workloads started.
-  std::function<void(std::uint64_t state, Duration at)> on_state;
-  std::function<void()> after_final_read;  // the servers still run
+  std::function<void(const OutputLine&)> on_output;   // of applications
+  bool record_inputs = false;                         // see `ApplicationsResult::inputs`
+  std::function<void(const ReachedState&)> on_state;  // only under faults
+  std::function<void()> after_final_read;             // the servers still run
   // If set, it advances the run under faults, instead of a wait for `run.duration`.
   std::function<void(ClusterRun&, ImpactMeter&)> serve;
   bool apache_kafka = false;  // the servers are not Squall's

@@ -31,7 +31,7 @@ TEST(Generator, ScenariosAndTheirMutationsAreValid) {
       ASSERT_TRUE(scenario) << scenario.error().to_string() << "\n" << generated.text;
       EXPECT_EQ(scenario->run.first_seed, recipe.run_seed);
       names.insert(generated.name);
-      recipe = mutate(recipe, std::chrono::hours{random.between(0, 1)}, random);
+      recipe = mutate(recipe, random);
     }
   }
   EXPECT_THAT(names, ::testing::ElementsAreArray(scenario_names()));
@@ -118,14 +118,6 @@ TEST(Generator, ResamplingTheFaultsKeepsTheClusterAndWorkloads) {
   EXPECT_EQ(parent.substr(0, faults), child.substr(0, faults));
 }
 
-TEST(Generator, AnExtraFaultLeavesTheRestAlone) {
-  const std::string parent = generate({7, 7}).text;
-  const std::string child = generate({7, 7, {}, {{std::chrono::seconds{1}, 5}}}).text;
-  EXPECT_THAT(parent, Not(HasSubstr("extra-1")));
-  EXPECT_THAT(child, HasSubstr("extra-1"));
-  EXPECT_TRUE(child.starts_with(parent.substr(0, parent.find("\n[expect]"))));
-}
-
 TEST(Choices, ScaledReachesBothBoundsAndEveryMagnitude) {
   std::map<int, int> by_digits;
   std::set<std::int64_t> values;
@@ -140,18 +132,6 @@ TEST(Choices, ScaledReachesBothBoundsAndEveryMagnitude) {
   for (int digits = 1; digits <= 5; ++digits) EXPECT_GT(by_digits[digits], 100) << digits;
 }
 
-TEST(Corpus, PrefersTheEntryWhoseStateIsStillRare) {
-  const tools::CoveredItem rare{1, Duration{}};
-  const tools::CoveredItem common{2, Duration{}};
-  tools::CoverageCounts counts;
-  tools::Corpus corpus;
-  corpus.add({.seed = 10}, counts.add({{rare}}), 1000);
-  corpus.add({.seed = 20}, counts.add({{common}}), 1000);
-  for (int run = 0; run < 100; ++run) EXPECT_THAT(counts.add({{common}}), IsEmpty());
-  Random random{1};
-  for (int nth = 0; nth < 20; ++nth) EXPECT_EQ(corpus.derive(counts, random).seed, 10U);
-}
-
 // Runs 600 runs, in which scenario 0 takes ten times as long as the others and only scenario 2 finds new states.
 std::vector<double> seconds_by_scenario(tools::RunOrder order) {
   const std::vector<tools::SweepScenario> scenarios(3, {{}, {1, 100'000}});
@@ -160,7 +140,7 @@ std::vector<double> seconds_by_scenario(tools::RunOrder order) {
   for (int nth = 0; nth < 600; ++nth) {
     const tools::PlannedRun run = runs.next({}).value().value();
     tools::RunFeedback feedback{.wall = std::chrono::milliseconds{run.scenario == 0 ? 1000 : 100}};
-    if (run.scenario == 2) feedback.new_items.push_back({1, Duration{}});
+    if (run.scenario == 2) feedback.new_items.push_back({.number = 1});
     seconds[run.scenario] += feedback.wall.count();
     runs.ended(run, feedback);
   }

@@ -77,6 +77,16 @@ class FuzzTest(unittest.TestCase):
         self.assertGreaterEqual(result["cpu_s"], 0.5)
         self.assertGreater(result["states"], 0)
 
+    def test_a_saved_corpus_reaches_the_probes_of_its_search(self):
+        first = self.result("fuzz", "--seeds", "1..8", "--save-corpus", "a.jsonl")
+        options = ["fuzz", "--budget", "1h", "--jobs", "1", "--no-components", "--corpus", "a.jsonl"]
+        again = self.result(*options, "--seeds", "11..18")
+        self.assertLessEqual(set(again["never_reached"]), set(first["never_reached"]))
+        # This search ends before its first corpus run.
+        before = (self.folder / "a.jsonl").read_text().splitlines()
+        self.squall(*options, "--seeds", "20", "--save-corpus", "a.jsonl")
+        self.assertEqual((self.folder / "a.jsonl").read_text().splitlines()[1:], before)
+
     def test_a_failure_is_written_as_a_scenario_and_a_bundle(self):
         # A resumed run reports the failures in its database, so one is planted there.
         self.squall("fuzz", "--seeds", "1", "--results", "r.db")
@@ -98,6 +108,9 @@ class FuzzTest(unittest.TestCase):
         (self.folder / "file").write_text("kept")
         for arguments, remedy in [([], "add --budget"), (["--seeds", "5.."], "add --budget"), (["--seeds", "9..1"], "such as 1..200"),
                                   (["--cpu-budget", "0s"], "more than 0s"), (["--budget", "1s", "--out", "file"], "not a directory"),
+                                  (["--budget", "1s", "--corpus", "file"], "line 1 is not a recipe"), (["--seeds", "1", "--corpus", "file"], "budget"),
+                                  (["--budget", "1s", "--corpus", "."], "cannot be read"), (["--seeds", "1", "--without", "x"], "feature-time"),
+                                  (["--seeds", "1", "--junit", "file", "--save-corpus", "file"], "another output"),
                                   (["--seeds", "1", "--reach", "80"], "0% and 100%"), (["--show", "1", "--junit", "file"], "excludes")]:
             run = self.squall("fuzz", *arguments)
             self.assertEqual((run.returncode, run.stdout), (2, ""), arguments)

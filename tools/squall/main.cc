@@ -278,11 +278,19 @@ void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {
       "replication, zookeeper or large; or search only components, or one component:NAME (default: all)");
   command.add_flag("--no-components", fuzz.no_components, "give the whole budget to clusters, and none to component searches");
   command.add_flag("--no-feedback", fuzz.no_feedback,
-                   "with a budget, run only new seeds, and no mutations of scenarios that reached new states");
+                   "with a budget, run only new seeds: no corpus, and nothing derived from earlier runs");
+  command
+      .add_option("--without", fuzz.without,
+                  "switch mechanisms off, to measure them: corpus, continuations, mutations, feature-time, held-messages or "
+                  "restart-comparison")
+      ->delimiter(',');
+  command.add_option("--corpus", fuzz.corpus, "with a budget, start from the runs in this file instead of the built-in corpus");
+  command.add_option("--save-corpus", fuzz.save_corpus, "write a small set of runs that reaches the same probes to this file");
   CLI::Option* show =
       command.add_option("--show", fuzz.show, "print the scenario of this seed, and run nothing")->check(check_seed);
   add_search_options(command, fuzz.sweep, "1");
-  for (const char* other : {"--seeds", "--budget", "--cpu-budget", "--json", "--results", "--junit", "--out"})
+  for (const char* other :
+       {"--seeds", "--budget", "--cpu-budget", "--json", "--results", "--junit", "--out", "--corpus", "--save-corpus"})
     show->excludes(command.get_option(other));
 }
 

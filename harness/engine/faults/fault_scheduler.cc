@@ -78,7 +78,11 @@ void FaultScheduler::await_trigger(std::size_t index) {
     if (armed.spec->source == TriggerSource::event) {
       awaits_events_ = true;
     } else if (!observes_applications(armed.spec->source)) {
-      injector_->observe(armed.spec->source, [this](const NodeActivity& activity) { count(activity); });
+      // One observer serves all faults of a source.
+      const auto first = std::ranges::find_if(armed_, [&](const Armed& one) {
+        return one.spec->trigger == TriggerKind::on_event && one.spec->source == armed.spec->source;
+      });
+      if (&*first == &armed) injector_->observe(armed.spec->source, [this](const NodeActivity& activity) { count(activity); });
     }
   }
   if (armed.spec->trigger != TriggerKind::at_time) return;

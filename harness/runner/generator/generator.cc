@@ -30,6 +30,7 @@ struct Feature {
 // A feature may read what those before it have added.
 constexpr auto features = std::to_array<Feature>({
     {"topology", add_topology},
+    {"restart comparison", [](Draft& draft, const Choices&) { draft.expect.words("enforced", {"restart_matches"}); }},
     {"quorum", add_quorum},
     {"ensemble", add_ensemble},
     {"migration", add_migration},
@@ -77,8 +78,11 @@ GeneratedScenario generate(const Recipe& recipe) {
   // A second cluster doubles the cost of a run, so few have one.
   draft.required = recipe.required == "all" && choices.percent("has link", 3) ? "link" : recipe.required;
   draft.actions.assign(common_actions().begin(), common_actions().end());
-  for (const Feature& feature : features) feature.add(draft, choices.in(feature.name));
-  add_faults(draft, choices, recipe.extra_faults);
+  for (const Feature& feature : features) {
+    if (std::ranges::count(recipe.omitted, feature.name) == 0) feature.add(draft, choices.in(feature.name));
+  }
+  add_faults(draft, choices);
+  add_continuations(draft, choices, recipe.continuations);
   draft.run.word("seeds", std::to_string(recipe.run_seed));
   const std::string title = "Generated faults, aimed at " + std::string{focus_names[static_cast<std::size_t>(draft.focus)]};
   Table document = draft.document(title);
@@ -99,28 +103,19 @@ std::vector<std::string_view> sampled_action_names() {
   return names;
 }
 
-Recipe mutate(const Recipe& parent, std::optional<Duration> rare_at, Random& random) {
-  constexpr std::size_t extra_faults_max = 6;
-  Recipe child = parent;
-  const std::uint64_t kind = random.below(10);
-  if (kind < 5 && rare_at && child.extra_faults.size() < extra_faults_max) {
-    // The run repeats its parent up to the rare state, and then gets another fault.
-    for (std::int64_t count = random.between(1, 2); count > 0; --count) child.extra_faults.push_back({*rare_at, random.next()});
-  } else if (kind < 7) {
+Recipe mutate(const Recipe& parent, Random& random) {
+  std::string prefix = "fault/";  // the same kinds of faults, with another schedule
+  if (const std::uint64_t kind = random.below(5); kind < 2) {
     // Low numbers are more likely, because most scenarios have few faults.
-    const std::int64_t number = random.between(1, random.between(1, sampled_faults_max));
-    child.resamples.push_back({"fault/" + std::to_string(number) + "/", random.next()});
-    child.run_seed = random.below(1'000'000);
-  } else if (kind < 8) {
-    const Feature& feature = features[1 + random.below(features.size() - 1)];  // any but the topology
-    child.resamples.push_back({std::string{feature.name} + "/", random.next()});
-    child.run_seed = random.below(1'000'000);
-  } else {
-    // The same cluster and kinds of faults, with another schedule.
-    std::erase_if(child.resamples, [](const Recipe::Resample& one) { return one.prefix.starts_with("fault/"); });
-    child.resamples.push_back({"fault/", random.next()});
-    child.extra_faults.clear();
+    prefix += std::to_string(random.between(1, random.between(1, sampled_faults_max))) + "/";
+  } else if (kind < 3) {
+    prefix = std::string{features[1 + random.below(features.size() - 1)].name} + "/";  // any but the topology
   }
+  Recipe child = parent;
+  std::erase_if(child.resamples, [&](const Recipe::Resample& one) { return one.prefix.starts_with(prefix); });
+  child.resamples.push_back({prefix, random.below(derived_seeds)});
+  child.run_seed = random.below(derived_seeds);
+  child.continuations.clear();
   return child;
 }
 

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <array>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,7 +28,10 @@ struct GeneratedScenario {
 [[nodiscard]] std::vector<std::string> scenario_names();
 [[nodiscard]] std::vector<std::string_view> sampled_action_names();
 
-// A small random change of `parent`, whose run reached a rare state `rare_at` after the start of its workloads, if it did.
-[[nodiscard]] Recipe mutate(const Recipe& parent, std::optional<Duration> rare_at, Random& random);
+inline constexpr std::size_t continuations_max = 3;        // of one recipe
+inline constexpr std::uint64_t derived_seeds = 1'000'000;  // a derived recipe draws seeds below this
+
+// Samples a part of `parent` again.
+[[nodiscard]] Recipe mutate(const Recipe& parent, Random& random);
 
 }  // namespace squall::generator

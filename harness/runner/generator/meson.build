@@ -1,6 +1,7 @@
 harness_cold_sources += files(
   'brokers.cc',
   'client_options.cc',
+  'continuations.cc',
   'fault_patterns.cc',
   'generator.cc',
   'held_messages.cc',

@@ -23,4 +23,7 @@ void add_existing_data(Draft& draft, const Choices& choices);
   return draft.mode != Mode::migration && draft.unit <= std::chrono::seconds{2};
 }
 
+// Call it last, so that the rest of the scenario stays the same.
+void add_continuations(Draft& draft, const Choices& choices, std::span<const Recipe::Continuation> continuations);
+
 }  // namespace squall::generator

@@ -100,7 +100,7 @@ void sample_time_scale(Draft& draft, const Choices& choices) {
   const Duration heal = seconds{40} + draft.unit * 40;
   draft.run.time("duration", draft.duration).time("heal", heal);
   // A fault may find no target, or have no effect.
-  draft.expect.number("faults_min", 0).words("enforced", {"restart_matches"});
+  draft.expect.number("faults_min", 0);
   if (draft.has_brokers()) draft.expect.word("full_isr_after_heal", "< " + time_text(heal));
   if (draft.mode != Mode::single_node && draft.mode != Mode::migration && choices.percent("core", 12))
     draft.run.number("core", 1);

@@ -1,38 +1,46 @@
 #include "harness/search/feedback/corpus.h"
 
-#include <algorithm>
-#include <utility>
-
-#include "base/assert.h"
 #include "harness/runner/generator/generator.h"
 
 namespace squall::tools {
 
-void Corpus::add(generator::Recipe recipe, std::vector<CoveredItem> new_items, std::uint64_t steps) {
-  SQUALL_ASSERT(!new_items.empty(), "a corpus entry covered something new");
-  entries_.push_back({std::move(recipe), std::move(new_items), steps});
+void Corpus::add(const generator::Recipe& recipe, const std::vector<CoveredItem>& new_items, std::uint64_t cost) {
+  if (new_items.empty()) return;
+  runs_.push_back({recipes_.size(), new_items, cost});
+  for (const CoveredItem& item : new_items) {
+    if (item.moment && recipe.continuations.size() < generator::continuations_max)
+      moments_.push_back({recipes_.size(), {item}, cost});
+  }
+  recipes_.push_back(recipe);
 }
 
-std::uint64_t Corpus::priority(const Entry& entry, const CoverageCounts& counts) {
+const Corpus::Entry& Corpus::choose(std::vector<Entry>& entries, const CoverageCounts& counts, Random& random) {
+  constexpr int candidates = 32;
   constexpr std::uint64_t scale = std::uint64_t{1} << 40U;
-  constexpr std::uint64_t fixed_cost = 2000;  // of any run, in steps
-  std::uint64_t rarity = 0;
-  for (const CoveredItem& item : entry.items) rarity += scale * item.worth() / counts.runs_with(item.key);
-  return rarity / (entry.steps + fixed_cost) / (1 + entry.derived);
-}
-
-generator::Recipe Corpus::derive(const CoverageCounts& counts, Random& random) {
-  constexpr int candidates = 16;
-  Entry* best = &entries_[random.below(entries_.size())];
-  for (int nth = 1; nth < candidates; ++nth) {
-    Entry& other = entries_[random.below(entries_.size())];
-    if (priority(other, counts) > priority(*best, counts)) best = &other;
+  Entry* best = &entries.front();
+  std::uint64_t best_priority = 0;
+  for (int nth = 0; nth < candidates; ++nth) {
+    Entry& entry = entries[random.below(entries.size())];
+    std::uint64_t rarity = 0;
+    for (const CoveredItem& item : entry.items) rarity += scale * item.worth() / counts.runs_with(item);
+    if (const std::uint64_t priority = rarity / entry.cost / (1 + entry.derived); priority >= best_priority) {
+      best = &entry;
+      best_priority = priority;
+    }
   }
   ++best->derived;
-  // The rarest state is the one to aim at. Probes have no time.
-  const CoveredItem& rarest = *std::ranges::min_element(
-      best->items, {}, [&](const CoveredItem& item) { return std::pair{!item.at, counts.runs_with(item.key)}; });
-  return generator::mutate(best->recipe, rarest.at, random);
+  return *best;
+}
+
+generator::Recipe Corpus::mutation(const CoverageCounts& counts, Random& random) {
+  return generator::mutate(recipes_[choose(runs_, counts, random).recipe], random);
+}
+
+generator::Recipe Corpus::continuation(const CoverageCounts& counts, Random& random) {
+  const Entry& entry = choose(moments_, counts, random);
+  generator::Recipe child = recipes_[entry.recipe];
+  child.continuations.push_back({*entry.items.front().moment, random.below(generator::derived_seeds)});
+  return child;
 }
 
 }  // namespace squall::tools

@@ -10,24 +10,27 @@
 
 namespace squall::tools {
 
+// It prefers cheap runs whose items are still rare, and that have few descendants.
 class Corpus {
  public:
-  // `steps` is the cost of the run. `new_items` must not be empty.
-  void add(generator::Recipe recipe, std::vector<CoveredItem> new_items, std::uint64_t steps);
-  [[nodiscard]] bool empty() const { return entries_.empty(); }
-  // Mutates an entry. It prefers cheap ones whose items are still rare, and that have few descendants.
-  [[nodiscard]] generator::Recipe derive(const CoverageCounts& counts, Random& random);
+  void add(const generator::Recipe& recipe, const std::vector<CoveredItem>& new_items, std::uint64_t cost);
+  [[nodiscard]] bool can_mutate() const { return !runs_.empty(); }
+  [[nodiscard]] bool can_continue() const { return !moments_.empty(); }
+  [[nodiscard]] generator::Recipe mutation(const CoverageCounts& counts, Random& random);
+  [[nodiscard]] generator::Recipe continuation(const CoverageCounts& counts, Random& random);
 
  private:
   struct Entry {
-    generator::Recipe recipe;
+    std::size_t recipe = 0;
     std::vector<CoveredItem> items;
-    std::uint64_t steps = 0;
+    std::uint64_t cost = 0;
     std::uint64_t derived = 0;
   };
-  [[nodiscard]] static std::uint64_t priority(const Entry& entry, const CoverageCounts& counts);
+  [[nodiscard]] static const Entry& choose(std::vector<Entry>& entries, const CoverageCounts& counts, Random& random);
 
-  std::vector<Entry> entries_;
+  std::vector<generator::Recipe> recipes_;
+  std::vector<Entry> runs_;
+  std::vector<Entry> moments_;  // each has one item, which has a moment
 };
 
 }  // namespace squall::tools

@@ -3,38 +3,70 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <bit>
+#include <cctype>
 #include <charconv>
-#include <string_view>
 
 #include "base/reached.h"
 
 namespace squall::tools {
 namespace {
 
-// The line has the steps, and then pairs of a key and a time in nanoseconds, which is -1 for a probe.
-constexpr std::string_view coverage_prefix = "#coverage";
+// The line has the steps, and then a word for each item: its kind and number, and perhaps ",nanoseconds,node,partition".
+constexpr std::string_view coverage_prefix = "#coverage ";
 
-template <class Number>
-bool take_number(std::string_view& text, Number& number) {
-  if (text.empty()) return false;
-  const auto [end, error] = std::from_chars(text.data() + 1, text.data() + text.size(), number);
-  text.remove_prefix(static_cast<std::size_t>(end - text.data()));
-  return error == std::errc{};
+std::string_view take_coverage_field(std::string_view& text, char separator) {
+  const std::string_view field = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(field.size() + 1, text.size()));
+  return field;
+}
+
+std::uint64_t take_coverage_number(std::string_view& text, char separator) {
+  const std::string_view field = take_coverage_field(text, separator);
+  std::uint64_t number = 0;
+  std::from_chars(field.data(), field.data() + field.size(), number);
+  return number;
+}
+
+CoveredItem decode_item(std::string_view word) {
+  CoveredItem item{.kind = static_cast<CoveredItem::Kind>(word.front())};
+  word.remove_prefix(1);
+  item.number = take_coverage_number(word, ',');
+  if (!word.empty()) {
+    item.moment = {Duration{take_coverage_number(word, ',')}, std::string{take_coverage_field(word, ',')}, std::string{word}};
+  }
+  return item;
 }
 
 }  // namespace
 
-std::string CoverageRecorder::line() const {
-  std::string text = fmt::format("{} {}", coverage_prefix, steps_);
+std::uint64_t CoveredItem::worth() const {
+  switch (kind) {
+    case Kind::probe: return 20;
+    case Kind::probe_count:
+    case Kind::block: return 2;
+    case Kind::state: break;
+  }
+  return 1;
+}
+
+void CoverageRecorder::state(const scenarios::ReachedState& state) {
+  std::string& moment = state.probe.empty() ? states_[state.number] : probes_[state.probe];
+  if (!moment.empty()) return;
+  moment = fmt::format(",{},{},{}", state.at.count(), state.node, state.partition);
+  std::erase_if(moment, [](unsigned char letter) { return std::isspace(letter) != 0; });
+}
+
+std::string CoverageRecorder::line(const std::vector<std::uint64_t>& blocks) const {
+  std::string text = fmt::format("{}{}", coverage_prefix, steps_);
   std::uint64_t probe = 0;
   for (const ReachedPoint* point : reached_points()) {
-    // Once, a few times, or often.
-    const std::uint64_t magnitude = std::min<std::uint64_t>(static_cast<std::uint64_t>(std::bit_width(point->times())) / 2, 2);
-    if (point->times() > 0) text += fmt::format(" {} -1", probe * 3 + magnitude);
+    if (point->times() > 0)
+      text += fmt::format(" p{}{}", probe, probes_.contains(point->name()) ? probes_.at(point->name()) : "");
+    if (point->times() > 1) text += fmt::format(" c{}", (probe * 2) + (point->times() < 8 ? 0 : 1));
     ++probe;
   }
-  for (const auto& [key, at] : states_) text += fmt::format(" {} {}", key, at.count());
+  for (const auto& [number, moment] : states_) text += fmt::format(" s{}{}", number, moment);
+  for (const std::uint64_t block : blocks) text += " b" + std::to_string(block);
   return text + '\n';
 }
 
@@ -48,12 +80,9 @@ RunCoverage take_coverage(std::string& output) {
       rest += line;
       continue;
     }
-    line.remove_prefix(coverage_prefix.size());
-    if (std::uint64_t steps = 0; take_number(line, steps)) coverage.steps += steps;
-    std::uint64_t key = 0;
-    for (std::int64_t at = 0; take_number(line, key) && take_number(line, at);) {
-      coverage.items.push_back({key, at < 0 ? std::nullopt : std::optional{Duration{at}}});
-    }
+    line = take_coverage_field(line, '\n').substr(coverage_prefix.size());
+    coverage.steps += take_coverage_number(line, ' ');
+    while (line.size() > 1) coverage.items.push_back(decode_item(take_coverage_field(line, ' ')));
   }
   output = std::move(rest);
   return coverage;
@@ -62,11 +91,16 @@ RunCoverage take_coverage(std::string& output) {
 std::vector<CoveredItem> CoverageCounts::add(const RunCoverage& run) {
   std::vector<CoveredItem> first;
   for (const CoveredItem& item : run.items) {
-    if (++counts_[item.key] > 1) continue;
+    if (++counts_[item.key()] > 1) continue;
     first.push_back(item);
-    if (item.at) ++states_;
+    if (item.kind == CoveredItem::Kind::state) ++states_;
   }
   return first;
+}
+
+std::uint64_t CoverageCounts::runs_with(const CoveredItem& item) const {
+  const auto found = counts_.find(item.key());
+  return found == counts_.end() ? 0 : found->second;
 }
 
 }  // namespace squall::tools

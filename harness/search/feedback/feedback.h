@@ -5,37 +5,52 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
-#include "base/time.h"
+#include "harness/runner/reached_state.h"
+#include "harness/search/generator/choices.h"
 
 namespace squall::tools {
 
-// A coverage probe with the magnitude of its count, or an abstract cluster state (harness/runner/abstract_state.h).
 struct CoveredItem {
-  std::uint64_t key = 0;
-  std::optional<Duration> at{};  // a state's first occurrence since the start of the workloads; a probe has no time
+  enum class Kind : char {
+    probe = 'p',
+    probe_count = 'c',  // a probe was hit a few times, or often
+    block = 'b',        // a counter of an instrumented build
+    state = 's',        // see harness/runner/abstract_state.h
+  };
 
-  // A probe is worth more, because there are far fewer.
-  [[nodiscard]] std::uint64_t worth() const { return at ? 1 : 20; }
+  Kind kind = Kind::state;
+  std::uint64_t number = 0;                   // for a probe, its index in `reached_points`
+  std::optional<generator::Moment> moment{};  // the first occurrence of a probe or state, if it was under faults
+
+  [[nodiscard]] std::uint64_t key() const { return (number << 8U) | static_cast<unsigned char>(kind); }
+  // A probe is worth most, because there are far fewer.
+  [[nodiscard]] std::uint64_t worth() const;
 };
 
 struct RunCoverage {
-  std::vector<CoveredItem> items;
-  std::uint64_t steps = 0;  // of the simulation: a measure of cost that is the same on every machine
+  std::vector<CoveredItem> items{};
+  std::uint64_t steps = 0;  // of the simulation
+
+  // In steps, with the set-up and the report. Unlike CPU time, it is the same on every machine.
+  [[nodiscard]] std::uint64_t cost() const { return steps + 5000; }
 };
 
 // In the process of a run.
 class CoverageRecorder {
  public:
-  void state(std::uint64_t key, Duration at) { states_.try_emplace(key, at); }
+  void state(const scenarios::ReachedState& state);
   void ended(std::uint64_t steps) { steps_ = steps; }
   // One line for the parent process. It includes the probes that the run reached.
-  [[nodiscard]] std::string line() const;
+  [[nodiscard]] std::string line(const std::vector<std::uint64_t>& blocks) const;
 
  private:
-  std::map<std::uint64_t, Duration> states_;
+  // The values are encoded moments.
+  std::map<std::uint64_t, std::string> states_;
+  std::map<std::string_view, std::string> probes_;
   std::uint64_t steps_ = 0;
 };
 
@@ -47,7 +62,7 @@ class CoverageCounts {
  public:
   // Counts a run, and returns the items that it was the first to cover.
   std::vector<CoveredItem> add(const RunCoverage& run);
-  [[nodiscard]] std::uint64_t runs_with(std::uint64_t key) const { return counts_.at(key); }
+  [[nodiscard]] std::uint64_t runs_with(const CoveredItem& item) const;
   [[nodiscard]] std::uint64_t states() const { return states_; }
 
  private:

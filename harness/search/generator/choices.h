@@ -16,6 +16,13 @@
 
 namespace squall::generator {
 
+// When and where a run reached a state.
+struct Moment {
+  Duration at{};  // since the start of the workloads
+  std::string node{};
+  std::string partition{};  // such as orders-0; may be empty
+};
+
 // Everything that determines a generated scenario.
 struct Recipe {
   // The decisions whose paths start with `prefix` use `seed`. The last matching entry wins.
@@ -23,17 +30,18 @@ struct Recipe {
     std::string prefix;
     std::uint64_t seed = 0;
   };
-  // One more fault, shortly after `at`, which counts from the start of the workloads.
-  struct ExtraFault {
-    Duration at{};
+  // The run repeats its parent up to `from`, and then gets more faults and load.
+  struct Continuation {
+    Moment from;
     std::uint64_t seed = 0;
   };
 
   std::uint64_t seed = 1;      // of all other decisions
   std::uint64_t run_seed = 1;  // of the simulation
   std::vector<Resample> resamples{};
-  std::vector<ExtraFault> extra_faults{};
-  std::string_view required = "all";  // a value of `squall fuzz --focus`: the feature that the scenario must have
+  std::vector<Continuation> continuations{};
+  std::string_view required = "all";   // a value of `squall fuzz --focus`: the feature that the scenario must have
+  std::vector<std::string> omitted{};  // features of the generator, by name
 };
 
 template <class T>

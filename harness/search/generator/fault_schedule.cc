@@ -97,13 +97,6 @@ class FaultSchedule {
     draft_.faults.push_back(fault.table(choices.one_of("stop", {"restart", "restart", "crash"}), parameters));
   }
 
-  void add_extra(std::int64_t number, Duration at, const Choices& choices) {
-    Table fault;
-    at = std::min(at + short_delay(choices), draft_.duration - milliseconds{1});
-    fault.word("name", "extra-" + std::to_string(number)).word("at", std::to_string(at / microseconds{1}) + "us");
-    add_action(std::move(fault), choices, false);
-  }
-
  private:
   // From within one request to a good part of a timeout.
   [[nodiscard]] Duration short_delay(const Choices& choices) const {
@@ -165,7 +158,7 @@ class FaultSchedule {
 
 }  // namespace
 
-void add_faults(Draft& draft, const Choices& choices, std::span<const Recipe::ExtraFault> extra) {
+void add_faults(Draft& draft, const Choices& choices) {
   const Choices common = choices.in("faults");
   FaultSchedule schedule{draft, common};
   if (!draft.calm) schedule.add_background(common.in("background"));
@@ -175,8 +168,6 @@ void add_faults(Draft& draft, const Choices& choices, std::span<const Recipe::Ex
     const Choices own = choices.in("fault", static_cast<std::uint64_t>(number));
     draft.calm ? schedule.add_isolated(number, count, own) : schedule.add_sampled(number, own);
   }
-  std::int64_t number = 0;
-  for (const Recipe::ExtraFault& one : extra) schedule.add_extra(++number, one.at, choices.in("extra", one.seed));
 }
 
 }  // namespace squall::generator

@@ -15,6 +15,6 @@ inline constexpr std::int64_t sampled_faults_max = 20;
 [[nodiscard]] std::span<const Action> common_actions();
 
 // Call it after all features. Its decisions are below "faults/" and "fault/N/", with N from 1.
-void add_faults(Draft& draft, const Choices& choices, std::span<const Recipe::ExtraFault> extra);
+void add_faults(Draft& draft, const Choices& choices);
 
 }  // namespace squall::generator

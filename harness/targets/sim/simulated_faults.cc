@@ -120,7 +120,10 @@ FaultId SimulatedFaults::replace_disks(NodeIndex server) {
 
 void SimulatedFaults::observe(TriggerSource source, std::function<void(const NodeActivity&)> observer) {
   if (source == TriggerSource::probe) {
-    probe_observer_ = std::move(observer);
+    probe_observer_ = [earlier = std::move(probe_observer_), added = std::move(observer)](const NodeActivity& hit) {
+      if (earlier) earlier(hit);
+      added(hit);
+    };
     return;
   }
   simulation_.on_disk_call([observer = std::move(observer)](sim::Node& node, sim::DiskCall call, std::string_view path) {

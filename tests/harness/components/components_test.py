@@ -62,7 +62,7 @@ class ComponentsTest(unittest.TestCase):
         self.assertEqual(self.report("fuzz", *options)["known"], 2 * len(DEEP_CASES))
 
     def test_components_get_a_part_of_a_budget(self):
-        options = ["--budget", "1h", "--seeds", "1..4", "--jobs", "1"]
+        options = ["--budget", "1h", "--seeds", "1..4", "--jobs", "1", "--without", "corpus"]
         mixed, clusters = self.runs_by_group(*options), self.runs_by_group(*options, "--no-components")
         self.assertEqual({name: runs for name, runs in mixed.items() if "component" not in name}, clusters)
         self.assertGreaterEqual(min(mixed[f"fuzz:component:{name}"] for name in DEEP_CASES), 1)

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/runner/reached_state.h"
 #include "harness/scenario/language/scenario.h"
 #include "harness/scenario/plan/run_id.h"
 #include "tools/squall/host/exit_codes.h"
@@ -33,8 +34,8 @@ struct RunArguments {
   const scenarios::Scenario* loaded = nullptr;  // if set, used instead of `scenario`
   const ReplaySource* replayed = nullptr;       // set by `replay`
   std::vector<scenarios::Branch> branches;
-  scenarios::OnReached on_reached;                                 // may branch the run off; empty: it does not
-  std::function<void(std::uint64_t state, Duration at)> on_state;  // as in RunnerOptions
+  scenarios::OnReached on_reached;                               // may branch the run off; empty: it does not
+  std::function<void(const scenarios::ReachedState&)> on_state;  // as in RunnerOptions
   std::function<void(std::uint64_t steps)> on_end;
   bool verify = false;
   bool json = false;

@@ -46,7 +46,7 @@ std::expected<std::optional<PlannedRun>, std::string> ComponentRuns::next(const 
 
 void ComponentRuns::ended(const PlannedRun& run, const RunFeedback& feedback) {
   if (run.scenario < first_group_) {
-    cluster_steps_ += feedback.steps;
+    cluster_steps_ += feedback.coverage.steps;
     clusters_->ended(run, feedback);
   } else if (feedback.wall.count() == 0) {  // it was in the database
     Search& search = searches_[run.scenario - first_group_];

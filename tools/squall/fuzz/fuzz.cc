@@ -4,16 +4,18 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <map>
+#include <fstream>
+#include <iterator>
 #include <utility>
 #include <vector>
 
-#include "base/random.h"
 #include "base/text.h"
 #include "harness/runner/component_scenario.h"
 #include "harness/runner/generator/generator.h"
 #include "harness/scenario/language/print.h"
-#include "harness/search/feedback/corpus.h"
+#include "harness/search/feedback/corpus_file.h"
+#include "harness/serve/whole_file.h"
+#include "tools/squall/fuzz/cluster_runs.h"
 #include "tools/squall/fuzz/component_runs.h"
 #include "tools/squall/host/exit_codes.h"
 #include "tools/squall/sweep/run_source.h"
@@ -23,86 +25,9 @@
 namespace squall::tools {
 namespace {
 
-constexpr std::uint64_t warm_up_runs = 300;
-
-// The runs of `squall fuzz`: one generated scenario per seed and, with feedback, mutations of those that covered something new.
-class GeneratedRuns final : public RunSource {
- public:
-  // Without a budget, the sweep is expected to run all seeds.
-  GeneratedRuns(std::string_view required, ShardSeeds seeds, bool feedback, bool has_budget)
-      : names_{generator::scenario_names()},
-        required_{required},
-        seeds_{seeds},
-        feedback_{feedback},
-        has_budget_{has_budget},
-        random_{Random{seeds.first}.fork("mutations")} {}
-
-  [[nodiscard]] std::expected<std::optional<PlannedRun>, std::string> next(const CoverageCounts& counts) override {
-    if (seeds_used_ == seeds_.count) return std::nullopt;
-    const std::uint64_t seed = seeds_.at(seeds_used_);
-    Running run{.recipe = {.seed = seed, .run_seed = seed, .required = required_}, .mutated = prefers_mutation()};
-    if (run.mutated) {
-      run.recipe = corpus_.derive(counts, random_);
-    } else {
-      ++seeds_used_;
-    }
-    const generator::GeneratedScenario generated = generator::generate(run.recipe);
-    auto scenario = scenarios::parse_scenario(generated.text, generated.name, generated.name);
-    if (!scenario) {
-      return std::unexpected(fmt::format("internal error: the scenario {} seed {} is invalid: {}",
-                                         run.mutated ? "derived from" : "of", run.recipe.seed, scenario.error().to_string()));
-    }
-    PlannedRun planned{.scenario = static_cast<std::size_t>(std::ranges::find(names_, generated.name) - names_.begin()),
-                       .seed = run.recipe.run_seed,
-                       .generated = std::make_shared<const scenarios::Scenario>(std::move(*scenario)),
-                       .ticket = ++tickets_};
-    running_.emplace(planned.ticket, std::move(run));
-    return planned;
-  }
-
-  void ended(const PlannedRun& run, const RunFeedback& feedback) override {
-    Running ended = std::move(running_.extract(run.ticket).mapped());
-    if (!feedback_) return;
-    if (ended.mutated) {
-      // A mutation that was already in the database must not be free, or there would be no end of them.
-      mutated_steps_ += std::max<std::uint64_t>(feedback.steps, 1000);
-    } else if (feedback.steps > 0 && ++fresh_runs_ >= warm_up_runs) {
-      fresh_steps_ += feedback.steps;
-    }
-    // Mutations of a failing run would find the same failure.
-    if (feedback.passed && !feedback.new_items.empty())
-      corpus_.add(std::move(ended.recipe), feedback.new_items, feedback.steps);
-  }
-
-  [[nodiscard]] std::optional<std::uint64_t> total() const override {
-    return has_budget_ ? std::nullopt : std::optional{seeds_.count};
-  }
-
- private:
-  struct Running {
-    generator::Recipe recipe;
-    bool mutated = false;
-  };
-
-  // Fresh scenarios come first, while nearly every one covers something new. They always keep half of the time, because a
-  // mutation stays close to its parent.
-  [[nodiscard]] bool prefers_mutation() const { return feedback_ && !corpus_.empty() && mutated_steps_ < fresh_steps_; }
-
-  std::vector<std::string> names_;
-  std::string_view required_;
-  ShardSeeds seeds_;
-  std::uint64_t seeds_used_ = 0;
-  bool feedback_;
-  bool has_budget_;
-  Random random_;
-  Corpus corpus_;
-  std::map<std::uint64_t, Running> running_;  // by ticket
-  std::uint64_t tickets_ = 0;
-  std::uint64_t fresh_runs_ = 0;  // that ended
-  std::uint64_t fresh_steps_ = 0;
-  std::uint64_t mutated_steps_ = 0;
-};
-
+constexpr auto fuzz_mechanisms = std::to_array<std::string_view>(
+    {"corpus", "continuations", "mutations", "feature-time", "held-messages", "restart-comparison"});
+constexpr std::uintmax_t corpus_bytes_max = 16U << 20U;
 constexpr std::uint64_t last_fuzz_seed = INT64_MAX;  // a scenario file cannot name a greater one
 
 // One empty scenario per name. It lists the generator's fault actions, so that the report can name those without an effect.
@@ -145,6 +70,70 @@ std::string component_scenario_text(const components::Component& component, std:
       with_sequence(scenarios::generated_component_scenario(component.name, seed).value(), generate_sequence(component, seed)));
 }
 
+// The generator's features have spaces in their names.
+std::vector<std::string> omitted_features(std::vector<std::string> mechanisms) {
+  for (std::string& name : mechanisms) std::ranges::replace(name, '-', ' ');
+  return mechanisms;
+}
+
+bool uses_feedback(const FuzzArguments& arguments, const SweepSettings& settings, std::string_view mechanism) {
+  return settings.has_budget() && !arguments.no_feedback && std::ranges::count(arguments.without, mechanism) == 0;
+}
+
+std::expected<std::vector<generator::Recipe>, std::string> load_corpus(const std::string& path, bool is_used) {
+  if (path.empty()) return is_used ? built_in_corpus() : std::vector<generator::Recipe>{};
+  if (!is_used) return std::unexpected("it needs a budget and cluster runs, without --no-feedback or --without corpus");
+  std::error_code error;
+  const std::uintmax_t size = std::filesystem::file_size(path, error);
+  if (!error && size > corpus_bytes_max) return std::unexpected(path + " exceeds 16 MiB; keep only its first lines");
+  std::ifstream file;
+  if (!error) file.open(path);
+  if (!file.is_open()) return std::unexpected(path + " cannot be read; create it with --save-corpus");
+  auto recipes = parse_corpus(std::string{std::istreambuf_iterator<char>{file}, {}});
+  if (!recipes)
+    return std::unexpected(fmt::format("{}: {}; remove it, or create the file with --save-corpus", path, recipes.error()));
+  return recipes;
+}
+
+// `focused` is empty if the focus is on clusters.
+int run_fuzz(const FuzzArguments& arguments, SweepSettings& settings, ShardSeeds seeds,
+             std::span<const components::ListedComponent> focused) {
+  const SweepArguments& sweep = arguments.sweep;
+  const auto reject = [&](const std::string& why) { return complain(printable(why), sweep.json, exit_usage); };
+  const auto corpus = load_corpus(arguments.corpus, focused.empty() && uses_feedback(arguments, settings, "corpus"));
+  if (!corpus) return reject("--corpus: " + corpus.error());
+  const std::string& saved = arguments.save_corpus;
+  if (!saved.empty() && !focused.empty()) return reject("--save-corpus keeps only cluster runs; use another --focus");
+  if (!saved.empty() &&
+      (would_overwrite(saved, sweep.results) || would_overwrite(saved, sweep.junit) || !can_be_written(saved)))
+    return reject(fmt::format("--save-corpus: {} cannot be written, or is another output; name another file", saved));
+  const bool has_all = arguments.focus == "all";
+  Distiller distiller;
+  ClusterSearch search{.focus = arguments.focus,
+                       .seeds = seeds,
+                       .has_budget = settings.has_budget(),
+                       .continues = uses_feedback(arguments, settings, "continuations"),
+                       .mutates = uses_feedback(arguments, settings, "mutations"),
+                       .divides_time = has_all && uses_feedback(arguments, settings, "feature-time"),
+                       .omitted = omitted_features(arguments.without),
+                       .distiller = saved.empty() ? nullptr : &distiller};
+  std::vector<generator::Recipe> others;  // of another shard or focus
+  for (std::size_t entry = 0; const generator::Recipe& recipe : *corpus) {
+    const bool in_shard = (entry++ % settings.shard.count) + 1 == settings.shard.index;
+    (in_shard && (has_all || recipe.required == arguments.focus) ? search.corpus : others).push_back(recipe);
+  }
+  ClusterRuns clusters{std::move(search)};
+  const bool is_mixed = has_all && settings.has_budget() && !arguments.no_components;
+  ComponentRuns runs{is_mixed ? components::all_components() : focused, seeds, settings.has_budget(),
+                     focused.empty() ? &clusters : nullptr, settings.scenarios};
+  const int code = run_sweep(sweep, settings, runs);
+  if (saved.empty() || code == exit_usage) return code;
+  // Entries that this search did not measure are kept, so that a short search cannot empty the file that it started from.
+  if (write_whole(saved, corpus_text(distiller.distil()) + corpus_text(clusters.unmeasured_corpus()) + corpus_text(others)))
+    return code;
+  return complain(printable(saved) + " cannot be written", false, exit_usage);
+}
+
 }  // namespace
 
 int fuzz_command(const FuzzArguments& arguments) {
@@ -158,13 +147,19 @@ int fuzz_command(const FuzzArguments& arguments) {
                               required, fmt::join(names, ", ")));
   }
   if (!focused.empty() && arguments.no_components) return reject("--no-components leaves nothing in this --focus; remove one");
+  for (const std::string& name : arguments.without) {
+    if (std::ranges::count(fuzz_mechanisms, name) == 0)
+      return reject(fmt::format("--without: \"{}\" is not one of {}", name, fmt::join(fuzz_mechanisms, ", ")));
+  }
   if (arguments.show) {
     if (*arguments.show > last_fuzz_seed) return reject(fmt::format("--show: seeds go up to {}", last_fuzz_seed));
     if (focused.size() > 1) return reject("--show prints one scenario; use --focus component:NAME");
-    fmt::print("{}",
-               !focused.empty()
-                   ? component_scenario_text(*focused.front().component, *arguments.show)
-                   : generator::generate({.seed = *arguments.show, .run_seed = *arguments.show, .required = required}).text);
+    fmt::print("{}", !focused.empty() ? component_scenario_text(*focused.front().component, *arguments.show)
+                                      : generator::generate({.seed = *arguments.show,
+                                                             .run_seed = *arguments.show,
+                                                             .required = required,
+                                                             .omitted = omitted_features(arguments.without)})
+                                            .text);
     return exit_held;
   }
   auto settings = common_sweep_settings(sweep);
@@ -184,12 +179,8 @@ int fuzz_command(const FuzzArguments& arguments) {
     settings->identity += " " + arguments.focus;
     settings->description += ", focus " + arguments.focus;
   }
-  const ShardSeeds own_seeds{*seeds, settings->shard};
-  GeneratedRuns clusters{required, own_seeds, feedback, settings->has_budget()};
-  const bool is_mixed = required == "all" && settings->has_budget() && !arguments.no_components;
-  ComponentRuns runs{is_mixed ? components::all_components() : std::span{focused}, own_seeds, settings->has_budget(),
-                     focused.empty() ? &clusters : nullptr, settings->scenarios};
-  return run_sweep(sweep, *settings, runs);
+  for (const std::string& name : arguments.without) settings->identity += " without " + name;
+  return run_fuzz(arguments, *settings, {*seeds, settings->shard}, focused);
 }
 
 }  // namespace squall::tools

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "tools/squall/sweep/sweep.h"
 
@@ -14,6 +15,9 @@ struct FuzzArguments {
   bool no_components = false;
   bool no_feedback = false;
   std::string focus = "all";
+  std::vector<std::string> without;  // mechanisms
+  std::string corpus;                // a file; empty: the built-in one
+  std::string save_corpus;
   std::optional<std::uint64_t> show;  // print the scenario of this seed, and run nothing
 };
 

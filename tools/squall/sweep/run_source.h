@@ -24,7 +24,7 @@ struct PlannedRun {
 // What a source learns from a run. All is zero for a run that was skipped or already in the database.
 struct RunFeedback {
   std::chrono::duration<double> wall{};
-  std::uint64_t steps = 0;
+  RunCoverage coverage{};
   bool passed = false;
   std::vector<CoveredItem> new_items{};
 };

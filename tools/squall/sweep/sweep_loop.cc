@@ -30,6 +30,7 @@
 #include "tools/squall/commands/commands.h"
 #include "tools/squall/host/child_runs.h"
 #include "tools/squall/host/freed_memory.h"
+#include "tools/squall/sweep/compiler_counters.h"
 #include "tools/squall/sweep/explorer.h"
 #include "tools/squall/sweep/sweep_findings.h"
 #include "tools/squall/sweep/sweep_jobs.h"
@@ -198,15 +199,14 @@ class Sweep {
 
   void take(EndedRun ended) {
     const Running running = std::move(running_.extract({ended.job.subject, ended.job.seed, ended.job.input}).mapped());
-    const RunCoverage coverage = take_coverage(ended.output);
+    RunFeedback feedback{.coverage = take_coverage(ended.output)};
     const std::uint64_t not_passed = results_.failed() + results_.skipped();
     results_.take(scenario_of(running.run), key_of(running.run), std::move(ended));
+    feedback.wall = Clock::now() - running.begun;
+    feedback.passed = results_.failed() + results_.skipped() == not_passed;
     // A probe that only a component search has reached is still new for a cluster.
-    const bool is_cluster = !scenario_of(running.run).component;
-    source_.ended(running.run, {.wall = Clock::now() - running.begun,
-                                .steps = coverage.steps,
-                                .passed = results_.failed() + results_.skipped() == not_passed,
-                                .new_items = is_cluster ? counts_.add(coverage) : std::vector<CoveredItem>{}});
+    if (!scenario_of(running.run).component) feedback.new_items = counts_.add(feedback.coverage);
+    source_.ended(running.run, feedback);
   }
 
   // In the process of a run.
@@ -215,6 +215,7 @@ class Sweep {
     std::optional<scenarios::Scenario> generated;
     if (!job.input.empty()) generated = scenarios::parse_scenario(job.input, listed.name, listed.name).value();
     CoverageRecorder coverage;
+    const CompilerCounters counters;
     RunArguments run;
     run.loaded = generated ? &*generated : &listed;
     run.seed = job.seed;
@@ -222,11 +223,11 @@ class Sweep {
     run.json = true;
     run.target = arguments_.target;
     run.keep = arguments_.keep;
-    run.on_state = [&coverage](std::uint64_t state, Duration at) { coverage.state(state, at); };
+    run.on_state = [&coverage](const scenarios::ReachedState& state) { coverage.state(state); };
     run.on_end = [&coverage](std::uint64_t steps) { coverage.ended(steps); };
     if (explorer_) run.on_reached = explore({listed.name, job.seed, listed.digest});
     const int code = run_command(run);
-    fmt::print("{}", coverage.line());
+    fmt::print("{}", coverage.line(counters.reached()));
     if (explorer_ && explorer_->is_branch()) {
       std::fflush(stdout);
       std::_Exit(code);

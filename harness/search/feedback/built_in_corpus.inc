@@ -1,0 +1,2 @@
+// Written by tools/checks/fuzz_coverage.py --distil.
+""

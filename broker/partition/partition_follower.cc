@@ -109,9 +109,9 @@ FollowerEffects Partition::obey(const LogOrder& order, MutableBytes records) {
   if (order.kind == LogOrderKind::truncate) log::check_truncation_of_cleaned(*log_, order.offset);
   if (observer_ != nullptr && order.kind != LogOrderKind::append) observer_->truncating(*this, order.offset);
   // The logs may also differ below the log start, where no epochs are left to compare. Producer state from there could
-  // keep a transaction open whose marker never comes.
-  const bool keeps_only_deleted =
-      order.kind == LogOrderKind::truncate && order.offset > Offset{0} && order.offset <= log_->log_start_offset();
+  // keep a transaction open whose marker never comes. A clean election removes no committed record, and the state stays valid.
+  const bool keeps_only_deleted = order.kind == LogOrderKind::truncate && order.offset > Offset{0} &&
+                                  order.offset <= log_->log_start_offset() && order.offset < core_.follower()->high_watermark();
   switch (keeps_only_deleted ? LogOrderKind::start_afresh : order.kind) {
     case LogOrderKind::append: done = append_fetched(records, order.tag.leader_epoch); break;
     case LogOrderKind::truncate: done = done_or_error(log_->truncate_to(order.offset)); break;

@@ -190,7 +190,8 @@ std::expected<SegmentEndState, std::string_view> decode_segment_end_state(ByteVi
   }
   if (reader.failed()) return std::unexpected("its length is wrong");
   if (!are_valid_epochs(state.epochs, segment.end_offset)) return std::unexpected("its leader epochs are invalid");
-  if (!log::decode_producer_snapshot(reader.rest())) return std::unexpected("its producer snapshot is invalid");
+  if (!log::decode_producer_snapshot(reader.rest(), segment.end_offset))
+    return std::unexpected("its producer snapshot is invalid");
   state.producer_snapshot.assign(reader.rest().begin(), reader.rest().end());
   return state;
 }

@@ -229,7 +229,7 @@ class CleaningPass {
     const auto bytes = read_file(log_.world, first.path(snapshot_suffix));
     if (!bytes) return read_failed({.code = LogError::storage_error, .io = bytes.error()});
     if (!*bytes) return {};
-    const auto producers = decode_producer_snapshot(**bytes);
+    const auto producers = decode_producer_snapshot(**bytes, first.base_offset());
     if (!producers) return {};
     for (const ProducerEntry& producer : *producers) {
       if (producer.current_txn_first_offset != no_offset) filter.keep_next_marker(producer.producer_id);

@@ -31,7 +31,7 @@ std::optional<FirstOffsets> skip_to_snapshot(LogState& log, std::span<const std:
     const auto bytes = read_file(log.world, segments[i]->path(snapshot_suffix));
     if (!bytes) return std::nullopt;
     if (!*bytes) continue;
-    const auto producers = decode_producer_snapshot(**bytes);
+    const auto producers = decode_producer_snapshot(**bytes, segments[i]->base_offset());
     if (!producers) continue;
     for (const ProducerEntry& producer : *producers) {
       if (producer.current_txn_first_offset != no_offset) open[producer.producer_id] = producer.current_txn_first_offset;

@@ -46,7 +46,7 @@ ByteBuffer encode_producer_snapshot(const std::map<ProducerId, ProducerEntry>& p
   return bytes;
 }
 
-std::expected<std::vector<ProducerEntry>, std::string_view> decode_producer_snapshot(ByteView bytes) {
+std::expected<std::vector<ProducerEntry>, std::string_view> decode_producer_snapshot(ByteView bytes, Offset taken_at) {
   if (bytes.size() < entries_from) return std::unexpected("too short");
   if (load_be<std::int16_t>(bytes.data()) != snapshot_version) return std::unexpected("unknown version");
   if (load_be<std::uint32_t>(bytes.data() + snapshot_crc_at) != crc32c(bytes.subspan(covered_from)))
@@ -68,6 +68,9 @@ std::expected<std::vector<ProducerEntry>, std::string_view> decode_producer_snap
     entry.coordinator_epoch = take<std::int32_t>(at);
     entry.current_txn_first_offset = Offset{take<std::int64_t>(at)};
     if (entry.producer_id <= no_producer || last.offset_delta < 0) return std::unexpected("an impossible entry");
+    // The CRC does not cover the file name, so it also passes for the snapshot of a later offset.
+    if (last.last_offset >= taken_at || entry.current_txn_first_offset >= taken_at)
+      return std::unexpected("taken at a later offset");
     if (last.last_offset > no_offset) entry.keep(last);
   }
   return entries;

@@ -16,7 +16,8 @@
 namespace squall::log {
 
 [[nodiscard]] ByteBuffer encode_producer_snapshot(const std::map<ProducerId, ProducerEntry>& producers);
-// Or what is wrong with the bytes.
-[[nodiscard]] std::expected<std::vector<ProducerEntry>, std::string_view> decode_producer_snapshot(ByteView bytes);
+// Fails with the reason if the bytes are corrupt, or contain an offset at or above `taken_at`.
+[[nodiscard]] std::expected<std::vector<ProducerEntry>, std::string_view> decode_producer_snapshot(ByteView bytes,
+                                                                                                   Offset taken_at);
 
 }  // namespace squall::log

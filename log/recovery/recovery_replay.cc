@@ -31,13 +31,6 @@ runtime::Result<std::vector<Offset>> snapshots_of(LogState& log) {
 
 std::string snapshot_path(const LogState& log, Offset at) { return log.path + "/" + segment_file_name(at, snapshot_suffix); }
 
-// The CRC does not cover the file name, so it also passes for the snapshot of a later offset.
-bool has_only_offsets_below(std::span<const ProducerEntry> entries, Offset end) {
-  return std::ranges::all_of(entries, [&](const ProducerEntry& entry) {
-    return entry.current_txn_first_offset < end && (entry.batches().empty() || entry.batches().back().last_offset < end);
-  });
-}
-
 // The newest snapshot at or below `limit` that can be read; the producers are set to it. Where the replay begins.
 runtime::Result<Offset> load_snapshot(LogState& log, std::vector<Offset> offsets, Offset limit, std::int64_t now_ms,
                                       RecoveryReport* report) {
@@ -49,8 +42,8 @@ runtime::Result<Offset> load_snapshot(LogState& log, std::vector<Offset> offsets
     const auto bytes = read_file(log.world, snapshot_path(log, at));
     if (!bytes) return std::unexpected(bytes.error());
     if (!*bytes) continue;
-    const auto entries = decode_producer_snapshot(**bytes);
-    if (entries && has_only_offsets_below(*entries, at)) {
+    const auto entries = decode_producer_snapshot(**bytes, at);
+    if (entries) {
       log.producers.reset(*entries, at, now_ms);
       return at;
     }
@@ -110,7 +103,7 @@ runtime::Result<void> restore_snapshot(LogState& log, Offset at) {
   if (log.producers.producers().empty()) return {};
   auto stored = read_file(log.world, snapshot_path(log, at));
   if (!stored) return std::unexpected(stored.error());
-  const bool is_valid = *stored && decode_producer_snapshot(**stored);
+  const bool is_valid = *stored && decode_producer_snapshot(**stored, at);
   const ByteBuffer bytes = is_valid ? std::move(**stored) : encode_producer_snapshot(log.producers.producers());
   const auto file = log.world.open(snapshot_path(log, at), runtime::OpenMode::create);
   if (!file) return std::unexpected(file.error());

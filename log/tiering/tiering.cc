@@ -96,7 +96,7 @@ std::expected<void, LogError> ensure_snapshot(Log& self, Offset at) {
   if (auto synced = log.sync_snapshots_below(at); !synced) return synced;
   const auto stored = read_file(log.world, log.path + "/" + segment_file_name(at, snapshot_suffix));
   if (!stored) return log.failed(stored.error(), "snapshot");
-  if (*stored && decode_producer_snapshot(**stored)) {
+  if (*stored && decode_producer_snapshot(**stored, at)) {
     // An earlier process may have left the snapshot only in the page cache.
     const std::shared_ptr<Segment> next = log.segment_of(at);
     const bool may_predate_process = next != nullptr && next->had_index_files();
@@ -246,7 +246,7 @@ std::expected<void, LogError> Log::restart_after_remote(Offset log_start, Offset
                                                         ByteView producer_snapshot) {
   SQUALL_ASSERT(log_start <= local_start, "the remote records come first");
   if (log_start == local_start) return truncate_fully_and_start_at(local_start);
-  const auto producers = decode_producer_snapshot(producer_snapshot);
+  const auto producers = decode_producer_snapshot(producer_snapshot, local_start);
   if (!producers) return std::unexpected(LogError::corrupt_message);
   LeaderEpochs history;
   for (const EpochStart& entry : epochs) (void)history.assign(entry.epoch, entry.start);

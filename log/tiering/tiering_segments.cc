@@ -96,7 +96,7 @@ std::expected<ByteBuffer, LogError> producer_snapshot_at(Log& self, Offset base)
   for (;; --from) {
     auto stored = read_file(log.world, log.path + "/" + segment_file_name((*from)->base_offset(), snapshot_suffix));
     if (!stored) return log.failed(stored.error(), "snapshot");
-    const auto entries = decode_producer_snapshot(*stored ? ByteView{**stored} : ByteView{});
+    const auto entries = decode_producer_snapshot(*stored ? ByteView{**stored} : ByteView{}, (*from)->base_offset());
     if (entries && from == target) return **std::move(stored);
     if (entries) producers.reset(*entries, (*from)->base_offset(), now_ms);
     if (entries || from == segments.begin()) break;

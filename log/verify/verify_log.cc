@@ -46,7 +46,7 @@ class LogVerifier {
       const auto name = parse_segment_file_name(entry.name);
       if (entry.name.ends_with(swap_suffix) || entry.name.ends_with(cleaned_suffix)) is_compacted_ = true;
       if (name && name->suffix == log_suffix) bases.push_back(name->base);
-      if (name && name->suffix == snapshot_suffix) check_snapshot(entry.name);
+      if (name && name->suffix == snapshot_suffix) check_snapshot(entry.name, name->base);
     }
     if (manifest_) {
       check_listed_segments(*manifest_, bases);
@@ -196,11 +196,11 @@ class LogVerifier {
     }
   }
 
-  void check_snapshot(const std::string& name) {
+  void check_snapshot(const std::string& name, Offset taken_at) {
     const std::string path = log_.path + "/" + name;
     const auto bytes = read(path);
     // A start ignores it, and a crash can tear it.
-    if (bytes && !decode_producer_snapshot(*bytes)) add_bad_file(path, "bad-producer-snapshot", Severity::note);
+    if (bytes && !decode_producer_snapshot(*bytes, taken_at)) add_bad_file(path, "bad-producer-snapshot", Severity::note);
   }
 
   // Returns the end offset, unless the segment ends in damage or cannot be read.

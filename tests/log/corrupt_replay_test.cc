@@ -118,7 +118,7 @@ TEST_F(CorruptReplayTest, RebuiltSnapshotOmitsTheProducersBeforeAReset) {
     close_segment(log);
     wait_ms(1);
     disk_.erase(path(segment_file_name(Offset{3}, snapshot_suffix)));
-    const auto producers = decode_producer_snapshot(producer_snapshot_at(log, Offset{3}).value());
+    const auto producers = decode_producer_snapshot(producer_snapshot_at(log, Offset{3}).value(), Offset{3});
     ASSERT_EQ(producers.value().size(), 1U);
     EXPECT_EQ(producers->front().producer_id, ProducerId{8});
   });

@@ -238,7 +238,7 @@ TEST_F(ProducerStateTest, AProducerExpiresByWhenItWasSeenNotByItsTimestamps) {  
 TEST_F(ProducerStateTest, ARestartDelaysExpiryByTenMinutesAtMost) {
   constexpr std::int64_t day_ms = 86'400'000;
   accept(batch(0), 100);
-  const auto entries = decode_producer_snapshot(encode_producer_snapshot(state_.producers()));
+  const auto entries = decode_producer_snapshot(encode_producer_snapshot(state_.producers()), next_);
   ASSERT_TRUE(entries.has_value());
   state_.reset(*entries, next_, day_ms / 2);
   EXPECT_EQ(state_.remove_expired(day_ms + 99, day_ms), 0U);
@@ -258,7 +258,7 @@ TEST_F(ProducerStateTest, AProducerWithAnOpenTransactionDoesNotExpire) {
 TEST_F(ProducerStateTest, ASnapshotGivesTheLastBatchAndTheTransactionBack) {
   accept(batch(0, 2));
   accept(batch(2, 3, 0, true));
-  const auto entries = decode_producer_snapshot(encode_producer_snapshot(state_.producers()));
+  const auto entries = decode_producer_snapshot(encode_producer_snapshot(state_.producers()), next_);
   ASSERT_TRUE(entries.has_value());
   ProducerStateManager other;
   other.reset(*entries, next_, 0);
@@ -303,11 +303,13 @@ TEST(ProducerSnapshot, EveryFlippedByteIsFound) {
                 .last_offset = Offset{0}},
                0);
   const ByteBuffer good = encode_producer_snapshot(state.producers());
+  EXPECT_TRUE(decode_producer_snapshot(good, Offset{1}).has_value());
+  EXPECT_FALSE(decode_producer_snapshot(good, Offset{0}).has_value()) << "its batch is not below that offset";
   for (std::size_t i = 0; i < good.size(); ++i) {
     ByteBuffer bad = good;
     bad[i] ^= 0x40;
-    EXPECT_FALSE(decode_producer_snapshot(bad).has_value()) << "byte " << i;
-    EXPECT_FALSE(decode_producer_snapshot(ByteView{good}.first(i)).has_value()) << "cut at " << i;
+    EXPECT_FALSE(decode_producer_snapshot(bad, Offset{1}).has_value()) << "byte " << i;
+    EXPECT_FALSE(decode_producer_snapshot(ByteView{good}.first(i), Offset{1}).has_value()) << "cut at " << i;
   }
 }
 

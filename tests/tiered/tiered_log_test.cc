@@ -1,6 +1,7 @@
 // The log start offset and the local log start offset of a tiered log, across restarts and power cuts.
 #include <gtest/gtest.h>
 
+#include "broker/partition/partition.h"
 #include "log/damage/damage.h"
 #include "log/partition/log_start.h"
 #include "log/producers/producer_snapshot.h"
@@ -145,14 +146,57 @@ TEST_F(TieredLog, LostRemoteCheckpointIsRestoredFromTheEpochs) {
   with_log([&](Log& log) { EXPECT_EQ(starts(log), pair_of(1, 6)); });
 }
 
+TEST_F(TieredLog, TruncationToTheLogStartDropsProducersOnlyWithCommittedRecords) {
+  for (const bool is_clean : {true, false}) {
+    SCOPED_TRACE(is_clean);
+    disk_ = {};
+    with_log([&](Log& log) {
+      ASSERT_TRUE(append(log, {.producer = ProducerId{5}, .sequence = 0}));
+      ASSERT_TRUE(append(log, {}));
+      log.update_high_watermark(Offset{is_clean ? 1 : 2});
+      ASSERT_TRUE(log.delete_records_before(Offset{1}));
+      const auto follower = std::make_shared<broker::Partition>(*world_, orders, orders_id, log.shared_from_this(),
+                                                                broker::PartitionSetup{.self = NodeId{0}, .replication = {}});
+      const std::vector replicas{NodeId{0}, NodeId{1}};
+      follower->apply({.replicas = replicas,
+                       .in_sync = replicas,
+                       .leader = NodeId{1},
+                       .leader_epoch = LeaderEpoch{1},
+                       .partition_epoch = broker::PartitionEpoch{1}},
+                      std::make_shared<const broker::BrokerDirectory>(std::vector<broker::BrokerStanding>{}));
+      broker::FetchAnswered response;
+      response.tag = follower->position().value_or(broker::FollowerPosition{}).tag;
+      response.log_start = Offset{1};
+      response.diverging = {.epoch = LeaderEpoch{0}, .end_offset = Offset{1}};
+      (void)follower->fetch_answered(response, {});
+      EXPECT_EQ(log.log_end_offset(), Offset{1});
+      EXPECT_EQ(log.producers().find(ProducerId{5}) != nullptr, is_clean);
+    });
+  }
+}
+
 TEST_F(TieredLog, MissingProducerSnapshotIsRebuilt) {
   with_log([&](Log& log) { fill(log); });
   remove_file("00000000000000000002.snapshot");
   remove_file("00000000000000000004.snapshot");
   with_log([&](Log& log) {
-    const auto producers = decode_producer_snapshot(producer_snapshot_at(log, Offset{4}).value());
+    const auto producers = decode_producer_snapshot(producer_snapshot_at(log, Offset{4}).value(), Offset{4});
     ASSERT_EQ(producers.value().size(), 1U);
     EXPECT_EQ(producers->front().producer_id, ProducerId{5});
+  });
+}
+
+TEST_F(TieredLog, ProducerSnapshotOfALaterOffsetIsRebuilt) {
+  with_log([&](Log& log) { fill(log); });
+  const std::string file = path("00000000000000000004.snapshot");
+  const ByteBuffer original = disk_.file(file)->cached;
+  ProducerEntry later = decode_producer_snapshot(original, Offset{4}).value().at(0);
+  later.current_txn_first_offset = Offset{4};
+  disk_.put(file, encode_producer_snapshot({{later.producer_id, later}}));
+  with_log([&](Log& log) {
+    EXPECT_EQ(producer_snapshot_at(log, Offset{4}).value(), original);
+    ASSERT_TRUE(delete_below(log, 4));
+    EXPECT_EQ(disk_.file(file)->cached, original);
   });
 }
 

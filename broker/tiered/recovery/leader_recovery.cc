@@ -215,7 +215,7 @@ TieredStep LeaderRecovery::restart_log(const Candidate& candidate, Offset start,
   std::string reason =
       "no replica with the records after the last upload was elected; their number is unknown, and their offsets are reused";
   Offset first_open = end;
-  if (const auto producers = log::decode_producer_snapshot(state.producer_snapshot)) {
+  if (const auto producers = log::decode_producer_snapshot(state.producer_snapshot, end)) {
     for (const log::ProducerEntry& producer : *producers) {
       if (producer.current_txn_first_offset != no_offset) first_open = std::min(first_open, producer.current_txn_first_offset);
     }

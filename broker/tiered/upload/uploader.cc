@@ -187,7 +187,7 @@ std::expected<void, SegmentUploader::Failure> SegmentUploader::describe(Upload& 
   if (!aborted) return unreadable("transaction index", to_string(aborted.error()));
   auto snapshot = log::producer_snapshot_at(log, upload.local.end);
   if (!snapshot) return unreadable("producer state", to_string(snapshot.error()));
-  const auto producers = log::decode_producer_snapshot(*snapshot);
+  const auto producers = log::decode_producer_snapshot(*snapshot, upload.local.end);
   if (!producers) return unreadable("producer state", producers.error());
   upload.index.first_open_offset = upload.local.end;
   for (const log::ProducerEntry& producer : *producers) {

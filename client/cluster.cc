@@ -192,8 +192,8 @@ void Cluster::take_over(const protocol::MetadataResponse& response, const runtim
 }
 
 // Without topic ids, a re-created topic looks like stale metadata, because its epochs start again. The client takes it for a
-// new topic if a partition's own leader keeps reporting an older epoch and no node confirms the known one. If that
-// leader is gone, the reports of any node count.
+// new topic if a partition's own leader keeps reporting an older epoch and no node confirms the known one. If the
+// known leader is not listed, only a node that reports itself as the leader counts: any other may just be lagging.
 void Cluster::forget_if_recreated(const protocol::MetadataResponse::MetadataResponseTopic& from,
                                   const runtime::Endpoint& source) {
   constexpr int reports_needed = 4;
@@ -204,10 +204,10 @@ void Cluster::forget_if_recreated(const protocol::MetadataResponse::MetadataResp
     if (reported.partition_index < 0 || reported.partition_index >= std::ssize(partitions)) continue;
     PartitionInfo& known = partitions[static_cast<std::size_t>(reported.partition_index)];
     const LeaderEpoch epoch{reported.leader_epoch};
-    const auto leader = nodes_.find(known.leader);
+    const auto leader = nodes_.find(nodes_.contains(known.leader) ? known.leader : NodeId{reported.leader_id});
     if (epoch == no_epoch || epoch >= known.leader_epoch) {
       known.older_epoch_reports = 0;
-    } else if ((leader == nodes_.end() || leader->second.endpoint == source) && ++known.older_epoch_reports >= reports_needed) {
+    } else if (leader != nodes_.end() && leader->second.endpoint == source && ++known.older_epoch_reports >= reports_needed) {
       return partitions.clear();
     }
   }

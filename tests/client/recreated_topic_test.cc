@@ -17,8 +17,10 @@ class RecreatedTopicTest : public ClientTest {
       ASSERT_TRUE(view.topic("orders", world.now() + 1s).has_value());
       for (int round = 0; round < rounds; ++round) {
         cluster.partition("orders", 0).epoch = LeaderEpoch{5};
+        cluster.partition("orders", 0).leader = known_leader;
         ASSERT_TRUE(view.refresh(world.now() + 1s).has_value());
         cluster.partition("orders", 0).epoch = LeaderEpoch{0};
+        cluster.partition("orders", 0).leader = reported_leader;
         for (int report = 0; report < reports; ++report) ASSERT_TRUE(view.refresh(world.now() + 1s).has_value());
       }
       result = view.find_partition("orders", PartitionIndex{0})->leader_epoch;
@@ -26,6 +28,9 @@ class RecreatedTopicTest : public ClientTest {
     return result;
   }
   void remove_topic_id() { cluster.topics.at("orders").id = {}; }
+
+  NodeId known_leader{0};     // in epoch 5
+  NodeId reported_leader{0};  // in epoch 0
 };
 
 TEST_F(RecreatedTopicTest, WithoutATopicIdTheLeadersRepeatedOlderEpochIsAdopted) {
@@ -40,14 +45,28 @@ TEST_F(RecreatedTopicTest, LeaderThatLagsBrieflyIsIgnored) {
 
 TEST_F(RecreatedTopicTest, OlderEpochFromAnotherNodeIsIgnored) {
   remove_topic_id();
-  cluster.partition("orders", 0).leader = NodeId{1};
+  known_leader = reported_leader = NodeId{1};
   EXPECT_EQ(epoch_after(10), LeaderEpoch{5});
 }
 
-TEST_F(RecreatedTopicTest, OlderEpochFromAnyNodeIsAdoptedIfTheLeaderIsGone) {
+TEST_F(RecreatedTopicTest, OlderEpochFromTheNewLeaderIsAdoptedIfTheKnownLeaderIsGone) {
   remove_topic_id();
-  cluster.partition("orders", 0).leader = NodeId{99};
+  known_leader = NodeId{99};
   EXPECT_EQ(epoch_after(4), LeaderEpoch{0});
+}
+
+TEST_F(RecreatedTopicTest, OlderEpochFromANonLeaderIsIgnoredIfTheKnownLeaderIsGone) {
+  remove_topic_id();
+  known_leader = NodeId{99};
+  reported_leader = NodeId{1};
+  EXPECT_EQ(epoch_after(10), LeaderEpoch{5});
+}
+
+TEST_F(RecreatedTopicTest, OlderEpochFromANonLeaderIsIgnoredForALeaderlessPartition) {
+  remove_topic_id();
+  known_leader = no_node;
+  reported_leader = NodeId{1};
+  EXPECT_EQ(epoch_after(10), LeaderEpoch{5});
 }
 
 TEST_F(RecreatedTopicTest, OlderEpochOfTheSameTopicIdIsIgnored) { EXPECT_EQ(epoch_after(10), LeaderEpoch{5}); }

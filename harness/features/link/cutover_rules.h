@@ -35,4 +35,10 @@ struct MirroredRecords {
   return mirrored >= std::min(source_before, source_after) && mirrored <= std::max(source_before, source_after);
 }
 
+// The source's offset has expired, perhaps before the drain read it. A sync only moves the destination's earlier copy towards
+// the source's offset, and may clamp it to the mirror's end on the way. The copy may also expire.
+[[nodiscard]] inline bool is_copy_of_expired_offset(Offset mirrored, Offset mirrored_before, Offset source_before) {
+  return mirrored == no_offset || is_drained_offset(mirrored, mirrored_before, source_before);
+}
+
 }  // namespace squall::scenarios

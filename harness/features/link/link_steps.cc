@@ -187,6 +187,10 @@ class LinkOperator {
     await("the source's clients to stop", [&] { return is_overtaken() || have_source_clients_stopped(); });
     const Instant asked = source_.now();
     const OffsetsByGroup committed = await_group_offsets(step_.admin().cluster(), is_overtaken);
+    // No run lasts as long as the default retention.
+    const OffsetsByGroup earlier = source_.plan.broker_value("offsets.retention.minutes")
+                                       ? fetch_group_offsets(link_, admin_.cluster()).value_or(OffsetsByGroup{})
+                                       : committed;
     const Heads heads = source_heads();
     make_writable();
     bool hangs = false;
@@ -214,10 +218,11 @@ class LinkOperator {
     for (const auto& [key, offset] : committed) {
       const Offset copy = offset_in(mirrored, key);
       // An offset may also expire at the source during the drain. The source's own checks judge that.
-      link_.checks.promotion.during(asked).expect(
-          is_drained_offset(copy, offset, is_overtaken() && later.empty() ? offset : offset_in(later, key)), "group_offset",
-          link_.mirrors.find(key.second)->subject(key.first), "after the promotion, {}",
-          unmirrored_offset_text(key, offset, copy));
+      const Offset after = is_overtaken() && later.empty() ? offset : offset_in(later, key);
+      const bool is_valid = after == no_offset ? is_copy_of_expired_offset(copy, offset_in(earlier, key), offset)
+                                               : is_drained_offset(copy, offset, after);
+      link_.checks.promotion.during(asked).expect(is_valid, "group_offset", link_.mirrors.find(key.second)->subject(key.first),
+                                                  "after the promotion, {}", unmirrored_offset_text(key, offset, copy));
     }
     return {};
   }

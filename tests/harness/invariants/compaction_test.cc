@@ -139,6 +139,14 @@ TEST_F(CompactionRules, HorizonIsSetOnceAndFollowsTheRetention) {
               Optional(HasSubstr("changes the delete horizon")));
 }
 
+TEST_F(CompactionRules, HorizonSaturatesOnlyIfTheRetentionReachesTheLargestTime) {
+  limits.delete_retention_ms = INT64_MAX;
+  EXPECT_EQ(clean({tombstone}, {with_horizon(tombstone, INT64_MAX)}), std::nullopt);
+  EXPECT_THAT(clean({tombstone}, {with_horizon(tombstone, INT64_MAX - 1)}), Optional(HasSubstr("a delete horizon in")));
+  limits.delete_retention_ms = INT64_MAX - limits.now_ms - 1;
+  EXPECT_THAT(clean({tombstone}, {with_horizon(tombstone, INT64_MAX)}), Optional(HasSubstr("a delete horizon in")));
+}
+
 TEST_F(CompactionRules, HorizonCountsFromAfterTheSegmentsLastAppend) {
   LoggedBatch later = last;
   later.max_timestamp_ms = 3000;

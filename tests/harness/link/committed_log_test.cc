@@ -141,5 +141,12 @@ TEST(CutoverRules, APromotedOffsetDiffersOnlyAsFarAsTheSourcesHasChanged) {
   EXPECT_FALSE(is_drained_offset(Offset{11}, Offset{26}, Offset{12}));
 }
 
+TEST(CutoverRules, CopyOfAnExpiredOffsetOnlyMovesTowardsTheSources) {
+  for (const int copy : {-1, 20, 23, 26}) EXPECT_TRUE(is_copy_of_expired_offset(Offset{copy}, Offset{20}, Offset{26})) << copy;
+  for (const int copy : {0, 19, 27}) EXPECT_FALSE(is_copy_of_expired_offset(Offset{copy}, Offset{20}, Offset{26})) << copy;
+  EXPECT_FALSE(is_copy_of_expired_offset(Offset{25}, Offset{26}, Offset{26}));
+  EXPECT_TRUE(is_copy_of_expired_offset(Offset{3}, no_offset, Offset{26})) << "the first copy was clamped";
+}
+
 }  // namespace
 }  // namespace squall::scenarios

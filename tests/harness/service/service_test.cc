@@ -321,6 +321,25 @@ TEST_F(ServiceTest, FailoversNeedAFault) {
   EXPECT_EQ(counts("stable_when_quiet").violations, 4U);
 }
 
+TEST_F(ServiceTest, OnlyTheReassignedPartitionOfALifecycleTopicMayShrinkItsIsr) {
+  std::uint64_t violations = 0;
+  for (const std::string_view partition : {"api-1-moving-0", "api-1-moving-1", "api-1-0", "fast-moving-0"}) {
+    const std::array<runtime::EventField, 1> fields{{{"partition", partition}}};
+    stability.event(event(runtime::EventName::isr_shrunk, fields));
+    EXPECT_EQ(counts("stable_when_quiet").violations, violations++) << partition;
+  }
+}
+
+TEST_F(ServiceTest, OrdinaryTopicOfADestinationMustNotSkipRecords) {
+  scenario.cluster.name = "destination";
+  const std::array<runtime::EventField, 4> fields{{{"partition", std::string_view{"orders-0"}},
+                                                   {"offset", std::int64_t{9}},
+                                                   {"high_watermark", std::int64_t{5}},
+                                                   {"restarted", std::int64_t{1}}}};
+  stability.event(event(runtime::EventName::log_truncated, fields));
+  EXPECT_EQ(counts("stable_when_quiet").violations, 1U);
+}
+
 TEST_F(ServiceTest, TruncationBelowTheHighWatermarkIsAViolationOnlyOnADeclaredTopic) {
   const auto truncate = [&](std::string_view partition) {
     const std::array<runtime::EventField, 4> fields{{{"partition", partition},

@@ -9,11 +9,21 @@
 #include "harness/targets/node_inspector.h"
 #include "harness/verdict/impact/impact.h"
 #include "log/topic_partition.h"
+#include "raft/metadata/links.h"
 #include "raft/metadata/metadata_image.h"
 #include "raft/metadata/metadata_topic.h"
 #include "runtime/events.h"
 
 namespace squall::scenarios {
+namespace {
+
+bool is_log_of_mirror(const Cluster& cluster, std::string_view directory) {
+  const auto name = log::parse_directory_name(directory);
+  const auto image = cluster.newest_image();
+  return name && image != nullptr && raft::find_mirror(*image, name->topic).has_value();
+}
+
+}  // namespace
 
 StabilityWatch::StabilityWatch(Cluster& cluster, ClusterModel& model, CheckList& checks)
     : cluster_{cluster},
@@ -63,9 +73,9 @@ bool StabilityWatch::may_be_stale_produce(const runtime::ProductEvent& event) {
 
 void StabilityWatch::event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
-  // The operation test-lifecycle gives this name to a topic that it reassigns.
+  // The operation test-lifecycle gives this name to a topic whose partition 0 it reassigns.
   const std::string_view partition = event.text("partition").value_or("");
-  const bool may_move = event.at <= moves_until_ || (partition.starts_with("api-") && partition.contains("-moving-"));
+  const bool may_move = event.at <= moves_until_ || (partition.starts_with("api-") && partition.ends_with("-moving-0"));
   switch (event.name) {
     case quorum_role_changed:
     case controller_elected:
@@ -91,8 +101,8 @@ void StabilityWatch::event(const runtime::ProductEvent& event) {
       if (event.text("partition") == raft::metadata_log_name) return;
       // A mirror's replicas skip records that the source deleted before they were copied. The link's checks judge the new
       // start.
-      if (cluster_.scenario.cluster.name == "destination" && event.number("restarted") == 1 &&
-          event.number("offset") > event.number("high_watermark"))
+      if (event.number("restarted") == 1 && event.number("offset") > event.number("high_watermark") &&
+          is_log_of_mirror(cluster_, partition))
         return;
       if (!may_move && event.at > leader_changed_ + model_.quiet.allowances().replication)
         forbid_when_quiet(event, "log_truncated");

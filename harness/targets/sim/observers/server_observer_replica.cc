@@ -37,7 +37,6 @@ void ServerObserver::check_epoch_cache(Replica& replica) {
   }
 }
 
-// The state is rebuilt from a snapshot and the later batches when a log is loaded or truncated.
 void ServerObserver::end_stored_repairs() {
   if (broker_ == nullptr) return;
   const auto may_contain = [&](const std::string& directory, std::string_view file, const std::string& line) {
@@ -58,6 +57,7 @@ void ServerObserver::end_stored_repairs() {
   });
 }
 
+// The state is rebuilt from a snapshot and the later batches when a log is loaded or truncated.
 void ServerObserver::check_producers(const Replica& replica) const {
   const log::Log& log = replica.partition.log();
   if (const auto damage = log::damage_of(log); damage && log::rejects_appends(log)) {

@@ -13,6 +13,8 @@ namespace {
 struct FetchedGaps {
   Offset first = no_offset;  // at or below the first committed offset without a record
   Offset end = no_offset;    // above the last one
+  // The leader's log was cleaned at least this far. It can be below `end`, because a pass may stop inside a batch.
+  Offset cleaned_end = no_offset;
   Offset batches_end = no_offset;
 
   [[nodiscard]] bool any() const { return first != no_offset; }
@@ -28,6 +30,7 @@ FetchedGaps find_fetched_gaps(const FetchedBatches& fetched, Offset log_end) {
     if (end > gaps.batches_end && end <= fetched.high_watermark) {
       if (!gaps.any()) gaps.first = gaps.batches_end;
       gaps.end = end;
+      gaps.cleaned_end = is_sparse ? batch.base_offset() + 1 : end;
     }
     gaps.batches_end = batch.next_offset();
   }
@@ -91,7 +94,7 @@ class CopyCheck {
         leader_{leader.value_or(CompactionStatus{})},
         source_{.epoch = fetched.leader_epoch, .removals = leader_.removals},
         gaps_{find_fetched_gaps(fetched, log.log_end)},
-        has_unexplained_gap_{gaps_.end > leader_.compacted_end && !(leader && fetched.is_mirror)},
+        has_unexplained_gap_{gaps_.cleaned_end > leader_.compacted_end && !(leader && fetched.is_mirror)},
         has_status_{leader.has_value()} {}
 
   [[nodiscard]] bool is_outdated(const CompactionHistory& history) {

@@ -186,6 +186,10 @@ std::optional<Damage> finish_repair(LogState& log) {
     if (!log.sync_snapshots_below(log.log_start) || !log.delete_segments(0, 1)) return std::nullopt;
   }
   if (log.needs_replay) {
+    // `replay_from` does not cover the indexes that were discarded before the last restart.
+    const auto discarded = std::ranges::find_if(log.segments, &Segment::lacked_transactions_at_start);
+    if (discarded != log.segments.end())
+      log.replay_from = std::min(log.replay_from.value_or(log.log_end), (*discarded)->base_offset());
     if (auto replayed = replay_producers(log, to_ms(log.world.wall_now()), log.replay_from); !replayed) {
       (void)log.failed(replayed.error(), "replay producers");
       for (const auto& segment : log.segments) (void)examine_for_use(log, segment);

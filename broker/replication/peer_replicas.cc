@@ -20,7 +20,7 @@ protocol::FetchRequest repair_fetch_request(const log::Log& log, Offset from, Le
   protocol::FetchRequest request;
   (version < first_with_replica_state ? request.replica_id : request.replica_state.replica_id) = log_end_replica_id;
   // The peer may have to download the records. One that lacks them waits all this time, and must respond before the timeout.
-  const Duration wait = std::min<Duration>(std::chrono::seconds{5}, timeout / 2);
+  const Duration wait = std::min<Duration>(std::chrono::milliseconds{250}, timeout / 2);
   request.max_wait_ms = log.config().remote_storage ? static_cast<std::int32_t>(to_ms(wait)) : 0;
   request.min_bytes = 1;
   request.max_bytes = 1 << 20;
@@ -50,7 +50,19 @@ class PeerConnections::Source final : public log::RepairSource {
  public:
   Source(PeerConnections& peers, NodeId peer, const log::Log& log) : peers_{peers}, peer_{peer}, log_{log} {}
 
+  // A fetch over the peer's remote fetch quota is empty however long it waits, so short fetches are repeated.
   std::expected<Records, log::RepairResult> fetch(Offset from, LeaderEpoch previous_epoch) override {
+    constexpr int remote_attempts = 20;
+    const Instant deadline = peers_.world_.now() + std::chrono::seconds{5};
+    for (int left = log_.config().remote_storage ? remote_attempts : 1; left > 0 && peers_.world_.now() < deadline; --left) {
+      auto records = fetch_once(from, previous_epoch);
+      if (!records || !records->bytes.empty()) return records;
+    }
+    return std::unexpected(log::RepairResult::postponed);
+  }
+
+  // The result is empty if the peer has the records, but has not read them yet.
+  std::expected<Records, log::RepairResult> fetch_once(Offset from, LeaderEpoch previous_epoch) {
     const std::shared_ptr<client::Connection> connection = peers_.connect(peer_);
     const auto version =
         connection == nullptr ? std::nullopt : connection->versions().choose<protocol::FetchRequest>(INT16_MAX);
@@ -63,9 +75,9 @@ class PeerConnections::Source final : public log::RepairSource {
     const protocol::ErrorCode error = protocol::error_from_wire(result.error_code);
     if (error != protocol::ErrorCode::none) return std::unexpected(repair_result_of(error));
     const ByteView bytes = result.records.bytes;
-    if (!bytes.empty()) return Records{.bytes = {bytes.begin(), bytes.end()}, .high_watermark = Offset{result.high_watermark}};
     const bool has_them = from.value() < result.high_watermark && result.diverging_epoch.end_offset < 0;
-    return std::unexpected(has_them ? log::RepairResult::postponed : log::RepairResult::peer_differs);
+    if (bytes.empty() && !has_them) return std::unexpected(log::RepairResult::peer_differs);
+    return Records{.bytes = {bytes.begin(), bytes.end()}, .high_watermark = Offset{result.high_watermark}};
   }
 
   std::expected<Bounds, log::RepairResult> bounds() override {

@@ -435,8 +435,8 @@ void ClassicAudit::resume(Instant now) {
   for (auto& [id, member] : model_.members) {
     if (!member.is_new) member.renewed = now;
   }
-  if (join_ends_ <= now && !initial_) join_ends_ = now + rebalance_timeout();
-  if (sync_ends_ <= now) sync_ends_ = now + rebalance_timeout();
+  if (!initial_) join_ends_ = std::max<Instant>(join_ends_, now + rebalance_timeout());
+  sync_ends_ = std::max<Instant>(sync_ends_, now + rebalance_timeout());
 }
 
 Instant ClassicAudit::deadline() const {

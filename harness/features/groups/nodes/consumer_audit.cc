@@ -273,8 +273,8 @@ void ConsumerAudit::resume(Instant now) {
   for (auto& [id, timers] : timers_) {
     timers.renewed = now;
     if (timers.revocation_ends != end_of_time) timers.revocation_ends = now + timers.rebalance_timeout;
-    if (timers.join_ends <= now) timers.join_ends = now + timers.rebalance_timeout;
-    if (timers.sync_ends <= now) timers.sync_ends = now + timers.rebalance_timeout;
+    timers.join_ends = std::max<Instant>(timers.join_ends, now + timers.rebalance_timeout);
+    timers.sync_ends = std::max<Instant>(timers.sync_ends, now + timers.rebalance_timeout);
   }
 }
 

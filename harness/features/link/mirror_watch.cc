@@ -89,10 +89,10 @@ void MirrorWatch::start() {
 
 void MirrorWatch::event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
-  const bool concerns_log =
-      event.name == high_watermark_moved || event.name == leader_elected || event.name == log_start_moved ||
-      event.name == log_truncated || event.name == log_recovered || event.name == log_removed || event.name == log_moved ||
-      ((event.name == records_appended || event.name == remote_copy_started) && source_.server_at(event.node) == nullptr);
+  const bool concerns_log = event.name == high_watermark_moved || event.name == leader_elected ||
+                            event.name == log_start_moved || event.name == log_truncated || event.name == log_recovered ||
+                            event.name == log_removed || event.name == log_moved || event.name == records_appended ||
+                            (event.name == remote_copy_started && source_.server_at(event.node) == nullptr);
   MirroredPartition* const partition = concerns_log ? partition_named(event.text("partition").value_or("")) : nullptr;
   if (partition == nullptr || !is_started_) return;
   if (source_.server_at(event.node) != nullptr) return source_event(event, *partition);
@@ -133,6 +133,11 @@ void MirrorWatch::source_event(const runtime::ProductEvent& event, MirroredParti
   } else if (event.name == leader_elected) {
     const Offset log_end{event.number("log_end").value_or(0)};
     if (log_end < partition.source.end_of(partition.source.head())) note_source_loss(partition, log_end);
+  } else if (event.name == records_appended) {
+    // A wiped replica starts a new log without a truncation or recovery.
+    const auto known = partition.source_replicas.find(event.node);
+    if (known != partition.source_replicas.end() && Offset{event.number("first").value_or(0)} < known->second.cursor.next)
+      partition.source_replicas.erase(known);
   } else {
     partition.source_replicas.erase(event.node);
   }

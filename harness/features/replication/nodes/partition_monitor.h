@@ -7,6 +7,7 @@
 // member loses unflushed data. The monitor then starts again from the new leader's log, and ignores earlier leaders.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <span>
@@ -92,6 +93,8 @@ class PartitionMonitor {
   // The replica's files cannot be trusted, so nothing is required of it until it is `loaded` again.
   void unobserved(NodeId node, Offset log_start);
   void unobserved_leader(const LeaderView& leader, Offset high_watermark);
+  // The unobserved leader of a mirror has copied its source up to `end`, possibly with gaps.
+  void unobserved_mirror(Offset end) { mirrored_end_ = std::max(mirrored_end_, end); }
   // A fault has wiped the node's disks.
   void wiped(NodeId node);
   // Whether a replica may have to copy a compacted log again: committed records may be lost, some replica was damaged or led

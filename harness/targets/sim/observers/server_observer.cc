@@ -115,6 +115,7 @@ bool ServerObserver::is_observed_after_corruption(const broker::Partition& parti
   monitor.unobserved(id_, partition.log().log_start_offset());
   if (partition.core().leader() != nullptr) {
     monitor.unobserved_leader(leader_view_of(id_, partition), partition.high_watermark());
+    if (partition.is_mirror()) monitor.unobserved_mirror(partition.log().log_end_offset());
     cluster_.transactions.leader_unobserved({name.topic, name.partition.value()}, partition.leader_epoch());
   }
   if (cluster_.tiers != nullptr) {

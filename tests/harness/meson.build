@@ -41,6 +41,12 @@ foreach name : [
   'repair_of_divergent_tail_with_short_timeout',
   'slow_read_committed',
   'slow_reopening_after_accepted_loss',
+  'cleaning_ends_inside_a_batch',
+  'mirror_gap_unobserved',
+  'repair_over_remote_fetch_quota',
+  'restart_before_repair_of_transactions',
+  'short_coordinator_outage_in_a_rebalance',
+  'wiped_source',
 ]
   test(name, squall, args: ['run', files('regressions' / name + '.toml'), '--brief'], suite: 'commands')
 endforeach

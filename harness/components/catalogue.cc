@@ -5,6 +5,7 @@
 #include "harness/components/acls/acls_component.h"
 #include "harness/components/controller/controller_component.h"
 #include "harness/components/groups/groups_component.h"
+#include "harness/components/leader/leader_component.h"
 #include "harness/components/log/log_component.h"
 #include "harness/components/producers/producers_component.h"
 #include "harness/components/quotas/quotas_component.h"
@@ -18,6 +19,7 @@ std::span<const ListedComponent> all_components() {
       {&acls_component(), 2'700},
       {&controller_component(), 3'900},
       {&groups_component(), 7'000},
+      {&leader_component(), 1'000},
       {&log_component(), 6'000},
       {&producers_component(), 2'000},
       {&quotas_component(), 1'400},

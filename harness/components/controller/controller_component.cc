@@ -18,6 +18,7 @@ std::vector<OperationKind> operation_table() {
   const Parameter invalid = word("invalid", {"no", "empty", "duplicate", "unknown_broker"}, 5);
   const Parameter automatic = flag("automatic_placement", 25);
   const Parameter validate = flag("validate_only", 5);
+  const Parameter bad_edit = word("invalid_edit", {"no", "after", "before"}, 10);
   const Parameter shutdown = word("previous_shutdown", {"clean", "unclean", "older_epoch"}, 45);
   const Parameter disks = word("directories", {"repaired", "unchanged", "one_replaced"}, 20);
   return {
@@ -59,11 +60,11 @@ std::vector<OperationKind> operation_table() {
       {"set_min_isr",
        3,
        "Set min.insync.replicas; 0 deletes it",
-       {word("scope", {"topic", "cluster", "broker"}, 40), topic, number("value", 0, 4), validate}},
+       {word("scope", {"topic", "cluster", "broker"}, 40), topic, number("value", 0, 4), validate, bad_edit}},
       {"set_unclean_election",
        2,
        "Set unclean.leader.election.enable",
-       {word("scope", {"topic", "cluster"}, 30), topic, word("value", {"true", "false", "delete"}), validate}},
+       {word("scope", {"topic", "cluster"}, 30), topic, word("value", {"true", "false", "delete"}), validate, bad_edit}},
       {"update_feature",
        1,
        "Change a feature level",

@@ -418,8 +418,14 @@ class Driver {
     if (scope == "topic") key = {topic_resource, pick_key(metadata_.topics, operation, "topic"), name};
     protocol::IncrementalAlterConfigsRequest request{{}, operation.flag("validate_only")};
     request.resources.push_back({key.type, key.resource, {{name, static_cast<std::int8_t>(value ? 0 : 1), value}}});
+    auto& edits = request.resources[0].configs;
+    ErrorCode error = ErrorCode::invalid_config;
+    if (operation.flag("invalid_edit")) {
+      edits.insert(operation.word("invalid_edit") == "before" ? edits.begin() : edits.end(), {"compression.type", 0, "x"});
+    } else {
+      error = request.validate_only ? Model{model_}.set_config(key, value) : model_.set_config(key, value);
+    }
     const auto results = pair_.submit(request).responses;
-    const ErrorCode error = request.validate_only ? Model{model_}.set_config(key, value) : model_.set_config(key, value);
     if (check_count(results.size())) report(results[0].error_code, error, fmt::format("{} '{}'", scope, key.resource));
     pair_.compare_with_higher_epochs();
   }

@@ -96,7 +96,8 @@ const Component& log_component() {
                                                  number("delete_retention_ms", 0, 9'000), number("min_lag_ms", 0, 9'000, 30),
                                                  number("map_slots", 0, 8, 30), number("io_buffer_bytes", 0, 2'000, 30),
                                                  number("file_delete_delay_ms", 0, 3'000, 50), flag("preallocate", 15),
-                                                 flag("files_with_first_record", 30)})},
+                                                 flag("files_with_first_record", 30), number("dirty_tenths", 0, 10, 35),
+                                                 number("max_lag_seconds", 0, 5, 60)})},
       .operations = log_search::log_operations(),
       .run = log_search::run_log_search};
   return component;

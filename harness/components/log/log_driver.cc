@@ -72,7 +72,9 @@ void run_log_search(ComponentRun& run) {
       .preallocate = settings.flag("preallocate"),
       .delete_retention_ms = settings.number("delete_retention_ms"),
       .min_compaction_lag_ms = settings.number("min_lag_ms"),
-      .min_cleanable_dirty_ratio_ppm = 0};
+      .min_cleanable_dirty_ratio_ppm = settings.int32("dirty_tenths") * 100'000};
+  if (settings.flag("max_lag_seconds"))
+    state.config.max_compaction_lag_ms = settings.number("min_lag_ms") + (1'000 * settings.number("max_lag_seconds"));
   configure_topic(state.config, settings);
   state.machine.run([&](runtime::World& world) { run_process(state, world); });
 }

@@ -5,8 +5,33 @@
 #include "harness/components/log/log_driver.h"
 #include "log/cleaner/coordination.h"
 #include "log/damage/scrub.h"
+#include "log/partition/log_state.h"
 
 namespace squall::components::log_search {
+namespace {
+
+// The cleaner is idle, so the `dirty` offsets must exceed neither min.cleanable.dirty.ratio nor max.compaction.lag.ms
+// (KIP-354).
+void check_no_pass_due(SearchState& state, std::span<const std::int64_t> bases, Range dirty, std::int64_t now_ms) {
+  std::int64_t total_bytes = 0;
+  std::int64_t dirty_bytes = 0;
+  std::int64_t segment_end = 0;
+  for (const Batch& batch : state.model.batches) {
+    if (batch.base >= dirty.most) break;
+    const bool starts_segment = batch.base >= segment_end;
+    segment_end = *std::ranges::upper_bound(bases, batch.base);
+    total_bytes += std::ssize(batch.bytes);
+    if (segment_end <= dirty.least) continue;
+    dirty_bytes += std::ssize(batch.bytes);
+    if (!starts_segment || batch.max_timestamp_ms < 0) continue;
+    state.run.expect(now_ms - batch.max_timestamp_ms <= state.config.max_compaction_lag_ms, "not-cleaned",
+                     "the cleaner is idle, but batch {} is older than max.compaction.lag.ms", batch.base);
+  }
+  state.run.expect(10 * dirty_bytes <= state.run.settings().number("dirty_tenths") * total_bytes, "not-cleaned",
+                   "the cleaner is idle, but {} of {} bytes are dirty", dirty_bytes, total_bytes);
+}
+
+}  // namespace
 
 void LogDriver::apply(const Operation& operation) {
   constexpr std::int64_t idempotent_producer = 4;
@@ -179,8 +204,12 @@ void LogDriver::clean_all() {
   CleaningLimits limits = cleaning_limits(*std::prev(std::ranges::upper_bound(bases, std::max(end, bases[0]))));
   int passes = 0;
   for (; passes < passes_max && clean(); ++passes) reconcile();
+  if (passes == passes_max || state_.has_disk_fault) return;
+  const std::int64_t cleaned = log_.state().dir->cleaned_end(log_.partition()).value_or(Offset{0}).value();
+  if (config_.min_cleanable_dirty_ratio_ppm > 0 && cleaned < limits.end)
+    return check_no_pass_due(state_, segment_bases(), {std::max(cleaned, model_.start), limits.end}, limits.now_ms.least);
   if (passes == 0) limits.now_ms.least = 0;
-  if (passes < passes_max && !state_.has_disk_fault) check_fully_cleaned(run_, model_, limits, passes > 0);
+  check_fully_cleaned(run_, model_, limits, passes > 0);
 }
 
 void LogDriver::fail_disk(const Operation& operation) {

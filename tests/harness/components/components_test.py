@@ -14,6 +14,7 @@ DEEP_CASES = {
     "acls": ["authorize mixed", "authorize loading", "create exists", "delete deleted"],
     "controller": ["alter_partition NEW_LEADER_ELECTED", "controlled_shutdown shutting_down", "failover torn", "wait expired"],
     "groups": ["commit STALE_MEMBER_EPOCH", "heartbeat FENCED_MEMBER_EPOCH", "join UNRELEASED_INSTANCE_ID", "failover Reconciling"],
+    "leader": ["fetch proposes", "check_isr proposes", "wait retries", "respond committed"],
     "log": ["clean_all removed_markers", "clean removed_aborted", "clean recovered", "apply_retention expired", "restart recovered_shorter"],
     "producers": ["retry duplicate", "marker TRANSACTION_COORDINATOR_FENCED", "expire expired", "truncate truncated"],
     "quotas": ["use throttled", "use withheld", "use exempt", "accept delayed"],

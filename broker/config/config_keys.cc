@@ -359,6 +359,8 @@ constexpr ConfigKey broker_table[] = {
            "disk is taken. 0: none. Unset: 64 MiB."),
     number("squall.max.pipelined.requests", int32, "1024", 1, 65536,
            "Maximum Produce requests of one connection that are in progress at once; 1: one at a time, as in Kafka."),
+    number("squall.quorum.fetch.max.bytes", int32, "8388608", 1, 8'388'608,
+           "Maximum size of a metadata fetch or snapshot chunk, in bytes. A fetch returns at least one batch."),
     number("squall.shutdown.grace.ms", int64, "5000", 0, long_max, "How long a shutdown waits for requests in flight, in ms."),
 };
 

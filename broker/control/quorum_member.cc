@@ -69,6 +69,7 @@ raft::QuorumNodeOptions quorum_options(const ControlPlaneSetup& state) {
   options.cluster_id = state.identity.cluster_id;
   options.listener = config.controller_listener_name;
   options.security = config.controller_security;
+  options.fetch_bytes_max = static_cast<std::size_t>(config.integer("squall.quorum.fetch.max.bytes"));
   raft::QuorumConfig& quorum = options.quorum;
   quorum.local = {.id = config.node_id, .directory = directory_id(state)};
   quorum.endpoints = own_endpoints(state);

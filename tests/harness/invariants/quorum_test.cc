@@ -138,5 +138,14 @@ TEST_F(QuorumInvariants, VotersChangeOnlyAfterTheEpochHasCommitted) {
   expect_violation("quorum_leader_valid", "changed the voters");
 }
 
+TEST_F(QuorumInvariants, SnapshotFetchExtendsTheDeadline) {
+  leadership.fetched_snapshot(key(two), at_ms(1'000));
+  leadership.still_leads(voters, at_ms(1'000));
+  leadership.check_deadline(at_ms(4'000));
+  expect_none();
+  leadership.check_deadline(at_ms(3'999));
+  expect_violation("quorum_leader_valid", "only 2999 ms after a majority fetched");
+}
+
 }  // namespace
 }  // namespace squall::scenarios

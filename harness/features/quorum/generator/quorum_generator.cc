@@ -33,6 +33,7 @@ void add_interrupted_snapshots(Draft& draft, const Choices& choices) {
   draft.config.number("metadata.log.max.record.bytes.between.snapshots", 400).number("metadata.max.retention.bytes", 0);
   draft.config.number("metadata.log.segment.bytes", 400).millis("metadata.max.idle.interval.ms", draft.share(30));
   const bool is_voter = draft.controllers > 2 && !draft.combined && choices.percent("voter", 70);
+  if (choices.percent("chunks", 60)) draft.config.number("squall.quorum.fetch.max.bytes", 500);
   const std::string role = is_voter ? "controller" : "broker";
   const std::string number = std::to_string(is_voter ? draft.controllers : draft.brokers);
   const Table node = Table{}.word("node", role + "." + number);
@@ -68,6 +69,8 @@ void add_quorum(Draft& draft, const Choices& choices) {
     add_snapshot_settings(draft, choices.in("snapshot"));
   if (draft.focus == Focus::metadata && draft.controllers > 1 && !draft.calm && choices.percent("constant snapshots", 15))
     add_constant_snapshots(draft, choices.in("constant"));
+  else if (config.has("metadata.log.segment.bytes") && choices.percent("small fetches", 50))
+    config.number("squall.quorum.fetch.max.bytes", choices.scaled("fetch bytes", 400, 2'000));
   if (draft.mode == Mode::kraft && !draft.calm &&
       choices.percent("interrupted snapshots", draft.focus == Focus::metadata ? 15 : 2))
     add_interrupted_snapshots(draft, choices.in("interrupted"));

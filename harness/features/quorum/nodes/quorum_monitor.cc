@@ -88,13 +88,24 @@ void LeadershipMonitor::fetched(const raft::ReplicaKey& replica, Offset acknowle
   follower->last_fetch = now;
   // Without directory ids, the leader keeps one position for each node id.
   for (Follower& one : followers_) {
-    if (one.key.id == replica.id) one.position = no_offset;
+    if (one.key.id != replica.id) continue;
+    one.position = no_offset;
+    one.counts_for_majority = false;
   }
   follower->position = acknowledged;
+  follower->counts_for_majority = acknowledged != no_offset;
+}
+
+void LeadershipMonitor::fetched_snapshot(const raft::ReplicaKey& replica, Instant now) {
+  fetched(replica, no_offset, now);
+  std::ranges::find(followers_, replica, &Follower::key)->counts_for_majority = true;
 }
 
 void LeadershipMonitor::forget_positions() {
-  for (Follower& follower : followers_) follower.position = no_offset;
+  for (Follower& follower : followers_) {
+    follower.position = no_offset;
+    follower.counts_for_majority = false;
+  }
 }
 
 void LeadershipMonitor::check_progress(const raft::VoterSet& voters, Offset epoch_start, Offset flushed_end) const {
@@ -137,6 +148,7 @@ void LeadershipMonitor::still_leads(const raft::VoterSet& voters, Instant now) {
   const std::size_t needed = voters.size() / 2 + (voters.is_voter(leader_) ? 0 : 1);
   if (needed > 1 && now - last_step_ > check_quorum_timeout_) since_ = now;
   last_step_ = now;
+  if (needed == 0) last_majority_ = now;
   note_majority(voters, needed);
   const Duration limit = check_quorum_timeout_ * (needed > 1 ? 3 : 1);
   const auto recent = std::ranges::count_if(
@@ -147,17 +159,23 @@ void LeadershipMonitor::still_leads(const raft::VoterSet& voters, Instant now) {
                         epoch_, to_ms(limit));
 }
 
-// Only valid fetches since the last change of the voters have a position.
 void LeadershipMonitor::note_majority(const raft::VoterSet& voters, std::size_t needed) {
   for (const Follower& oldest : followers_) {
     if (oldest.last_fetch <= last_majority_ || voters.find(oldest.key.id) == nullptr) continue;
     const std::size_t since = count_voters(voters, [&](const raft::Voter& voter) {
       return voter.key.id != leader_.id && std::ranges::any_of(followers_, [&](const Follower& one) {
-               return is_replica_of(voter, one.key) && one.position != no_offset && one.last_fetch >= oldest.last_fetch;
+               return is_replica_of(voter, one.key) && one.counts_for_majority && one.last_fetch >= oldest.last_fetch;
              });
     });
     if (since > 0 && since >= needed) last_majority_ = oldest.last_fetch;
   }
+}
+
+void LeadershipMonitor::check_deadline(Instant deadline) const {
+  if (quorum_leader_.try_pass(deadline - last_majority_ >= check_quorum_timeout_)) return;
+  quorum_leader_.expect(deadline - last_majority_ >= check_quorum_timeout_, "early_deadline", {.server = leader_.id},
+                        "node {} would resign in epoch {} only {} ms after a majority fetched", leader_.id, epoch_,
+                        to_ms(deadline - last_majority_));
 }
 
 void LeadershipMonitor::resigned_by_itself(Instant now) const {

@@ -65,6 +65,7 @@ class LeadershipMonitor {
   [[nodiscard]] LeaderEpoch epoch() const { return epoch_; }
   // `replica` fetched in this epoch. It acknowledged the leader's log below `acknowledged`, or `no_offset`.
   void fetched(const raft::ReplicaKey& replica, Offset acknowledged, Instant now);
+  void fetched_snapshot(const raft::ReplicaKey& replica, Instant now);
   // The high watermark has moved to the end of `prefix`. `leader_has_it` says whether that is durable on the leader's disk.
   void committed(LogPrefix prefix, const raft::VoterSet& voters, bool leader_has_it);
   // The leader has handled a valid Fetch. Its epoch starts at `epoch_start`, and its own log is flushed up to `flushed_end`.
@@ -77,6 +78,8 @@ class LeadershipMonitor {
   void still_leads(const raft::VoterSet& voters, Instant now);
   // The leader has resigned, although nothing requested that and no removal of it is committed.
   void resigned_by_itself(Instant now) const;
+  // The leader will resign at `deadline`, unless a majority fetches again.
+  void check_deadline(Instant deadline) const;
 
  private:
   struct Follower {
@@ -84,6 +87,7 @@ class LeadershipMonitor {
     Offset acknowledged = no_offset;
     Offset position = no_offset;  // of its last fetch, which may have been overtaken
     Instant last_fetch{};
+    bool counts_for_majority = false;  // that fetch was valid, and followed the last change of the voters
   };
 
   void note_majority(const raft::VoterSet& voters, std::size_t needed);

@@ -204,7 +204,7 @@ void QuorumObserver::received(const raft::Quorum& quorum, const raft::RequestRec
     process.leadership->fetched(fetch->replica, process.log.has(fetch->position) ? fetch->position.offset : no_offset, now);
   }
   if (const auto* fetch = std::get_if<raft::FetchSnapshotRequest>(&request.body); fetch != nullptr && fetch->epoch == epoch) {
-    process.leadership->fetched(fetch->replica, no_offset, now);
+    process.leadership->fetched_snapshot(fetch->replica, now);
   }
 }
 
@@ -221,6 +221,8 @@ void QuorumObserver::check_leadership(const raft::Quorum& quorum, const raft::Ev
   if (!quorum.is_leader() && quorum.epoch() == leadership.epoch()) check_resignation(quorum, event, now);
   if (!quorum.is_leader() || quorum.epoch() != leadership.epoch()) return process.leadership.reset();
   leadership.still_leads(quorum.voters(), now);
+  if (!quorum.voters().is_only_voter(process.self))
+    leadership.check_deadline(std::get<raft::Leader>(quorum.role()).check_quorum_deadline);
   quorum_leader_.expect(quorum.is_voter() || voters.offset >= quorum.high_watermark(), "removed_leader", replica_,
                         "{} still leads the quorum, although its removal from the voters is committed", machine_.name());
 }

@@ -133,5 +133,19 @@ TEST_F(ZnodeControllerInvariants, DeadBrokerLeadsNothing) {
   expect_violation("partition_changes_valid", "broker 1 leads orders-0 with an offline replica");
 }
 
+TEST_F(ZnodeControllerInvariants, DeletionWaitsOnlyForALiveBroker) {
+  auto& progress = cluster.find("orders")->deletion.emplace()[{PartitionIndex{0}, two}];
+  progress = zookeeper::ReplicaDeletion::asked;
+  become_idle();
+  expect_none();
+  cluster.brokers.erase(two);
+  become_idle();
+  expect_violation("controller_decisions_valid", "broker 2, which is gone");
+  progress = zookeeper::ReplicaDeletion::finished;
+  observer.reset();
+  become_idle();
+  expect_violation("controller_decisions_valid", "all its replicas are deleted");
+}
+
 }  // namespace
 }  // namespace squall::scenarios

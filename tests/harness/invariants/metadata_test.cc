@@ -1,4 +1,5 @@
 #include "harness/features/quorum/nodes/controller_monitor.h"
+#include "harness/features/storage/nodes/restart_check.h"
 #include "harness/targets/sim/observers/cluster_state.h"
 #include "protocol/messages/alter_partition.h"
 #include "protocol/messages/broker_heartbeat.h"
@@ -237,6 +238,28 @@ TEST_F(ZnodeInvariants, TopicConfigurationEnablesUncleanElections) {
   write("/config/topics/orders", zookeeper::encode_config({{"unclean.leader.election.enable", "true"}}), 0);
   elect(two, 1);
   expect_none();
+}
+
+TEST_F(MetadataInvariants, DualWritesCopyTheImage) {
+  cluster.restarts = std::make_shared<RestartSampler>(checks);
+  const auto write = [&](const std::string& path, const ByteBuffer& data) {
+    cluster.znodes.written({}, path, data, 0);
+    const std::string progress = fmt::format(R"({{"kraft_metadata_offset":{}}})", cluster.metadata.log().end - 1);
+    cluster.znodes.written({}, "/migration", as_bytes(progress), 0);
+  };
+  write(zookeeper::topic_path("orders"), zookeeper::encode_topic({topic, {{{one, two, three}, {}, {}}}}));
+  expect_violation("restart_matches", "partitions of orders");
+  zookeeper::LeaderAndIsr state;
+  state.leader = one;
+  state.leader_epoch = LeaderEpoch{0};
+  state.in_sync = {one};
+  write(zookeeper::state_path("orders", PartitionIndex{0}), zookeeper::encode_state(state));
+  expect_violation("restart_matches", "ISRs of orders");
+  state.in_sync = {one, two};
+  write(zookeeper::state_path("orders", PartitionIndex{0}), zookeeper::encode_state(state));
+  expect_none();
+  write("/config/topics/orders", zookeeper::encode_config({{"retention.ms", "1"}}));
+  expect_violation("restart_matches", "settings of /config/topics/orders");
 }
 
 }  // namespace

@@ -1,4 +1,6 @@
 #include "harness/features/storage/nodes/restart_check.h"
+#include "harness/features/storage/nodes/verifier_check.h"
+#include "log/directory/log_dir.h"
 #include "log/files.h"
 #include "log/log_manager.h"
 #include "log/partition/log_state.h"
@@ -100,6 +102,24 @@ TEST_F(TrialRestarts, ScratchWorldChangesNeitherTheDiskNorTheProbes) {
     }
     EXPECT_EQ(machine.disk().peek(path + ".new"), bytes);
     EXPECT_EQ(probe.times(), hits);
+  });
+}
+
+TEST_F(TrialRestarts, VerifierReportsExactlyTheCorruption) {
+  with_log([&](log::Log&) {
+    log::VerifyReport report{.findings = {{.problem = "bad-crc", .path = "/data/orders-0", .remedy = ""}}, .segments = 1};
+    const auto verify = [&] {
+      check_verifier({checks, restart_matches_check}, one, machine.disk().names(), {"/data"}, Random{1},
+                     [&](runtime::World&) { return report; });
+    };
+    verify();
+    expect_none();
+    ASSERT_TRUE(machine.disk().names().create_file(fmt::format("/data/{}", log::clean_shutdown_name)));
+    verify();
+    expect_violation("restart_matches", "reports bad-crc");
+    report.findings.clear();
+    verify();
+    expect_violation("restart_matches", "would miss");
   });
 }
 

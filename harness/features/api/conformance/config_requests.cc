@@ -92,6 +92,13 @@ void replace_configs(ApiClient& api, AdminTopic& topic) {
   if (!request.validate_only) topic.configs = {{key, value}};
 }
 
+void reset_configs(ApiClient& api, AdminTopic& topic) {
+  std::vector<ConfigEdit> edits;
+  edits.reserve(topic.configs.size());
+  for (const auto& [key, value] : topic.configs) edits.push_back({key, delete_operation, std::nullopt});
+  if (send_edits(api, topic_resource, topic.name, std::move(edits), false, Code::none, "a reset")) topic.configs.clear();
+}
+
 void edit_cleanup_policy(ApiClient& api, AdminTopic& topic) {
   const std::string key = "cleanup.policy";
   const auto known = topic.configs.find(key);
@@ -209,6 +216,8 @@ ConfigSample sample_topic_config(ApiClient& api) {
 }
 
 void test_alter_configs(ApiClient& api, AdminTopic& topic) {
+  // Dual writes last only a short time, and must copy removals too.
+  if (api.cluster.plan.migration && !topic.configs.empty() && api.random.chance(1, 2)) return reset_configs(api, topic);
   const std::uint64_t choice = api.random.below(8);
   if (choice < 3) return test_rejected_edits(api, topic);
   if (choice == 3) {

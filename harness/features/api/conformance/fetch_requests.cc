@@ -180,8 +180,8 @@ void test_divergence(RecordRound& round, const PartitionLog& log) {
 // The client's side of a fetch session.
 class SessionTest {
  public:
-  explicit SessionTest(RecordRound& round)
-      : round_{round}, api_{round.api}, version_{fetch_version(round, first_fetch_with_sessions)} {}
+  SessionTest(RecordRound& round, bool deletes)
+      : round_{round}, api_{round.api}, version_{fetch_version(round, first_fetch_with_sessions)}, deletes_{deletes} {}
 
   void run() {
     FetchRequest request = new_fetch(round_.topic);
@@ -197,6 +197,7 @@ class SessionTest {
   struct Position {
     std::int64_t offset = 0;
     std::int64_t known_end = -1;  // the last high watermark received
+    std::int64_t known_start = -1;
   };
 
   void move(FetchRequest& request, const PartitionLog& log, std::int64_t offset) {
@@ -209,6 +210,10 @@ class SessionTest {
     PartitionLog& log = api_.one_of(round_.logs);
     const std::uint64_t choice = api_.random.below(5);
     if (choice == 0) append_and_commit(round_, log);
+    if (deletes_ && (choice == 0 || choice == 4)) {
+      test_delete_records(round_, log);
+      if (positions_.contains(log.index) && positions_[log.index].offset < log.start) move(request, log, log.end);
+    }
     if (choice == 1 || choice == 2) move(request, log, choice == 1 ? log.end : round_.sample_offset(log));
     if (choice == 3 && positions_.size() > 1 && positions_.erase(log.index) > 0) {
       request.forgotten_topics_data.push_back({round_.topic.name, round_.topic.id, {log.index}});
@@ -243,6 +248,7 @@ class SessionTest {
       if (position == positions_.end()) continue;
       api_.expect(position->second.known_end == log.end && (has_records || position->second.offset == log.end),
                   "left out the records or the new high watermark of partition {} in its session", log.index);
+      api_.expect(position->second.known_start == log.start, "left out the new log start of partition {}", log.index);
     }
     return id_ != 0;
   }
@@ -257,7 +263,9 @@ class SessionTest {
     const PartitionLog& log = *std::ranges::find(round_.logs, data.partition_index, &PartitionLog::index);
     check_fetched(api_, log, position->second.offset, data, version_);
     const bool is_new = std::exchange(position->second.known_end, log.end) != log.end;
-    return api_.expect(is_new || position->second.offset < log.end, "returned partition {}, which has not changed", log.index);
+    const bool has_new_start = std::exchange(position->second.known_start, log.start) != log.start;
+    return api_.expect(is_new || has_new_start || position->second.offset < log.end,
+                       "returned partition {}, which has not changed", log.index);
   }
 
   void misuse() {
@@ -276,6 +284,7 @@ class SessionTest {
   RecordRound& round_;
   ApiClient& api_;
   std::int16_t version_;
+  bool deletes_;  // records, between its requests
   std::int32_t id_ = 0;
   std::int32_t epoch_ = 0;
   std::map<std::int32_t, Position> positions_;  // by partition
@@ -333,7 +342,9 @@ void test_stale_follower(RecordRound& round, const PartitionLog& log) {
              request.replica_state.replica_id);
 }
 
-void test_fetch_session(RecordRound& round) { SessionTest{round}.run(); }
+void test_fetch_session(RecordRound& round) { SessionTest{round, false}.run(); }
+
+void test_session_with_deletions(RecordRound& round) { SessionTest{round, true}.run(); }
 
 void send_blocking_fetch(RecordRound& round, Pipeline& pipeline) {
   FetchRequest request = new_fetch(round.topic);

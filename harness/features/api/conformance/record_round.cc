@@ -139,6 +139,7 @@ void send_concurrent_requests(RecordRound& round) {
   scrape.expect("squall_partition_log_end_offset" + labels, log.end);
   scrape.expect("squall_partition_high_watermark" + labels, log.end);
   scrape.expect("squall_partition_leader" + labels, api.broker().plan->id.value());
+  test_session_with_deletions(round);
 }
 
 void run_on_record_topic(ApiClient& api, std::optional<RecordTopic>& topic, UnusedTopics& unused, void (&send)(RecordRound&)) {

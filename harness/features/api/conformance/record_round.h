@@ -85,6 +85,7 @@ void test_pipelined_writes(RecordRound& round);
 void read_log(RecordRound& round, PartitionLog& log);
 void test_fetch(RecordRound& round);
 void test_fetch_session(RecordRound& round);
+void test_session_with_deletions(RecordRound& round);
 // Sends a Fetch that waits briefly at the end of the log, so that the next requests queue up in the broker.
 void send_blocking_fetch(RecordRound& round, Pipeline& pipeline);
 void test_long_poll(RecordRound& round, PartitionLog& log);

@@ -71,9 +71,11 @@ void add_api_clients(Draft& draft, const Choices& choices) {
     if (choices.in("old versions", index).percent("present", 20)) draft.workloads[index].word("api_versions", "random");
   }
   // More of their checks apply in a quiet period.
-  if (!choices.percent("present", draft.calm ? 80 : draft.has_transactions ? 35 : 22)) return;
+  const bool migrates = draft.mode == Mode::migration;
+  if (!choices.percent("present", draft.calm ? 80 : migrates ? 50 : draft.has_transactions ? 35 : 22)) return;
   std::vector<std::string> operations{"test-records",    "test-records",   "test-topics", "test-cluster",
                                       "test-pipelining", "test-lifecycle", "test-admin"};
+  if (migrates) operations.insert(operations.end(), 6, "test-topics");
   if (draft.has_transactions) operations.insert(operations.end(), 4, "test-transactions");
   if (choices.percent("metrics", 25)) draft.config.number("squall.metrics.port", 9404);
   if (draft.removes_zookeeper_broker) std::erase(operations, "test-topics");  // it creates partitions with a single replica

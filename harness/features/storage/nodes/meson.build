@@ -4,4 +4,5 @@ harness_sources += files(
   'restart_check.cc',
   'retention_rules.cc',
   'storage_claims.cc',
+  'verifier_check.cc',
 )

@@ -1,6 +1,9 @@
 #include "harness/features/zookeeper/nodes/committed_znodes.h"
 
+#include <algorithm>
+
 #include "base/config_text.h"
+#include "zookeeper/controller/json.h"
 #include "zookeeper/controller/znodes.h"
 #include "zookeeper/ensemble/tree/transaction.h"
 
@@ -30,13 +33,24 @@ void CommittedZnodes::commit(zookeeper::Zxid zxid, ByteView bytes) {
       written(zxid, create->path, znode_bytes(create->data), 0);
     } else if (const auto* set = std::get_if<zookeeper::SetZnodeData>(&change.record)) {
       written(zxid, set->path, znode_bytes(set->data), set->version);
+    } else if (const auto* removal = std::get_if<zookeeper::DeleteZnode>(&change.record)) {
+      configs_.erase(removal->path);
+      const auto topic = topics_.find(zookeeper::child_of(zookeeper::topics_path, removal->path));
+      if (topic != topics_.end()) topic->second.exists = false;
     }
   }
 }
 
 void CommittedZnodes::written(zookeeper::Zxid zxid, std::string_view path, ByteView data, std::int32_t version) {
   using zookeeper::child_of;
-  if (path == zookeeper::controller_epoch_path) {
+  if (path.starts_with(zookeeper::topic_configs_path) || path.starts_with(zookeeper::broker_configs_path))
+    configs_[std::string{path}].assign(data.begin(), data.end());
+  if (path == "/migration") {
+    zookeeper::ZnodeReader reader{data};
+    on_dual_write(Offset{reader.integer<std::int64_t>(reader["kraft_metadata_offset"]) + 1});
+  } else if (path == zookeeper::producer_ids_path) {
+    next_producer_id_ = zookeeper::decode_producer_ids(data).value_or(zookeeper::ProducerIdBlock{}).last + 1;
+  } else if (path == zookeeper::controller_epoch_path) {
     const zookeeper::ControllerEpoch epoch = zookeeper::decode_controller_epoch(data).value_or(zookeeper::ControllerEpoch{0});
     stale_controller_.expect(version == 0 || epoch > controller_epoch_, "controller_epoch", {},
                              "the controller epoch went from {} to {}", controller_epoch_, epoch);
@@ -67,6 +81,7 @@ void CommittedZnodes::topic_written(std::string_view name, ByteView data) {
   Topic& topic = topics_[std::string{name}];
   if (topic.assignment.id != assignment->id) topic.partitions.clear();
   topic.assignment = std::move(*assignment);
+  topic.exists = true;
   for (auto& [index, state] : topic.partitions) {
     if (index >= std::ssize(topic.assignment.partitions)) break;
     raft::NodeList replicas{topic.assignment.partitions[static_cast<std::size_t>(index)].replicas};
@@ -96,6 +111,42 @@ void CommittedZnodes::state_written(std::string_view name, std::int32_t index, c
   if (!is_new) check_transition(partition_changes_, change, unclean_.by_default || unclean_.topics.contains(name));
   listener_({topic.assignment.id, index}, name, next, !is_new && change.is_unclean_election());
   known->second = std::move(next);
+}
+
+void CommittedZnodes::compare(const Check& check, const raft::MetadataImage& image) const {
+  const auto expect = [&](bool is_equal, std::string_view property, std::string_view name) {
+    return check.expect(is_equal, "dual_write", {},
+                        "ZooKeeper claims the metadata below offset {}, but differs in the {} of {}", image.end_offset,
+                        property, name);
+  };
+  const auto compare_config = [&](raft::ConfigResource type, std::string_view parent, const std::string& name) {
+    const std::string path = zookeeper::child_path(parent, name.empty() ? zookeeper::default_entity : std::string_view{name});
+    const auto stored = configs_.contains(path) ? zookeeper::decode_config(configs_.at(path)) : zookeeper::ConfigMap{};
+    expect(stored == image.config_of(type, name), "settings", path);
+  };
+  expect(next_producer_id_ >= image.next_producer_id, "producer ids", "the cluster");
+  compare_config(raft::ConfigResource::broker, zookeeper::broker_configs_path, "");
+  for (const auto& [id, broker] : image.brokers)
+    compare_config(raft::ConfigResource::broker, zookeeper::broker_configs_path, std::to_string(id.value()));
+  for (const auto& [name, topic] : topics_) expect(topic.exists == (image.find(name) != nullptr), "existence", name);
+  for (const auto& [name, topic] : image.topics) {
+    compare_config(raft::ConfigResource::topic, zookeeper::topic_configs_path, name);
+    for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
+      const raft::PartitionImage& wanted = topic->partitions[index];
+      const raft::PartitionImage* const state = find(name, {topic->id, static_cast<std::int32_t>(index)});
+      if (state == nullptr) {
+        expect(wanted.partition_epoch < 0, "partitions", name);
+        continue;
+      }
+      const zookeeper::Assignment& assigned = topics_.at(name).assignment.partitions.at(index);
+      expect(state->replicas == wanted.replicas && std::ranges::equal(assigned.adding, wanted.adding_replicas()) &&
+                 std::ranges::equal(assigned.removing, wanted.removing_replicas()),
+             "replicas", name);
+      expect(state->leader == wanted.leader && state->leader_epoch == wanted.leader_epoch &&
+                 state->in_sync_replicas == wanted.in_sync_replicas && state->recovery == wanted.recovery,
+             "leaders or ISRs", name);
+    }
+  }
 }
 
 const raft::PartitionImage* CommittedZnodes::find(std::string_view name, raft::PartitionKey key) const {

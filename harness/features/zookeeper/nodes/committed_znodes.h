@@ -2,6 +2,7 @@
 // It checks each change of a partition's state.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -32,10 +33,16 @@ class CommittedZnodes {
   // The epoch of the broker's last registration; 0 if there was none.
   [[nodiscard]] std::int64_t broker_epoch(NodeId broker) const;
 
+  // Requires the znodes to hold all that a rollback needs of `image`.
+  void compare(const Check& check, const raft::MetadataImage& image) const;
+  // Called when a KRaft controller records that the znodes have its metadata below `end`.
+  std::function<void(Offset end)> on_dual_write = [](Offset) {};
+
  private:
   struct Topic {
     zookeeper::TopicAssignment assignment;
     std::map<std::int32_t, raft::PartitionImage> partitions;
+    bool exists = true;
   };
 
   void topic_written(std::string_view name, ByteView data);
@@ -48,6 +55,8 @@ class CommittedZnodes {
   PartitionListener listener_;
   std::map<std::string, Topic, std::less<>> topics_;
   std::map<NodeId, std::int64_t> broker_epochs_;
+  std::map<std::string, ByteBuffer> configs_;  // by path
+  std::int64_t next_producer_id_ = 0;
   zookeeper::ControllerEpoch controller_epoch_{0};
   bool is_mirror_ = false;
 };

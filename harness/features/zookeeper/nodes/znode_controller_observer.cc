@@ -17,6 +17,20 @@ std::int64_t znode_broker_epoch(const zookeeper::Cluster& cluster, std::int32_t 
   return found == cluster.brokers.end() ? -1 : found->second.epoch.value();
 }
 
+// A deletion of an idle controller must wait for something that can still happen.
+void check_deletion_can_finish(const Check& check, const zookeeper::Cluster& cluster, const zookeeper::Topic& topic) {
+  if (!topic.deletion) return;
+  bool is_finished = true;
+  for (const auto& [replica, progress] : *topic.deletion) {
+    is_finished = is_finished && progress == zookeeper::ReplicaDeletion::finished;
+    check.expect(progress != zookeeper::ReplicaDeletion::asked || cluster.is_live(replica.second), "deletion_stuck",
+                 {.topic = topic.name}, "the deletion of {} waits for a response of broker {}, which is gone", topic.name,
+                 replica.second);
+  }
+  check.expect(!is_finished, "deletion_stuck", {.topic = topic.name}, "{} remains, although all its replicas are deleted",
+               topic.name);
+}
+
 }  // namespace
 
 void ZnodeControllerObserver::received(const zookeeper::WatchFired& event) {
@@ -155,6 +169,8 @@ void ZnodeControllerObserver::check_idle(const zookeeper::Cluster& cluster) {
   for (const auto& [id, broker] : cluster.brokers) brokers.emplace_back(id, broker.epoch, broker.offline.size());
   if (brokers == term_.brokers) return;
   term_.brokers = std::move(brokers);
+  for (const auto& [name, number] : cluster.topics())
+    check_deletion_can_finish(controller_decisions_, cluster, *cluster.find(number));
   const auto has_state = [](zookeeper::PartitionRef, const zookeeper::Partition& partition) {
     return partition.state.has_value();
   };

@@ -2,6 +2,8 @@
 
 #include <iterator>
 
+#include "harness/features/storage/nodes/restart_check.h"
+
 namespace squall::scenarios {
 
 ClusterState::ClusterState(CheckList& the_checks, InvariantScope the_scope)
@@ -13,6 +15,10 @@ ClusterState::ClusterState(CheckList& the_checks, InvariantScope the_scope)
           },
           [this] { update_rules(); }},
       znodes{checks, unclean, std::bind_front(&ClusterState::partition_committed, this)} {
+  znodes.on_dual_write = [this](Offset end) {
+    if (restarts && is_checked() && end == metadata.log().end)
+      znodes.compare({checks, restart_matches_check}, metadata.image());
+  };
   update_rules();
 }
 

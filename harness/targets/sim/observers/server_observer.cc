@@ -66,6 +66,7 @@ void ServerObserver::process_started(const broker::Broker& broker) {
   const broker::BrokerConfig& config = broker.config();
   if (config.boolean(unclean_election_key)) cluster_.unclean.by_default = true;
   quorum_.process_started(broker.metadata_log_path(), config.milliseconds("broker.session.timeout.ms"), config);
+  sample_verifier();
   failed_directories_.clear();
   recovered_logs_.clear();
   lifecycle_.emplace(cluster_.checks, machine_.name(), marker_epoch().value_or(-1));
@@ -290,6 +291,7 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
       for (const std::string& path : broker_->config().log_dirs) {
         claims_.stopped(machine_.disk(path), path);
       }
+      sample_verifier();
       if (const auto epoch = marker_epoch(); epoch && !broker_->config().uses_znodes()) lifecycle_->stopped(*epoch);
       return;
     default: return;

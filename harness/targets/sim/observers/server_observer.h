@@ -130,6 +130,8 @@ class ServerObserver final : public broker::NodeObserver {
   void sample_restart(std::string_view log_name, std::string_view trigger);
   void sample_restart_at_event(const runtime::ProductEvent& event);
   void sample_idle_restarts();
+  // The process has not opened its logs yet, or has closed them.
+  void sample_verifier() const;
 
   // ---- server_observer_tiers.cc ----
   [[nodiscard]] TieredReplica tiered_view(const Replica& replica) const;

@@ -5,8 +5,10 @@
 
 #include "broker/broker.h"
 #include "broker/partition/partition.h"
+#include "broker/storage/verify.h"
 #include "harness/features/storage/nodes/producer_state_rules.h"
 #include "harness/features/storage/nodes/restart_check.h"
+#include "harness/features/storage/nodes/verifier_check.h"
 #include "harness/features/tiered/nodes/tier_monitor.h"
 #include "harness/targets/sim/observers/server_observer.h"
 #include "log/damage/damage.h"
@@ -166,6 +168,20 @@ void ServerObserver::sample_restart_at_event(const runtime::ProductEvent& event)
   if (std::ranges::count(triggers, event.name) == 0) return;
   const std::string_view name = event.text("partition").value_or("");
   if (find_by_name(name) != nullptr) due_restarts_.emplace(name, to_string(event.name));
+}
+
+void ServerObserver::sample_verifier() const {
+  if (!cluster_.restarts || cluster_.scope.disk_corrupted() || cluster_.scope.had_disk_errors(machine_.index())) return;
+  Random random{machine_.simulation().steps()};
+  if (!random.chance(1, 8)) return;
+  const broker::BrokerConfig& config = broker_->config();
+  std::set<std::string> directories{config.metadata_log_dir};
+  if (config.is_broker) directories.insert(config.log_dirs.begin(), config.log_dirs.end());
+  sim::Disk& disk = machine_.disk(config.metadata_log_dir);
+  // A scratch world copies from one disk.
+  if (std::ranges::any_of(directories, [&](const std::string& path) { return &machine_.disk(path) != &disk; })) return;
+  check_verifier(check(restart_matches_check), id_, disk.names(), directories, random,
+                 [&](runtime::World& world) { return broker::verify_node(world, config); });
 }
 
 void ServerObserver::sample_idle_restarts() {

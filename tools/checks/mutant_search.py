@@ -92,10 +92,11 @@ def confirm(program: Program, mutant: str, failure: dict[str, str], score: Score
 def search(program: Program, mutant: str, budget_s: float, first_seed: int, out: Path) -> Score:
     """Fuzzes until the mutant is caught or the budget is spent. After a failure that does not count, it continues with new seeds."""
     score = Score(budget_s)
+    options = program.fuzz_options
     while score.check is None and score.cpu_s < budget_s:
         remaining_ms = math.ceil((budget_s - score.cpu_s) * 1000)
         fuzz = program.call(mutant, "fuzz", "--cpu-budget", f"{remaining_ms}ms", "--jobs", "1",
-                            "--seeds", f"{first_seed}..{first_seed + SEEDS_PER_ATTEMPT - 1}", "--out", str(out), *program.fuzz_options)
+                            "--seeds", f"{first_seed}..{first_seed + SEEDS_PER_ATTEMPT - 1}", "--out", str(out), *options)
         score.cpu_s = round(score.cpu_s + fuzz.cpu_s, 3)
         score.runs += fuzz.json.get("runs", 0)
         failures = fuzz.json.get("failures")
@@ -109,6 +110,7 @@ def search(program: Program, mutant: str, budget_s: float, first_seed: int, out:
             if score.check is None:
                 confirm(program, mutant, failure, score)
         first_seed += SEEDS_PER_ATTEMPT
+        options = [*program.fuzz_options, "--without", "corpus"]  # its runs do not depend on the seeds
     return score
 
 

@@ -109,7 +109,7 @@ Recipe mutate(const Recipe& parent, Random& random) {
     // Low numbers are more likely, because most scenarios have few faults.
     prefix += std::to_string(random.between(1, random.between(1, sampled_faults_max))) + "/";
   } else if (kind < 3) {
-    prefix = std::string{features[1 + random.below(features.size() - 1)].name} + "/";  // any but the topology
+    prefix = std::string{features[2 + random.below(features.size() - 2)].name} + "/";  // from the quorum on
   }
   Recipe child = parent;
   std::erase_if(child.resamples, [&](const Recipe::Resample& one) { return one.prefix.starts_with(prefix); });

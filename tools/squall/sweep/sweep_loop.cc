@@ -214,6 +214,7 @@ class Sweep {
     const scenarios::Scenario& listed = settings_.scenarios[job.subject].scenario;
     std::optional<scenarios::Scenario> generated;
     if (!job.input.empty()) generated = scenarios::parse_scenario(job.input, listed.name, listed.name).value();
+    if (settings_.generated) use_huge_pages();
     CoverageRecorder coverage;
     const CompilerCounters counters;
     RunArguments run;

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <set>
 
 #include "base/reached.h"
 #include "harness/runner/generator/generator.h"
@@ -106,6 +107,15 @@ TEST(FeatureTime, GoesToTheFeatureWithUnreachedProbes) {
   }
   EXPECT_NEAR(spent["compaction"] / spent["tiered"], 3, 0.1);
   EXPECT_NEAR(spent["link"] / spent["tiered"], 1, 0.1);
+}
+
+TEST(CorpusFile, TheBuiltInOneHasValidScenariosOfEveryFeature) {
+  std::set<std::string_view> features;
+  for (const Recipe& recipe : built_in_corpus()) {
+    EXPECT_TRUE(scenarios::parse_scenario(generate(recipe).text, "generated", "generated")) << corpus_text({recipe});
+    features.insert(recipe.required);
+  }
+  EXPECT_THAT(features, ::testing::UnorderedElementsAreArray(generator::required_feature_names));
 }
 
 TEST(CorpusFile, KeepsTheScenario) {

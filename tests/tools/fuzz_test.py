@@ -31,13 +31,20 @@ class FuzzTest(unittest.TestCase):
             return results.execute(sql).fetchall()
 
     def test_fixed_seeds_pass_in_every_metadata_mode(self):
-        result = self.result("fuzz", "--seeds", "1..400", "--failures", "0", "--verify", "5%", "--reach", "50%")
+        result = self.result("fuzz", "--seeds", "1..200", "--failures", "0", "--verify", "5%", "--reach", "50%")
         self.assertEqual((result["verdict"], result["failures"]), ("held", []))
-        self.assertEqual(result["runs"] + result["inconclusive_skipped"], 400)
-        self.assertLess(result["inconclusive_skipped"], 20)
+        self.assertEqual(result["runs"] + result["inconclusive_skipped"], 200)
+        self.assertLess(result["inconclusive_skipped"], 10)
         self.assertEqual([one["scenario"] for one in result["impact_by_scenario"] if one["runs"]],
                          ["fuzz:ensemble", "fuzz:kraft", "fuzz:migration", "fuzz:single_node", "fuzz:zookeeper_mode"])
         self.assertFalse((self.folder / "squall-bundles").exists())
+
+    def test_the_built_in_corpus_passes_and_reaches_most_probes(self):
+        # The corpus has ended before these seeds have.
+        result = self.result("fuzz", "--budget", "1h", "--seeds", "201..240", "--jobs", "1", "--failures", "0", "--reach", "75%",
+                             "--without", "continuations,mutations", "--no-components")
+        self.assertEqual((result["verdict"], result["failures"]), ("held", []))
+        self.assertEqual(result["runs"] + result["inconclusive_skipped"], 240)
 
     def test_a_run_repeats_from_its_id_and_from_its_scenario_file(self):
         self.squall("fuzz", "--seeds", "1..4", "--results", "r.db")

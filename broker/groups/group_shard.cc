@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "base/assert.h"
+#include "broker/groups/core/copied_offsets.h"
 #include "broker/partition/topic_lookup.h"
 #include "protocol/framing.h"
 #include "runtime/events.h"
@@ -51,10 +52,12 @@ void GroupShard::apply_record(const protocol::RecordBatchView& batch, ByteView k
   const auto key = protocol::decode_group_key(key_bytes);
   if (!key) return;
   if (!value_bytes) return coordinator_->replay(*key, nullptr);
-  const auto value = protocol::decode_group_value(load_be<std::int16_t>(key_bytes.data()), *value_bytes);
+  auto value = protocol::decode_group_value(load_be<std::int16_t>(key_bytes.data()), *value_bytes);
   if (!value) return;
   const auto* const offset_key = std::get_if<protocol::OffsetCommitKey>(&*key);
-  const auto* const offset = std::get_if<protocol::OffsetCommitValue>(&*value);
+  auto* const offset = std::get_if<protocol::OffsetCommitValue>(&*value);
+  if (offset != nullptr && load_be<std::int16_t>(value_bytes->data()) == copied_offset_version)
+    offset->leader_epoch = copied_offset_epoch;
   if (batch.is_transactional() && offset_key != nullptr && offset != nullptr) {
     coordinator_->replay_pending(batch.producer_id(), *offset_key, *offset);
   } else {

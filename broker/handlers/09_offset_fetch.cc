@@ -1,6 +1,9 @@
 // OffsetFetch: what groups have committed; from version 8 on of several groups, each with its own coordinator.
+#include "base/reached.h"
+#include "broker/groups/core/copied_offsets.h"
 #include "broker/handlers/ask_coordinator.h"
 #include "protocol/messages/offset_fetch.h"
+#include "raft/metadata/mirror_end.h"
 
 namespace squall::broker {
 namespace offset_fetch_api {
@@ -67,6 +70,21 @@ void reject_undescribable_topics(const RequestContext& context, FetchGroupOffset
   });
 }
 
+void limit_copied_offsets(const MetadataImage& image, GroupResponse& response) {
+  for (auto& topic : response.topics) {
+    std::optional<std::map<std::int32_t, raft::MirrorEnd>> ends;
+    for (auto& partition : topic.partitions) {
+      if (partition.committed_leader_epoch != copied_offset_epoch) continue;
+      partition.committed_leader_epoch = -1;
+      if (!ends) ends = raft::mirror_ends(image.config_of(raft::ConfigResource::topic, topic.name));
+      const Offset end = (*ends)[partition.partition_index].offset;
+      if (end == no_offset || partition.committed_offset <= end.value()) continue;
+      reached<"link: a copied group offset is beyond the end of a stopped mirror">();
+      partition.committed_offset = end.value();
+    }
+  }
+}
+
 GroupResponse fetch(RequestContext& context, GroupService& groups, FetchGroupOffsets group) {
   const auto image = groups.image();
   const bool by_id = context.version >= first_with_topic_ids;
@@ -84,6 +102,7 @@ GroupResponse fetch(RequestContext& context, GroupService& groups, FetchGroupOff
     response.error_code = wire(answer.error());
     return response;
   }
+  limit_copied_offsets(*groups.image(), *answer);
   response.error_code = answer->error_code;  // of a member that is out, or states an old epoch
   for (auto& topic : answer->topics) {
     if (!group.topics && !may(context, AclOperation::describe, AclResource::topic, topic.name, Audit::none)) continue;

@@ -1,6 +1,7 @@
 // What groups have committed: OffsetCommit, OffsetFetch, OffsetDelete.
 #include "base/assert.h"
 #include "base/reached.h"
+#include "broker/groups/core/copied_offsets.h"
 #include "broker/groups/core/group_coordinator.h"
 
 namespace squall::broker {
@@ -125,7 +126,11 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const protocol::Offse
         value.metadata = metadata;
         value.commit_timestamp = call.at.wall_ms;
         if (request.retention_time_ms >= 0) value.expire_timestamp = call.at.wall_ms + request.retention_time_ms;
-        const std::int16_t version = request.retention_time_ms >= 0 ? offset_with_expiry_version : offset_version;
+        std::int16_t version = request.retention_time_ms >= 0 ? offset_with_expiry_version : offset_version;
+        if (version == offset_version && value.leader_epoch == -1 && is_link_coordinator(call.client_id)) {
+          version = copied_offset_version;
+          value.leader_epoch = copied_offset_epoch;
+        }
         if (!write(OffsetCommitKey{request.group_id, topic.name, partition.partition_index}, version, value)) {
           error = ErrorCode::invalid_commit_offset_size;
         } else if (group != nullptr && group->consumer) {

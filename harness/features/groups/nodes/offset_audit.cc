@@ -1,5 +1,7 @@
 #include "harness/features/groups/nodes/offset_audit.h"
 
+#include "broker/groups/core/copied_offsets.h"
+
 namespace squall::scenarios {
 namespace {
 
@@ -125,8 +127,8 @@ void check_fetched_offsets(const AuditStep& step) {
       const bool exists = found != step.log.offsets.end() && !is_unstable;
       const std::int64_t offset = exists ? found->second.offset : -1;
       step.expect(step.checks.matches_log,
-                  partition.committed_offset == offset &&
-                      partition.committed_leader_epoch == (exists ? found->second.leader_epoch : -1),
+                  partition.committed_offset == offset && broker::visible_leader_epoch(partition.committed_leader_epoch) ==
+                                                              (exists ? found->second.leader_epoch : -1),
                   "returns offset {} in leader epoch {} for {}/{}, which differs from offset {} in its log",
                   partition.committed_offset, partition.committed_leader_epoch, topic.name, partition.partition_index, offset);
     }

@@ -34,6 +34,7 @@ foreach name : [
   'lost_active_segment_and_crash_in_its_roll',
   'min_isr_raised_on_stale_leader',
   'mirror_skips_deleted_record',
+  'offset_beyond_mirror',
   'power_cut_after_a_repeated_format',
   'power_cut_at_end_of_repair',
   'reassigned_leader_serves_deleted',

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "harness/features/link/destination_audit.h"
+#include "harness/features/link/link_drill.h"
 #include "harness/features/link/link_steps.h"
 #include "harness/features/replication/gauges.h"
 #include "harness/features/replication/replication_feature.h"
@@ -264,6 +265,9 @@ void LinkFeature::finish() {
   driver_.run_control_task("the link is administered", 2 * stop_limit, [this](runtime::World& world, Instant) {
     audit_link_administration(state_, world, world.now() + stop_limit);
   });
+  if (driver_.stopped() || !has_link_drill(state_)) return;
+  driver_.run_control_task("link drill", 2 * (source_.scenario.run.heal + settle_limit),
+                           std::bind_front(run_link_drill, std::ref(state_)));
 }
 
 LinkImpact LinkFeature::impact() const {

@@ -2,24 +2,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 
+#include "harness/features/link/mirror_settings.h"
 #include "harness/features/link/mirror_watch.h"
 #include "raft/metadata/links.h"
 
 namespace squall::scenarios {
 namespace {
-
-// Settings that decide which records a topic holds. Those about replicas and storage are each cluster's own.
-constexpr auto mirrored_topic_settings =
-    std::to_array<std::string_view>({"cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms",
-                                     "min.compaction.lag.ms", "max.compaction.lag.ms", "max.message.bytes"});
-
-std::optional<std::string> own_topic_setting(const raft::MetadataImage& image, const std::string& topic, std::string_view key) {
-  const raft::ConfigValues& values = image.config_of(raft::ConfigResource::topic, topic);
-  const auto found = values.find(std::string{key});
-  return found == values.end() ? std::nullopt : std::optional{found->second};
-}
 
 // The node of the partition's leader at the source, and its high watermark.
 std::optional<std::pair<NodeIndex, Offset>> source_leader_of(const Cluster& run, const client::TopicPartition& name) {
@@ -105,12 +94,7 @@ std::optional<std::string> MirrorWatch::unfinished_topic(const std::string& topi
   if (copy->partitions.size() != original->partitions.size()) {
     return fmt::format("the mirror of {} has {} of {} partitions", topic, copy->partitions.size(), original->partitions.size());
   }
-  for (const std::string_view key : mirrored_topic_settings) {
-    const auto wanted = own_topic_setting(source, topic, key);
-    if (!wanted || own_topic_setting(destination, topic, key) == wanted) continue;
-    return fmt::format("the mirror of {} lacks the setting {}={}", topic, key, *wanted);
-  }
-  return std::nullopt;
+  return find_unfollowed_setting(source_, destination, topic);
 }
 
 std::optional<std::string> MirrorWatch::unfinished_replica(const MirrorReplica& replica,

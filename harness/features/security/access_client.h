@@ -54,6 +54,7 @@ class AccessClient {
   // ---- logins ----
   void try_bad_credential();
   void try_bad_token(std::uint64_t turn);
+  void try_token_times(const Link& link);
   void try_session();
   void expect_rejection(std::shared_ptr<client::Security> security, std::string_view credential);
   [[nodiscard]] std::shared_ptr<client::Security> login_of(const std::string& user, const std::string& password);

@@ -11,6 +11,7 @@
 #include "harness/features/security/access_client.h"
 #include "harness/scenario/plan/security.h"
 #include "harness/scenario/plan/token_keys.h"
+#include "harness/targets/node_inspector.h"
 #include "protocol/messages/metadata.h"
 #include "protocol/messages/sasl_authenticate.h"
 #include "protocol/messages/sasl_handshake.h"
@@ -67,6 +68,11 @@ void present_token(client::Security& security, std::string token) {
   client::SaslLogin login = *security.login();
   login.token = [token = std::move(token)](runtime::World&) { return token; };
   security.replace_login(std::move(login));
+}
+
+// A broker measures a session with its own clock.
+bool may_clocks_drift(const Cluster& cluster) {
+  return cluster.scenario.swarm || std::ranges::count(cluster.plan.faults, FaultKind::clock_drift, &FaultSpec::kind) > 0;
 }
 
 }  // namespace
@@ -137,6 +143,48 @@ void AccessClient::try_bad_token(std::uint64_t turn) {
           fmt::format("a token whose {} is {}", mistake.claim, mistake.json));
 }
 
+// The token starts or ends near the present, so the outcome and the session's lifetime depend on the broker's clock.
+void AccessClient::try_token_times(const Link& link) {
+  using std::chrono::seconds;
+  const bool is_verified = verifies_tokens(cluster_.plan);
+  const seconds skew{is_verified ? broker_config().integer("sasl.oauthbearer.clock.skew.seconds") : 0};
+  const Duration limit = broker_config().milliseconds("connections.max.reauth.ms");
+  const Instant sent = cluster_.now();
+  const Duration wall = world_.wall_now().time_since_epoch();
+  const auto near = [&](Duration time) { return std::chrono::floor<seconds>(time) + seconds{random_.below(6)} - seconds{2}; };
+  const std::array ends{wall - skew, wall + limit / 2, wall + seconds{3}, wall + skew + 2 * limit + seconds{10}};
+  const std::size_t choice = random_.below(ends.size());
+  const seconds expires = near(ends.at(choice));
+  const seconds starts = choice + 1 == ends.size() ? near(wall + skew) : seconds{1};
+  Json claims = valid_claims(user_);
+  claims.set("exp", expires.count());
+  claims.set(is_verified ? "nbf" : "iat", starts.count());
+  const auto security = client_security(world_, security_, user_, "");
+  present_token(*security, is_verified ? signed_token(claims) : protocol::sasl::unsigned_jwt(claims));
+  const auto lifetime = client::authenticate(world_, *link, *security, deadline());
+  if (!lifetime && !client::is_authentication_failure(lifetime.error())) return;
+  // The broker has read a time between these two.
+  const OffsetBounds clocks = cluster_.inspector->clocks().since(sent).nodes;
+  const Duration doubt = clocks.highest - clocks.lowest + std::chrono::milliseconds{2};
+  const Duration earliest = wall - doubt;
+  const Duration latest = wall + (cluster_.now() - sent) + doubt;
+  const std::string token =
+      fmt::format("a token for the seconds {} to {} at {} ms", starts.count(), expires.count(), to_ms(wall));
+  if (earliest - skew >= expires || latest + skew < starts)
+    judge(Permitted::never, lifetime.has_value(), "log in with " + token);
+  if (latest - skew < expires && earliest + skew >= starts)
+    judge(Permitted::always, lifetime.has_value(), "log in with " + token);
+  if (!lifetime) return;
+  const auto left = [&](Duration now) {
+    return std::clamp<Duration>(expires - now, {}, limit > Duration{} ? limit : Duration::max());
+  };
+  judge(Permitted::never, *lifetime < left(latest) || *lifetime > left(earliest),
+        fmt::format("have a session of {} with {}", show(*lifetime), token));
+  if (old_session_ != nullptr || may_clocks_drift(cluster_) || *lifetime > seconds{10}) return;
+  old_session_ = link;
+  old_session_ends_ = cluster_.now() + *lifetime + std::chrono::milliseconds{1};
+}
+
 // The connection has no login of its own, so it never re-authenticates by itself.
 void AccessClient::try_session() {
   if (old_session_ != nullptr && cluster_.now() >= old_session_ends_) {
@@ -147,6 +195,7 @@ void AccessClient::try_session() {
   const auto link = connect(
       std::make_shared<client::Security>(std::shared_ptr<runtime::TlsContext>{admin, admin->tls()}, std::nullopt), "manual");
   if (!link) return;
+  if (uses_tokens() && random_.below(2) == 0) return try_token_times(*link);
   client::Connection& connection = **link;
   const std::uint64_t mistake = random_.below(8);
   if (mistake < 4) {
@@ -173,10 +222,7 @@ void AccessClient::try_session() {
       judge(Permitted::always, again.has_value(), "re-authenticate");
     if (!again) return;
   }
-  // A broker measures the session with its own clock.
-  const bool drifts =
-      cluster_.scenario.swarm || std::ranges::count(cluster_.plan.faults, FaultKind::clock_drift, &FaultSpec::kind) > 0;
-  if (limit == Duration{} || old_session_ != nullptr || drifts) return;
+  if (limit == Duration{} || old_session_ != nullptr || may_clocks_drift(cluster_)) return;
   old_session_ = *link;
   old_session_ends_ = cluster_.now() + limit;
 }

@@ -82,6 +82,17 @@ TEST_F(PartitionInvariants, FollowersOfADamagedLeaderAreStillChecked) {
   expect_violation("logs_never_diverge", "skipped the offsets");
 }
 
+TEST_F(PartitionInvariants, FollowersOfADamagedMirrorSkipOnlyWithinItsLog) {
+  monitor.set_compacted();
+  monitor.unobserved(one, Offset{0});
+  monitor.unobserved_leader(view(), Offset{0});
+  monitor.unobserved_mirror(Offset{6});
+  monitor.follower_appended(two, batch(5, 0));
+  expect_none();
+  monitor.follower_appended(two, batch(7, 0));
+  expect_violation("logs_never_diverge", "skipped the offsets");
+}
+
 TEST_F(PartitionInvariants, HighWatermarkNeedsEveryElrMember) {
   state.set(&raft::PartitionImage::Seldom::eligible_leader_replicas, {two});
   commit(one, {one});

@@ -46,6 +46,10 @@ class LinkScenarios(unittest.TestCase):
         self.assertAlmostEqual(link["recovery_s"], 1.5, delta=0.5)
         self.assertEqual([one["state"] for one in link["mirrors"]], ["failed_over"] * 2)
 
+    def test_the_drill_runs_only_on_request(self):
+        self.assertNotIn("link_drill", self.run_text("[link]\n", "--json"))
+        self.assertIn("link_drill", self.run_text('[link]\n[expect]\nenforced = ["link_drill"]\n', "--json"))
+
     def test_a_promotion_is_not_judged_by_the_empty_metadata_of_a_starting_broker(self):
         tables = """[link]
 [destination]

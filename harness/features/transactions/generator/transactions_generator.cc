@@ -151,6 +151,27 @@ void add_delayed_requests(Draft& draft, bool has_version_2, const Choices& choic
   add_request_delay(draft, "clients", api, choices);
 }
 
+// Sampled faults mostly hit the server that changes a transaction's state. These hit the server that gets the next request, so
+// that markers and verifications meet each error of a partition.
+void add_participant_failures(Draft& draft, const Choices& choices) {
+  if (draft.calm || draft.brokers < 2 || !choices.percent("present", 45)) return;
+  // A broker whose only disk fails stops without a response.
+  if (draft.disks == 1 && draft.focus == Focus::transactions) draft.cluster.number("disks", draft.disks = 2);
+  for (std::uint64_t number = 1; number <= 3; ++number) {
+    const Choices own = choices.in("failure", number);
+    const std::string_view action =
+        own.one_of("action", {"disk_eio", "disk_eio", "disk_full", "disk_full", "restart", "pause"});
+    const std::string role = action == "pause" ? "follower(" : "leader(";
+    Table failure = Table{}.word("node", role + (own.percent("ledger", 60) ? "ledger" : draft.topics.back().name) + "/0)");
+    if (action != "disk_eio") failure.time("for", draft.timer(own, "for", 10, 200));
+    Table state = Table{}.word("state", own.one_of("state", {"PrepareCommit", "PrepareCommit", "PrepareAbort", "Ongoing"}));
+    Table on = Table{}.word("event", "transaction-state-changed").table("where", state.number("durable", 1));
+    Table fault = Table{}.word("name", "participant-failure-" + std::to_string(number));
+    fault.table("on", on.number("count", own.between("count", 1, 12)));
+    draft.faults.push_back(fault.table(action, failure));
+  }
+}
+
 // Open transactions must survive a move of their partition, and its compaction.
 void add_ledger_maintenance(Draft& draft, const Choices& choices) {
   Topic& last = draft.topics.back();  // no pipeline reads it
@@ -188,6 +209,7 @@ void add_transactions(Draft& draft, const Choices& choices) {
     const bool has_groups = draft.config.has("offsets.topic.num.partitions");
     if (!has_groups && choices.percent("pipeline", 45)) add_pipeline(draft, choices.in("pipeline"));
     add_ledger_maintenance(draft, choices.in("maintenance"));
+    add_participant_failures(draft, choices.in("participant failures"));
     const auto is_old = [](const Table& workload) { return workload.has("transaction_protocol"); };
     is_all_new = is_all_new && std::ranges::none_of(std::span{draft.workloads}.subspan(first), is_old);
   }

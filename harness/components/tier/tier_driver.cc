@@ -24,26 +24,28 @@ class Driver {
       : run_{run}, world_{world}, simulation_{simulation}, brokers_{brokers} {}
 
   void run() {
-    const std::map<std::string_view, void (Driver::*)(const Operation&)> handlers{{"append", &Driver::append},
-                                                                                  {"end_transaction", &Driver::end_transaction},
-                                                                                  {"retry", &Driver::retry},
-                                                                                  {"roll", &Driver::roll},
-                                                                                  {"fall_behind", &Driver::fall_behind},
-                                                                                  {"offload", &Driver::offload},
-                                                                                  {"wait", &Driver::wait},
-                                                                                  {"local_retention", &Driver::local_retention},
-                                                                                  {"fetch", &Driver::fetch},
-                                                                                  {"list_offsets", &Driver::list_offsets},
-                                                                                  {"delete_records", &Driver::delete_records},
-                                                                                  {"set_retention", &Driver::set_retention},
-                                                                                  {"set_tiering", &Driver::set_tiering},
-                                                                                  {"elect", &Driver::elect},
-                                                                                  {"restart", &Driver::restart},
-                                                                                  {"stall", &Driver::stall},
-                                                                                  {"metadata_fault", &Driver::metadata_fault},
-                                                                                  {"store_fault", &Driver::store_fault},
-                                                                                  {"damage_object", &Driver::damage_object},
-                                                                                  {"settle", &Driver::settle}};
+    const std::map<std::string_view, void (Driver::*)(const Operation&)> handlers{
+        {"append", &Driver::append},
+        {"end_transaction", &Driver::end_transaction},
+        {"retry", &Driver::retry},
+        {"roll", &Driver::roll},
+        {"fall_behind", &Driver::fall_behind},
+        {"offload", &Driver::offload},
+        {"wait", &Driver::wait},
+        {"local_retention", &Driver::local_retention},
+        {"fetch", &Driver::fetch},
+        {"list_offsets", &Driver::list_offsets},
+        {"delete_records", &Driver::delete_records},
+        {"set_retention", &Driver::set_retention},
+        {"approach_retention", &Driver::approach_retention},
+        {"set_tiering", &Driver::set_tiering},
+        {"elect", &Driver::elect},
+        {"restart", &Driver::restart},
+        {"stall", &Driver::stall},
+        {"metadata_fault", &Driver::metadata_fault},
+        {"store_fault", &Driver::store_fault},
+        {"damage_object", &Driver::damage_object},
+        {"settle", &Driver::settle}};
     create_topic();
     while (const Operation* operation = run_.next()) {
       (this->*handlers.at(operation->name()))(*operation);
@@ -250,6 +252,20 @@ class Driver {
              .oldest_ms = operation.word("unit") == "hours" ? clock_ms_ + (1 - operation.number("keep")) * hour_ms : 0};
     configure();
     run_.result("expired below {}", model_.log().expired_end(limit, model_.deletable_end));
+  }
+
+  // At such a limit, a size that is too high by one record deletes too much.
+  void approach_retention(const Operation& operation) {
+    std::int64_t steps = 0;
+    for (const Copy& copy : checker_.list_store().copies) {
+      if (!model_.is_current(copy) || copy.to <= model_.deletable_end || steps == operation.number("segments")) continue;
+      ++steps;
+      model_.total.records = model_.log().end() - copy.to + 1;
+      configure();
+      runtime::sleep_for(world_, 150ms);
+      compare();
+    }
+    run_.result("tried {} limits", steps);
   }
 
   void set_tiering(const Operation& operation) {

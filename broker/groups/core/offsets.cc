@@ -122,7 +122,7 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const protocol::Offse
       if (error == ErrorCode::none) {
         protocol::OffsetCommitValue value;
         value.offset = partition.committed_offset;
-        value.leader_epoch = partition.committed_leader_epoch;
+        value.leader_epoch = visible_leader_epoch(partition.committed_leader_epoch);
         value.metadata = metadata;
         value.commit_timestamp = call.at.wall_ms;
         if (request.retention_time_ms >= 0) value.expire_timestamp = call.at.wall_ms + request.retention_time_ms;

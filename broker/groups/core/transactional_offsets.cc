@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/reached.h"
+#include "broker/groups/core/copied_offsets.h"
 #include "broker/groups/core/group_coordinator.h"
 #include "protocol/record.h"
 
@@ -71,7 +72,7 @@ ErrorCode GroupCoordinator::write_pending(const GroupCall& call, const Transacti
                                           const protocol::OffsetCommitRequest::OffsetCommitRequestPartition& partition) {
   protocol::OffsetCommitValue value;
   value.offset = partition.committed_offset;
-  value.leader_epoch = partition.committed_leader_epoch;
+  value.leader_epoch = visible_leader_epoch(partition.committed_leader_epoch);
   value.metadata = partition.committed_metadata.value_or("");
   value.commit_timestamp = call.at.wall_ms;
   if (value.metadata.size() > config_.offset_metadata_max_bytes) return ErrorCode::offset_metadata_too_large;

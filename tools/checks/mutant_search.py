@@ -3,6 +3,7 @@
 import json
 import math
 import os
+import re
 import subprocess
 import tempfile
 from dataclasses import dataclass, field
@@ -110,7 +111,8 @@ def search(program: Program, mutant: str, budget_s: float, first_seed: int, out:
             if score.check is None:
                 confirm(program, mutant, failure, score)
         first_seed += SEEDS_PER_ATTEMPT
-        options = [*program.fuzz_options, "--without", "corpus"]  # its runs do not depend on the seeds
+        # The runs of a corpus do not depend on the seeds.
+        options = [*re.sub(r"--corpus[ =]\S+", "", " ".join(program.fuzz_options)).split(), "--without", "corpus"]
     return score
 
 

@@ -94,6 +94,14 @@ class FuzzTest(unittest.TestCase):
         self.squall(*options, "--seeds", "20", "--save-corpus", "a.jsonl")
         self.assertEqual((self.folder / "a.jsonl").read_text().splitlines()[1:], before)
 
+    def test_a_corpus_is_created_by_its_first_search_and_outlives_an_interrupted_one(self):
+        first = self.squall("fuzz", "--budget", "1h", "--seeds", "1", "--corpus", "n.jsonl", "--save-corpus", "n.jsonl")
+        self.assertRegex(first.stderr, r"corpus: [1-9]\d* of")
+        saved = (self.folder / "n.jsonl").read_text()
+        subprocess.run(["timeout", "-s", "INT", "3", PROGRAM, "fuzz", "--budget", "1m", "--no-feedback", "--save-corpus", "n.jsonl"],
+                       cwd=self.folder, capture_output=True)
+        self.assertEqual((self.folder / "n.jsonl").read_text(), saved)
+
     def test_a_failure_is_written_as_a_scenario_and_a_bundle(self):
         # A resumed run reports the failures in its database, so one is planted there.
         self.squall("fuzz", "--seeds", "1", "--results", "r.db")

@@ -80,11 +80,13 @@ bool uses_feedback(const FuzzArguments& arguments, const SweepSettings& settings
   return settings.has_budget() && !arguments.no_feedback && std::ranges::count(arguments.without, mechanism) == 0;
 }
 
-std::expected<std::vector<generator::Recipe>, std::string> load_corpus(const std::string& path, bool is_used) {
+std::expected<std::vector<generator::Recipe>, std::string> load_corpus(const FuzzArguments& arguments, bool is_used) {
+  const std::string& path = arguments.corpus;
   if (path.empty()) return is_used ? built_in_corpus() : std::vector<generator::Recipe>{};
   if (!is_used) return std::unexpected("it needs a budget and cluster runs, without --no-feedback or --without corpus");
   std::error_code error;
   const std::uintmax_t size = std::filesystem::file_size(path, error);
+  if (error == std::errc::no_such_file_or_directory && is_same_file(path, arguments.save_corpus)) return built_in_corpus();
   if (!error && size > corpus_bytes_max) return std::unexpected(path + " exceeds 16 MiB; keep only its first lines");
   std::ifstream file;
   if (!error) file.open(path);
@@ -100,7 +102,7 @@ int run_fuzz(const FuzzArguments& arguments, SweepSettings& settings, ShardSeeds
              std::span<const components::ListedComponent> focused) {
   const SweepArguments& sweep = arguments.sweep;
   const auto reject = [&](const std::string& why) { return complain(printable(why), sweep.json, exit_usage); };
-  const auto corpus = load_corpus(arguments.corpus, focused.empty() && uses_feedback(arguments, settings, "corpus"));
+  const auto corpus = load_corpus(arguments, focused.empty() && uses_feedback(arguments, settings, "corpus"));
   if (!corpus) return reject("--corpus: " + corpus.error());
   const std::string& saved = arguments.save_corpus;
   if (!saved.empty() && !focused.empty()) return reject("--save-corpus keeps only cluster runs; use another --focus");
@@ -122,12 +124,18 @@ int run_fuzz(const FuzzArguments& arguments, SweepSettings& settings, ShardSeeds
     const bool in_shard = (entry++ % settings.shard.count) + 1 == settings.shard.index;
     (in_shard && (has_all || recipe.required == arguments.focus) ? search.corpus : others).push_back(recipe);
   }
+  if (!arguments.corpus.empty())
+    fmt::print(stderr, "corpus: {} of {} runs are in this focus and shard\n", search.corpus.size(), corpus->size());
   ClusterRuns clusters{std::move(search)};
   const bool is_mixed = has_all && settings.has_budget() && !arguments.no_components;
   ComponentRuns runs{is_mixed ? components::all_components() : focused, seeds, settings.has_budget(),
                      focused.empty() ? &clusters : nullptr, settings.scenarios};
   const int code = run_sweep(sweep, settings, runs);
   if (saved.empty() || code == exit_usage) return code;
+  std::error_code ignored;
+  const bool was_interrupted = code > 128;
+  if (was_interrupted && !is_same_file(saved, arguments.corpus) && std::filesystem::exists(saved, ignored))
+    return complain(printable(saved) + " is unchanged, because the search was interrupted", false, code);
   // Entries that this search did not measure are kept, so that a short search cannot empty the file that it started from.
   if (write_whole(saved, corpus_text(distiller.distil()) + corpus_text(clusters.unmeasured_corpus()) + corpus_text(others)))
     return code;

@@ -39,6 +39,12 @@ class ScratchFile final : public runtime::File {
 
 }  // namespace
 
+// Long scans yield by waiting for a nanosecond.
+runtime::Wake ScratchWorld::park_until(Instant deadline) {
+  SQUALL_ASSERT(deadline <= now() + Duration{1}, "code in a scratch world never waits for another fiber");
+  return runtime::Wake::deadline;
+}
+
 void ScratchWorld::copy_directory(const std::string& path, std::string_view child) {
   if (const InodeRef directory = source_.find(path)) copy_entries(*directory, path, child);
 }

@@ -41,9 +41,7 @@ class ScratchWorld final : public runtime::World {
   [[nodiscard]] runtime::FiberId current_fiber() const override { return {}; }
   void yield() override {}
   void park() override { (void)park_until(end_of_time); }
-  runtime::Wake park_until(Instant /*deadline*/) override {
-    assert_failed("code in a scratch world never waits for another fiber", __FILE__, __LINE__);
-  }
+  runtime::Wake park_until(Instant deadline) override;
   void unpark(runtime::FiberId /*fiber*/) override {}
   void cancel(runtime::FiberId /*fiber*/) override {}
 

@@ -68,6 +68,8 @@ bool is_transaction_outcome(ApiKey api, KafkaError code) {
 }
 
 bool is_from_transactional_client(Cluster& cluster, const Exchange& exchange) {
+  // The link drill runs its transactional producer on the control client.
+  if (exchange.client == cluster.control) return cluster.scenario.link && as_text(exchange.request).contains("drill");
   const ClientNode* const client = cluster.client_at(exchange.client);
   return client != nullptr && cluster.plan.workloads[client->workload].is_transactional();
 }

@@ -107,6 +107,10 @@ void StabilityWatch::event(const runtime::ProductEvent& event) {
       if (!may_move && event.at > leader_changed_ + model_.quiet.allowances().replication)
         forbid_when_quiet(event, "log_truncated");
       return;
+    case config_changed:
+      // The link drill sends admin requests for a link and a topic of this name.
+      if (event.text("name") == "drill") writes_until_ = event.at + model_.quiet.allowances().settle;
+      return;
     case log_dir_failed:
     case log_quarantined: return forbid_without_disk_fault(event);
     default: return;

@@ -212,7 +212,9 @@ void cut_over(Script& script) {
 void add_link_drill(Draft& draft) {
   if (draft.damages_storage || std::ranges::any_of(draft.faults, [](const Table& fault) { return fault.has("lose_region"); }))
     return;
-  draft.expect.words("enforced", {"restart_matches", "link_drill"});
+  std::vector<std::string> enforced{"link_drill"};
+  if (draft.expect.has("enforced")) enforced.emplace_back("restart_matches");
+  draft.expect.words("enforced", enforced);
   draft.config.erase("offsets.retention.minutes").erase("transactional.id.expiration.ms");
   for (const std::string topic : {"offsets.topic", "transaction.state.log"}) {
     if (!draft.config.has(topic + ".num.partitions")) draft.config.number(topic + ".num.partitions", 1);
@@ -238,7 +240,7 @@ void script_link(Draft& draft, std::int64_t brokers, const Choices& choices) {
       .draft = draft, .choices = choices.in("cutover"), .name = "cutover", .start = draft.duration - draft.share(350)};
   play_episodes(draft, episodes, draft.share(150), ending.start, choices);
   cut_over(ending);
-  if (draft.expect.has("enforced") && choices.percent("drill", 60)) add_link_drill(draft);
+  if (choices.percent("drill", 60)) add_link_drill(draft);
   if (choices.percent("unmirrored topic", 20)) {
     std::vector<std::string> names;
     for (const Topic& topic : draft.topics) names.push_back(topic.name);

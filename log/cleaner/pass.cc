@@ -50,7 +50,7 @@ class CleaningPass {
     if (done) done = clean_groups();
     if (done) done = store_checkpoint();
     // A truncation can look like corruption to a reader.
-    if (!done) result_.error = is_current(plan_, log_) ? done.error() : CleaningError::interrupted;
+    if (!done) result_.error = check_current() ? done.error() : CleaningError::interrupted;
     return result_;
   }
 
@@ -61,8 +61,9 @@ class CleaningPass {
     return std::unexpected(lacks_descriptors ? CleaningError::too_many_open_files : CleaningError::read_error);
   }
 
+  // A repair can start and end between two checks. The segment that it installs may have values that this pass must remove.
   [[nodiscard]] CleaningResult<void> check_current() const {
-    if (is_current(plan_, log_)) return {};
+    if (is_current(plan_, log_) && log_.swaps == swaps_) return {};
     return std::unexpected(CleaningError::interrupted);
   }
 
@@ -311,9 +312,11 @@ class CleaningPass {
       return std::unexpected(CleaningError::write_error);
     }
     const std::scoped_lock turn{log_.swapping};
-    if (!is_current(plan_, log_) || !is_in_log(group.front())) return std::unexpected(CleaningError::interrupted);
+    if (!check_current() || !is_in_log(group.front())) return std::unexpected(CleaningError::interrupted);
     if (group.size() > 1) reached<"cleaner: merges segments">();
-    if (!swap_segments(log_, group, cleaned, writer.index_suffixes())) return std::unexpected(CleaningError::write_error);
+    const auto swapped = swap_segments(log_, group, cleaned, writer.index_suffixes());
+    if (group.front().segment->is_replaced()) ++swaps_;
+    if (!swapped) return std::unexpected(CleaningError::write_error);
     return {};
   }
 
@@ -386,8 +389,8 @@ class CleaningPass {
   OffsetMap map_;
   Offset mapped_end_;
   Offset decided_end_;
-  std::uint64_t swaps_;    // when the pass began
-  ProducersAt producers_;  // likewise
+  std::uint64_t swaps_;    // when the pass began, plus its own swaps
+  ProducersAt producers_;  // when the pass began
   // The span of the index entries that reach into the sources.
   Offset aborted_from_{std::numeric_limits<std::int64_t>::max()};
   Offset aborted_to_ = no_offset;
@@ -412,7 +415,9 @@ PassResult run_pass(LogState& log, CleaningPlan plan, const PassOptions& options
   SQUALL_ASSERT(!plan.sources.empty(), "a pass has a segment to clean");
   // Removal and shutdown wait for the pass, so its paths stay valid.
   const auto inside = log.background.enter();
-  if (!inside) return {.error = CleaningError::interrupted, .end = plan.first_dirty};
+  // Planning can wait for the disk, and a repair may replace a source meanwhile.
+  const bool is_stale = std::ranges::any_of(plan.sources, [](const auto& source) { return source.segment->is_replaced(); });
+  if (!inside || is_stale) return {.error = CleaningError::interrupted, .end = plan.first_dirty};
   return CleaningPass{log, std::move(plan), options, random}.run();
 }
 

@@ -47,6 +47,7 @@ foreach name : [
   'slow_reopening_after_accepted_loss',
   'cleaning_ends_inside_a_batch',
   'mirror_gap_unobserved',
+  'repair_during_cleaning',
   'repair_over_remote_fetch_quota',
   'restart_before_repair_of_transactions',
   'short_coordinator_outage_in_a_rebalance',

@@ -405,15 +405,17 @@ void AccessClient::try_fetch_quota() {
   request.topics[0].partitions[0].partition_max_bytes = 1;
   const Instant sent = cluster_.now();
   bool is_throttled = false;
+  std::int64_t received = 0;  // a broker may compress the batch
   for (int count = 0; count < 2 && !is_throttled; ++count) {
     client::ResponseBody body;
     const auto response = (*link)->call(request, body, deadline(), last_version_with_topic_names);
     if (!response || cluster_.now() > sent + std::chrono::milliseconds{500}) return;
     is_throttled = response->throttle_time_ms > 0;
     if (!is_throttled && (response->responses.empty() || response->responses[0].partitions.at(0).records.bytes.empty())) return;
+    if (!is_throttled) received += std::ssize(response->responses[0].partitions.at(0).records.bytes);
   }
-  quotas_.expect(is_throttled, "not_throttled", {.node = broker_name_, .item = user_},
-                 "{} let {} exceed its consumer_byte_rate twice", broker_name_, topic_);
+  quotas_.expect(is_throttled || received <= window * metered_bytes_per_second, "not_throttled",
+                 {.node = broker_name_, .item = user_}, "{} let {} exceed its consumer_byte_rate twice", broker_name_, topic_);
 }
 
 // One request uses more than the window's allowance. Its response must say so, and the next request must wait.

@@ -8,6 +8,8 @@ import tempfile
 from collections import defaultdict
 from pathlib import Path
 
+# Zab and the ZooKeeper controller each define `Tick`. The clash would cost several passes over the libraries.
+CLASHING = {"harness/features/zookeeper/nodes/zab_observer.cc"}
 # A test program, or a preloaded library that replaces functions of the C library.
 OWN_PROGRAM = re.compile(r'^int main\(|^extern "C" \{', re.M)
 
@@ -28,7 +30,7 @@ def translation_units(root: Path, paths: list[Path]) -> list[list[Path]]:
     for path in paths:
         group = path.parts[0] if path.parts[0] in ("tests", "tools") else "libraries"
         is_alone = path.suffix == ".c" or (group == "tests" and OWN_PROGRAM.search((root / path).read_text(errors="replace")))
-        units[str(path) if is_alone else group].append(path)
+        units[str(path) if is_alone or str(path) in CLASHING else group].append(path)
     return sorted(units.values(), key=len, reverse=True)
 
 

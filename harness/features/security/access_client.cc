@@ -109,7 +109,8 @@ void AccessClient::run_round() {
   if (cluster_.sending && random_.below(2) == 0) try_bad_credential();
   if (cluster_.sending && oldest_metadata() >= prepared_at_) {
     if (security_.uses_sasl() && random_.below(2) == 0) try_session();
-    if (++rounds_ <= 3 || rounds_ % 5 == 0) try_all_apis();
+    ++rounds_;
+    if (rounds_ <= 3 || rounds_ % 5 == 0) try_all_apis();
     if (rounds_ == 4) try_mutation_quota();
     if (rounds_ == 6) try_fetch_quota();
     if (rounds_ == 7 && security_.uses_tls()) try_trust_store_change();

@@ -206,7 +206,8 @@ void MessageHold::compare_brokers(NodeIndex node) {
 }
 
 void MessageHold::count(Changes change, const std::function<std::string()>& text) {
-  if ((awaited_ & change) == 0 || changes_left_ == 0 || --changes_left_ > 0) return;
+  if ((awaited_ & change) == 0 || changes_left_ == 0) return;
+  if (--changes_left_ > 0) return;
   simulation_.after(lag_, [self = shared_from_this(), reason = "after " + text()] { self->release(reason); });
 }
 

@@ -118,9 +118,10 @@ class LogVerifier {
     for (const SegmentRecord& record : manifest.segments) {
       if (!std::ranges::binary_search(bases, record.base)) add_missing(record.base, record.end);
     }
-    // The comparison with the recovery point finds a lost tail that had flushed records.
+    // The comparison with the recovery point finds a lost tail that had flushed records above the log start.
+    const Offset tail_start = std::max(manifest.tail, log_start());
     const auto tail = std::ranges::lower_bound(bases, manifest.tail);
-    if (tail == bases.end() ? log_.recovery_point <= manifest.tail : *tail > std::max(manifest.tail, log_start()))
+    if (tail == bases.end() ? log_.recovery_point <= tail_start : *tail > tail_start)
       add_missing(manifest.tail, tail == bases.end() ? std::nullopt : std::optional{*tail});
   }
 

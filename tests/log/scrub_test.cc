@@ -262,5 +262,17 @@ TEST_F(ScrubTest, VerifyFindsNoErrorAfterAKillAtAnyDiskCall) {
   }
 }
 
+TEST_F(ScrubTest, VerifierReportsALostLastSegmentThatEndsAtTheLogStart) {
+  with_log([](Log& log) {
+    fill(log);
+    ASSERT_TRUE(log.advance_log_start(log.log_end_offset()).has_value());
+  });
+  EXPECT_TRUE(verify().findings.empty());
+  disk_.erase(segment(12));
+  const VerifyReport report = verify();
+  ASSERT_EQ(report.findings.size(), 1U);
+  EXPECT_EQ(report.findings.front().problem, "end-missing");
+}
+
 }  // namespace
 }  // namespace squall::log

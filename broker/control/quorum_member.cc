@@ -144,6 +144,21 @@ bool has_repair_marker(const ControlPlaneSetup& state) {
   return state.world.open(fmt::format("{}/{}", log_path(state), raft::repair_marker_name), runtime::OpenMode::read).has_value();
 }
 
+// The node keeps running, because a leader that has just removed itself from the voters can still complete the repair.
+void warn_if_sole_voter_awaits_repair(const ControlPlaneSetup& state, const raft::Restored& restored) {
+  const raft::VoterSet& voters = *restored.voters.sets.last().value;
+  if (!restored.is_repairing || voters.size() != 1 || voters.find(state.config.node_id) == nullptr) return;
+  const std::string remedy = fmt::format(
+      "this node is the only voter, and does not lead while {}/{} exists; stop it and restore the directory from a backup, or "
+      "delete that file to continue with metadata that may be incomplete",
+      log_path(state), raft::repair_marker_name);
+  state.world.emit(runtime::EventName::log_damaged, {{"partition", raft::metadata_log_name},
+                                                     {"from", restored.log.end().value()},
+                                                     {"to", restored.log.end().value()},
+                                                     {"reason", "end-missing"},
+                                                     {"remedy", remedy}});
+}
+
 // Topic logs without a metadata log indicate a lost directory, never a new cluster.
 std::expected<std::shared_ptr<log::Log>, StartError> open_log(const ControlPlaneSetup& state) {
   const log::TopicPartition name{std::string{raft::metadata_topic_name}, PartitionIndex{0}};
@@ -316,6 +331,7 @@ std::expected<void, StartError> QuorumMember::open(OnImage on_image) {
 }
 
 std::expected<void, StartError> QuorumMember::open_controller(Parts& parts) {
+  warn_if_sole_voter_awaits_repair(setup_, parts.log->restored());
   auto bootstrap = load_bootstrap_records(setup_.world, setup_.config, *parts.log);
   if (!bootstrap) return std::unexpected(bootstrap.error());
   if (controllers_use_scram(setup_.config)) {

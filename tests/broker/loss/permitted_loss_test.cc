@@ -131,5 +131,22 @@ TEST_F(LossCluster, WipedStaticVoterDoesNotElectAVoterThatLacksCommittedRecords)
   EXPECT_FALSE(node(9).disk().peek("/a/__cluster_metadata-0/repair-pending").has_value());
 }
 
+TEST_F(LossCluster, SoleVoterWithARepairMarkerNamesTheRemedy) {
+  const std::string marker = "/a/__cluster_metadata-0/repair-pending";
+  add(9, {{"process.roles", "controller"}, {"controller.quorum.voters", "9@n9:9092"}});
+  simulation_.run_for(2s);
+  for (const bool is_marked : {true, false}) {
+    stop(9);
+    events_.clear();
+    before_start_ = [&](runtime::World& world) {
+      EXPECT_TRUE(is_marked ? log::write_file_atomically(world, marker, {}) : world.remove(marker));
+    };
+    node(9).restart();
+    simulation_.run_for(10s);
+    EXPECT_EQ(events_["log-damaged"].contains("only voter, and does not lead while " + marker), is_marked);
+    EXPECT_EQ(events_["controller-elected"].empty(), is_marked);
+  }
+}
+
 }  // namespace
 }  // namespace squall::broker

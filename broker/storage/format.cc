@@ -12,6 +12,7 @@
 #include "log/files.h"
 #include "log/topic_partition.h"
 #include "raft/controller/features.h"
+#include "raft/metadata/metadata_topic.h"
 #include "raft/metadata/record_version.h"
 #include "raft/shell/format.h"
 
@@ -46,6 +47,21 @@ std::vector<std::string> all_dirs(const BrokerConfig& config) {
   return dirs;
 }
 
+// An interrupted format can leave the metadata log's directory, with at most the snapshot of the initial voters.
+runtime::Result<bool> has_unused_metadata_log(runtime::World& world, const BrokerConfig& config, const std::string& dir) {
+  if (dir != config.metadata_log_dir || !config.is_controller) return false;
+  const auto entries = world.list(raft::metadata_log_path(dir));
+  if (!entries && entries.error() != runtime::IoError::not_found) return std::unexpected(entries.error());
+  const std::string snapshot = raft::snapshot_file_name(raft::bootstrap_snapshot);
+  return entries && std::ranges::all_of(*entries, [&](const auto& entry) { return entry.name.starts_with(snapshot); });
+}
+
+runtime::Result<void> remove_unused_metadata_log(runtime::World& world, const BrokerConfig& config, const std::string& dir) {
+  const auto is_unused = has_unused_metadata_log(world, config, dir);
+  if (!is_unused) return std::unexpected(is_unused.error());
+  return *is_unused ? log::remove_directory(world, raft::metadata_log_path(dir)) : runtime::Result<void>{};
+}
+
 // Whether the directory is still to be formatted.
 std::expected<bool, StartError> check_dir(runtime::World& world, const BrokerConfig& config, const FormatOptions& options,
                                           const std::string& dir) {
@@ -68,7 +84,9 @@ std::expected<bool, StartError> check_dir(runtime::World& world, const BrokerCon
                   fmt::format("{}: already formatted; pass --ignore-formatted to skip it", properties_path(dir)));
   }
   const auto entries = world.list(dir);
-  const bool logs = entries && std::ranges::any_of(*entries, [](const runtime::DirectoryEntry& entry) {
+  const bool logs = entries && std::ranges::any_of(*entries, [&](const runtime::DirectoryEntry& entry) {
+                      if (entry.name == raft::metadata_log_name && has_unused_metadata_log(world, config, dir).value_or(false))
+                        return false;
                       return entry.is_directory && log::parse_directory_name(entry.name).has_value();
                     });
   if (logs) {
@@ -173,6 +191,10 @@ std::expected<std::vector<std::string>, StartError> format_node(runtime::World& 
     if (dir == config.metadata_log_dir && config.is_controller) {
       // Of a format that was cut short before the directory was its node's: there are no logs beside it.
       (void)world.remove(fmt::format("{}/{}", dir, raft::bootstrap_file_name));
+      if (const auto removed = remove_unused_metadata_log(world, config, dir); !removed) {
+        return failed(ExitCode::storage_failed, fmt::format("{}: {}; check the disk and try again",
+                                                            raft::metadata_log_path(dir), runtime::to_string(removed.error())));
+      }
       const raft::FormatOptions metadata{
           .metadata_log_dir = dir, .bootstrap = *records, .initial_voters = *voters, .now_ms = to_ms(world.wall_now())};
       if (auto written = raft::format_metadata_dir(world, metadata); !written) {

@@ -163,6 +163,11 @@ std::expected<raft::Records, std::string> format_records(const BrokerConfig& con
   constexpr std::int16_t first_with_eligible_replicas = 26;
   const auto version = levels.find(std::string{raft::metadata_version_feature});
   const std::int16_t level = version == levels.end() ? raft::metadata_version_default : version->second;
+  const auto eligible = levels.find(std::string{raft::elr_version_feature});
+  if (eligible != levels.end() && eligible->second > 0 && !raft::MetadataVersion{level}.has_eligible_replicas()) {
+    return wrong(fmt::format("--feature {}: needs metadata.version 4.0-IV1 or later; omit it, or choose a later release",
+                             eligible->first));
+  }
   if (level >= first_with_consumer_protocol) levels.try_emplace(std::string{raft::group_version_feature}, 1);
   const bool migrates = config.boolean("zookeeper.metadata.migration.enable");  // znodes have no place for them
   if (level >= first_with_eligible_replicas && !migrates) levels.try_emplace(std::string{raft::elr_version_feature}, 1);

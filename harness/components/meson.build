@@ -36,6 +36,8 @@ components_lib = static_library('squall_components', files(
   'tier/tier_checker.cc',
   'tier/tier_component.cc',
   'tier/tier_driver.cc',
+  'tools/config_operations.cc',
+  'tools/tools_component.cc',
   'transactions/transactions_component.cc',
   'transactions/transactions_driver.cc',
   'transactions/transactions_model.cc',

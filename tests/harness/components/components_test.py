@@ -19,6 +19,7 @@ DEEP_CASES = {
     "producers": ["retry duplicate", "marker TRANSACTION_COORDINATOR_FENCED", "expire expired", "truncate truncated"],
     "quotas": ["use throttled", "use withheld", "use exempt", "accept delayed"],
     "tier": ["fetch remote", "list_offsets remote", "retry remote", "elect unclean"],
+    "tools": ["abort_uploads aborted", "format ignored", "format recovered", "put unknown_outcome"],
     "transactions": ["add held", "failover resumed", "failover lost", "wait timed_out", "wait expired"],
 }
 

@@ -46,6 +46,7 @@ foreach name : [
   'trial_restart_of_large_segment',
   'slow_reopening_after_accepted_loss',
   'cleaning_ends_inside_a_batch',
+  'downgrade_record_too_large',
   'mirror_gap_unobserved',
   'repair_during_cleaning',
   'repair_over_remote_fetch_quota',

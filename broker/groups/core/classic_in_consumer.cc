@@ -151,7 +151,8 @@ ErrorCode GroupCoordinator::heed_classic(const GroupCall& call, const protocol::
     // Classic members have no leader here that would rejoin for new partitions. The next heartbeat reports a new epoch.
     const auto is_classic = [](const auto& one) { return one.second.is_classic(); };
     if (consumer.topics_may_have_changed && std::ranges::all_of(consumer.members, is_classic)) {
-      (void)update_consumer(call.at, group, request.member_id, member.metadata);  // only changed metadata can be refused
+      const auto update = [&] { return update_consumer(call.at, group, request.member_id, member.metadata); };
+      if (const Verdict too_large = all_or_nothing(group, update)) return too_large->error;
     }
     return ErrorCode::none;
   }

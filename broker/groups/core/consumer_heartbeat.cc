@@ -21,6 +21,24 @@ bool is_full_after_upgrade(const GroupConfig& config, const GroupCoordinator::Gr
   return !replaces && group->classic.members.size() == config.consumer_max_size;
 }
 
+// False for most heartbeats, which then need no copy of the group. They write at most the member's metadata, which is checked
+// before any change, and a small current assignment.
+bool may_exceed_record_limit(const GroupConfig& config, const GroupMoment& at, const GroupCoordinator::Group* group,
+                             const ConsumerGroupHeartbeatRequest& request) {
+  if (request.member_epoch == 0) return true;
+  const ConsumerMember* const member = group != nullptr && group->consumer ? group->consumer->find(request.member_id) : nullptr;
+  if (member == nullptr || request.member_epoch == leaving_epoch) return false;
+  const ConsumerGroup& consumer = *group->consumer;
+  if (request.subscribed_topic_names || request.subscribed_topic_regex || request.server_assignor) return true;
+  if (consumer.topics_may_have_changed || consumer.epoch > consumer.assignment_epoch) return true;
+  if (at.topic_filter != nullptr && !consumer.regexes.empty() && at.topic_filter->version() != consumer.topic_filter_version)
+    return true;
+  constexpr std::size_t fixed_bytes_max = 256;
+  constexpr std::size_t partition_bytes_max = 32;  // with its own topic id
+  const std::size_t partitions = member->assigned.size() + consumer.target_of(member->id).size();
+  return fixed_bytes_max + group->id.size() + member->id.size() + (partitions * partition_bytes_max) > config.record_bytes_max;
+}
+
 }  // namespace
 
 GroupEffects GroupCoordinator::step(const GroupCall& call, const ConsumerGroupHeartbeatRequest& request) {
@@ -28,13 +46,18 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const ConsumerGroupHe
   if (!refused && request.member_epoch == 0 && is_full_after_upgrade(config_, find(request.group_id), request)) {
     refused = Refusal{ErrorCode::group_max_size_reached, "The group has reached group.consumer.max.size."};
   }
-  if (!refused && request.member_epoch == 0) refused = open_consumer_group(call.at, request.group_id);
-  Group* const group = find(request.group_id);
-  if (!refused && (group == nullptr || !group->consumer)) {
-    refused = Refusal{ErrorCode::group_id_not_found, "Group " + request.group_id + " not found."};
-  }
+  const auto handle = [&]() -> Verdict {
+    if (request.member_epoch == 0) {
+      if (Verdict wrong_type = open_consumer_group(call.at, request.group_id)) return wrong_type;
+    }
+    Group* const group = find(request.group_id);
+    if (group == nullptr || !group->consumer)
+      return Refusal{ErrorCode::group_id_not_found, "Group " + request.group_id + " not found."};
+    return request.member_epoch < 0 ? leave_consumer_group(call, request, *group) : follow_heartbeat(call, request, *group);
+  };
   if (!refused) {
-    refused = request.member_epoch < 0 ? leave_consumer_group(call, request, *group) : follow_heartbeat(call, request, *group);
+    const bool needs_undo = may_exceed_record_limit(config_, call.at, find(request.group_id), request);
+    refused = needs_undo ? all_or_nothing(group_named(request.group_id), handle) : handle();
   }
   if (refused) {
     ConsumerGroupHeartbeatResponse response;

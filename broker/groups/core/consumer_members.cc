@@ -82,7 +82,14 @@ void GroupCoordinator::remove_consumers(const GroupMoment& at, Group& group, con
   const bool only_classic_left =
       std::ranges::all_of(consumer.members, [&](const auto& one) { return !stays(one) || one.second.is_classic(); });
   const bool fits = consumer.members.size() - ids.size() <= config_.max_size;
-  if (config_.downgrades && any_left && only_classic_left && fits) return downgrade(at, group, ids);
+  if (config_.downgrades && any_left && only_classic_left && fits) {
+    // A classic group has one record for all members. If that is too large, the group keeps its type.
+    const Verdict too_large = all_or_nothing(group, [&] {
+      downgrade(at, group, ids);
+      return Verdict{};
+    });
+    if (!too_large) return;
+  }
   for (const std::string& id : ids) erase_consumer(group, id);
   begin_epoch(group, consumer.metadata_hash, reason);
   consumer.topics_may_have_changed = true;  // those that it subscribes to

@@ -1,12 +1,18 @@
 // What all steps of the coordinator use: finding a group, writing, replying, alarms.
 #include "broker/groups/core/group_coordinator.h"
 
+#include <algorithm>
+#include <span>
+#include <tuple>
+
 #include "base/assert.h"
 #include "base/overloaded.h"
 #include "protocol/framing.h"
 
 namespace squall::broker {
 namespace {
+
+constexpr std::size_t record_framing_max = 128;  // of a batch and its only record
 
 std::string_view group_of(const protocol::GroupKey& key) {
   return std::visit(
@@ -62,8 +68,7 @@ bool GroupCoordinator::encode(const protocol::GroupKey& key, std::int16_t versio
     if (!protocol::encode_record_value(writer, version, value)) return false;
   }
   ByteBuffer name = encoded_key(key);
-  constexpr std::size_t framing_max = 128;  // of a batch and its only record
-  if (name.size() + bytes.size() + framing_max > config_.record_bytes_max) return false;
+  if (name.size() + bytes.size() + record_framing_max > config_.record_bytes_max) return false;
   effects_.records.push_back({std::move(name), std::move(bytes)});
   return true;
 }
@@ -73,6 +78,27 @@ bool GroupCoordinator::write(const protocol::GroupKey& key, std::int16_t version
   replay(key, &value);
   note_written(key);
   return true;
+}
+
+GroupCoordinator::Verdict GroupCoordinator::all_or_nothing(Group& group, const std::function<Verdict()>& change) {
+  auto before = std::tuple{group.classic, group.consumer, group.recorded, group.written, group.activity, position_};
+  const std::size_t records = effects_.records.size();
+  const std::size_t replies = effects_.replies.size();
+  const std::size_t news = effects_.news.size();
+  const std::size_t limit = std::exchange(config_.record_bytes_max, SIZE_MAX);
+  SQUALL_ASSERT(limit != SIZE_MAX, "changes are not nested");
+  Verdict verdict = change();
+  config_.record_bytes_max = limit;
+  const auto fits = [&](const GroupRecord& record) {
+    return !record.value || record.key.size() + record.value->size() + record_framing_max <= limit;
+  };
+  if (std::ranges::all_of(std::span{effects_.records}.subspan(records), fits)) return verdict;
+  std::tie(group.classic, group.consumer, group.recorded, group.written, group.activity, position_) = std::move(before);
+  effects_.records.resize(records);
+  effects_.replies.resize(replies);
+  effects_.news.resize(news);
+  return Refusal{protocol::ErrorCode::unknown_server_error,
+                 "A record of the group exceeds max.message.bytes or segment.bytes of __consumer_offsets."};
 }
 
 void GroupCoordinator::erase(const protocol::GroupKey& key) {

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -165,6 +166,9 @@ class GroupCoordinator {
   void forget_if_idle(std::string_view id);
   // False, and nothing is changed, if the log could not hold it.
   bool write(const protocol::GroupKey& key, std::int16_t version, const protocol::GroupValue& value);
+  // Runs a change of the membership, in which `write` accepts any size. If a record is too large for the log, the change is
+  // undone with all its effects. It copies the membership, and must not be nested.
+  Verdict all_or_nothing(Group& group, const std::function<Verdict()>& change);
   // Only adds the record to the effects.
   bool encode(const protocol::GroupKey& key, std::int16_t version, const protocol::GroupValue& value);
   void erase(const protocol::GroupKey& key);

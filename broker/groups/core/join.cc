@@ -39,7 +39,8 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const JoinGroupReques
   }
   if (Group* const known = find(request.group_id); known != nullptr && known->consumer) {
     if (known->has_members()) {
-      if (const Verdict refused = join_consumer_group(call, request, *known)) {
+      const auto join = [&] { return join_consumer_group(call, request, *known); };
+      if (const Verdict refused = all_or_nothing(*known, join)) {
         refuse_join(call.request, request.member_id, refused->error);
       }
       return take();

@@ -22,6 +22,21 @@ void check_classic_metadata(const AuditStep& step, const std::string& id, const 
   step.expect(step.checks.matches_log, is_recorded, "does not record the subscription and settings of {}", id);
 }
 
+// An upper bound of the size of the batch that a downgrade would write.
+std::size_t classic_record_bytes_max(const AuditStep& step) {
+  std::size_t bytes = 192 + step.state.id.size();
+  for (const auto& [id, member] : step.log.members) {
+    if (!member.is_classic()) continue;
+    const auto& metadata = member.metadata;
+    bytes +=
+        32 + id.size() + metadata.instance_id.value_or("").size() + metadata.client_id.size() + metadata.client_host.size();
+    for (const auto& one : metadata.classic_member_metadata->supported_protocols)
+      bytes += one.name.size() + one.metadata.size();
+    for (const auto& one : member.assigned) bytes += 10 + step.step.at.topics->name_of(one.first).value_or("").size();
+  }
+  return bytes;
+}
+
 }  // namespace
 
 void ConsumerAudit::adopt(const AuditStep& step) {
@@ -111,7 +126,8 @@ bool ConsumerAudit::follow_members(const AuditStep& step, const std::optional<Ca
     }
   }
   const auto is_classic = [](const auto& one) { return one.second.is_classic(); };
-  if (removed && step.config.downgrades && !step.log.members.empty() && step.log.members.size() <= step.config.max_size) {
+  if (removed && step.config.downgrades && !step.log.members.empty() && step.log.members.size() <= step.config.max_size &&
+      classic_record_bytes_max(step) <= step.config.record_bytes_max) {
     step.expect(step.checks.rebalances, !std::ranges::all_of(step.log.members, is_classic),
                 "has only classic members left, but does not downgrade");
   }

@@ -41,6 +41,23 @@ bool is_full(const Group& group, const Request& request, std::size_t size_max) {
   return group.members.size() >= size_max && !group.members.contains(request.member) && group.holder(request.instance).empty();
 }
 
+// Joins need the same order of members in every topic. Static members come first, by instance id, so a restart moves nothing.
+bool has_ordered_ranges(const Group& group) {
+  std::map<std::string, std::string> owners;
+  for (const auto& [id, member] : group.members) {
+    for (const std::string& partition : member.target) owners[partition] = member.instance.empty() ? id : member.instance;
+  }
+  std::set<std::pair<std::string, std::string>> order;
+  for (const auto& [low, left] : owners) {
+    for (const auto& [high, right] : owners) {
+      if (low >= high || low[0] != high[0] || left == right) continue;
+      if (order.contains({right, left}) || (right.starts_with('i') && right < left)) return false;
+      order.emplace(left, right);
+    }
+  }
+  return true;
+}
+
 // Every subscribed partition has one owner, which subscribes to it and has at most one more than any other subscriber.
 // `range` counts each topic separately.
 std::string check_target(const Group& group) {
@@ -62,6 +79,7 @@ std::string check_target(const Group& group) {
   }
   const std::int32_t lead = votes["range"] - votes["uniform"];
   if (group.chosen.assignor == "range" ? lead < 0 || votes["range"] == 0 : lead > 0) return "the assignor lost the vote";
+  if (group.chosen.assignor == "range" && !has_ordered_ranges(group)) return "the ranges are not in the order of the members";
   return left.empty() ? "" : "no target has " + text(left);
 }
 
@@ -79,6 +97,7 @@ bool Model::refresh_topics(Group& group) const {
   Names names;
   for (const auto& [id, member] : group.members) {
     if (!member.regex.empty()) group.regexes[member.regex] = matching(member.regex);
+    if (!member.regex.empty()) group.regexes[member.regex].erase(denied_topic);
     names.merge(group.subscription(member));
   }
   const Names old_partitions = std::exchange(group.subscribed_partitions, partitions_of(names));
@@ -169,10 +188,11 @@ Response Model::consumer_heartbeat(Group& group, const Request& request) {
   if (!request.assignor.empty()) member.assignor = request.assignor;
   update_target(group, member.topics != old.topics || member.regex != old.regex, is_added || member.assignor != old.assignor);
   reconcile(group, member, request.owned);
-  member.session = consumer_session;
+  member.session = consumer_session(request.group);
   member.session_ends = now + member.session;
   member.connection = request.connection;
-  Response response{Error::none, fmt::format("{} epoch={}", id, member.epoch), "", true};
+  Response response{Error::none, fmt::format("{} epoch={} interval={}", id, member.epoch, member.session / 9 / millisecond), "",
+                    true};
   const bool is_full_request = request.rebalance >= 0 && (request.topics || request.regex) && request.owned;
   // Documented difference: a new connection also gets the assignment.
   const bool must_send = is_full_request || member.assigned != old.assigned || member.connection != old.connection;

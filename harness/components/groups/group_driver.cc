@@ -41,6 +41,9 @@ void change_configuration(Request& request, const Operation& operation) {
   request.session = sessions[operation.number("session")];
   if (operation.flag("other_protocol_type")) request.type = "connect";
   if (operation.flag("old_version")) request.version = request.instance.empty() ? 3 : 8;
+  if (request.version != 3 || !operation.flag("version_zero")) return;
+  request.version = 0;
+  request.rebalance = request.session;
 }
 
 class Driver {
@@ -60,14 +63,15 @@ class Driver {
   }
 
   void apply(const Operation& operation) {
-    if (operation.kind->parameters[0].name == "group") {
+    const bool is_for_one_group = operation.kind->parameters[0].name == "group";
+    if (is_for_one_group) {
       group_id_ = operation.flag("group") ? "g1" : "g0";
       apply_to_group(operation);
     } else {
       apply_to_coordinator(operation);
     }
     advance(model_.now + 1);  // keeps the deadlines of different operations apart
-    compare_state(server_, model_);
+    compare_state(server_, model_, is_for_one_group ? group_id_ : "");
     for (const auto& [name, each] : model_.groups) {
       for (const auto& [id, member] : each.members) {
         Member& last = last_seen_[name][id] = member;
@@ -108,18 +112,20 @@ class Driver {
     run_.expect(model.illegal_choice.empty(), "illegal_choice", "{}", model.illegal_choice);
   }
 
-  void compare_state(Server& server, Model& model) {
+  void compare_state(Server& server, Model& model, std::string_view only_group = "") {
     if (run_.mismatch()) return;
     Names listed;
     for (const auto& [id, each] : model.groups) {
-      run_.expect_equal(server.describe(id), model.describe(each), "description", id);
       if (each.exists())
         listed.insert(
             fmt::format("{}:{}:{}", id, each.state(), each.is_consumer ? "consumer/consumer" : "classic/" + each.type));
+      if (!only_group.empty() && id != only_group) continue;
+      run_.expect_equal(server.describe(id), model.describe(each), "description", id);
       Request fetch;
       fetch.api = Api::fetch;
       fetch.group = id;
       for (const bool require_stable : {false, true}) {
+        if (require_stable && each.transactional.empty()) break;
         fetch.id = ++requests_;
         fetch.require_stable = require_stable;
         server.send(fetch);
@@ -129,6 +135,9 @@ class Driver {
     }
     compare_responses(server, model, "offsets");
     if (!run_.mismatch()) run_.expect_equal(text(server.list()), text(listed), "description", "ListGroups");
+    for (const auto& [id, each] : model.groups) {
+      if (only_group.empty() || id == only_group) server.compare_internals(id, each);
+    }
   }
 
   void send(Request request, bool is_reported = true) {
@@ -255,6 +264,8 @@ class Driver {
     const bool is_classic = kind == "classic" || (kind == "mixed" && !operation.flag("kip848_if_mixed"));
     Client client{"", new_member(is_classic)};
     if (operation.flag("instance")) client.member.instance = fmt::format("i{}", operation.number("instance"));
+    if (!operation.flag("instance") && run_.settings().flag("all_static"))
+      client.member.instance = fmt::format("i{}", 1 + members_ % 4);
     if (!is_classic && run_.settings().flag("regex_only")) {
       client.member.topics.clear();
       client.member.regex = "[ac]";
@@ -269,6 +280,29 @@ class Driver {
     if (request.version != 9 || !request.instance.empty() || operation.flag("only_get_id")) return;
     request.member = request.new_member;
     send(request, is_reported);
+  }
+
+  void restart(const Operation& operation) {
+    std::vector<Client> all = clients();
+    std::erase_if(all, [](const Client& one) { return one.member.instance.empty(); });
+    if (all.empty()) return run_.result("skipped");
+    Client client = all[operation.index("member", all.size())];
+    client.member.epoch = -2;
+    if (!client.member.is_classic()) send(request_of(client, Api::heartbeat));
+    Request request = join_request(client, "nothing");
+    change_configuration(request, operation);
+    request.new_member = fmt::format("m{:03}", ++members_);
+    request.member = client.member.is_classic() ? "" : request.new_member;
+    send(request);
+    check_load(false);
+  }
+
+  void check_load(bool compacted) {
+    Server server = server_;
+    Model model = model_;
+    if (compacted) server.compact(100, true);
+    fail_over(server, model);
+    compare_state(server, model);
   }
 
   void rebalance(const Operation& operation) {
@@ -329,6 +363,7 @@ class Driver {
   void apply_to_group(const Operation& operation) {
     const std::string_view name = operation.name();
     if (name == "join") return join(operation);
+    if (name == "restart") return restart(operation);
     if (name == "rebalance") return rebalance(operation);
     if (name == "delete_group") return send(request_of({}, Api::delete_group));
     if (name == "delete_offsets") {
@@ -386,7 +421,9 @@ class Driver {
   void change_topic(const Operation& operation) {
     const std::string name{operation.word("topic")};
     const bool deletes = operation.name() == "delete_topic";
+    std::int32_t added = deletes ? 2 : operation.int32("count");
     if (deletes) {
+      if (operation.flag("same_size") && model_.topics.contains(name)) added = model_.topics.at(name).partitions;
       if (model_.topics.erase(name) == 0) return run_.result("skipped");
       run_.result("deleted");
       if (operation.flag("during_failover"))
@@ -398,7 +435,7 @@ class Driver {
     }
     Model::Topic& topic = model_.topics[name];
     if (topic.id == 0) topic.id = ++topic_ids_;
-    topic.partitions = std::min(topic.partitions + (deletes ? 2 : operation.int32("count")), 7);
+    topic.partitions = std::min(topic.partitions + added, 7);
     server_.topics_changed({});
     run_.result("now {}", text(model_.partitions_of({name})));
   }
@@ -431,7 +468,12 @@ class Driver {
       marker.commits = !operation.flag("abort");
       return send(marker);
     }
-    if (name == "outage") {
+    if (name == "set_session") {
+      model_.g0_session = operation.number("interval_s") * 9 * second;
+    } else if (name == "deny_topic") {
+      model_.denied_topic = operation.word("topic");
+      ++model_.acl_version;
+    } else if (name == "outage") {
       model_.now += operation.number("seconds") * second;
       server_.resume();
       model_.resume();
@@ -439,11 +481,7 @@ class Driver {
       if (operation.flag("new_max_size")) model_.classic_size_max = static_cast<std::size_t>(operation.number("new_max_size"));
       fail_over(server_, model_);
     } else {
-      Server server = server_;
-      Model model = model_;
-      if (operation.flag("compacted")) server.compact(100, true);
-      fail_over(server, model);
-      compare_state(server, model);
+      check_load(operation.flag("compacted"));
     }
     run_.result("{}", model_.describe(model_.groups.at("g0")));
   }

@@ -286,6 +286,7 @@ void Model::resume() {
     if (!group.initial_delay_left) group.join_ends = std::max(group.join_ends, now + group.rebalance_timeout());
     group.sync_ends = std::max(group.sync_ends, now + group.rebalance_timeout());
     for (auto& [id, member] : group.members) {
+      if (!member.is_classic()) member.session = consumer_session(name);
       if (!member.is_new) member.session_ends = now + member.session;
       member.rebalance_ends = std::max(member.rebalance_ends, now + member.rebalance);
       member.sync_ends = std::max(member.sync_ends, now + member.rebalance);

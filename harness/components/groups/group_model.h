@@ -21,7 +21,6 @@ using Micros = std::int64_t;
 inline constexpr Micros never = std::numeric_limits<Micros>::max();
 inline constexpr Micros millisecond = 1000;
 inline constexpr Micros second = 1000 * millisecond;
-inline constexpr Micros consumer_session = 45 * second;
 inline constexpr Micros session_min = 6 * second;
 inline constexpr Micros session_max = 1800 * second;
 inline constexpr Micros retention_interval = 37 * second + 500;
@@ -157,6 +156,13 @@ class Model {
   [[nodiscard]] Names with_ids(const Names& partitions) const;
   [[nodiscard]] Names without_ids(const Names& partitions) const;
 
+  [[nodiscard]] Micros consumer_session(std::string_view group) const {
+    return group == "g0" && g0_session > 0 ? g0_session : 45 * second;
+  }
+
+  Micros g0_session = 0;     // a dynamic setting; the heartbeat interval is a ninth of it
+  std::string denied_topic;  // regular expressions do not match it
+  std::uint64_t acl_version = 0;
   Micros initial_delay = 0, retention = 0;
   std::size_t classic_size_max = 0, consumer_size_max = 0;
   bool upgrades = true, downgrades = true;

@@ -10,6 +10,8 @@ constexpr std::size_t record_bytes_max = 1 << 16;
 
 std::optional<std::string> nullable(const std::string& value) { return value.empty() ? std::nullopt : std::optional{value}; }
 std::int32_t milliseconds(Micros time) { return static_cast<std::int32_t>(time / millisecond); }
+std::int64_t wall_ms(Micros time) { return 1'800'000'000'000 + time / millisecond; }
+Micros micros(Instant at) { return at == end_of_time ? never : at.time_since_epoch() / std::chrono::microseconds{1}; }
 std::int32_t index_of(const std::string& partition) { return partition[2] - '0'; }
 std::string_view error_name(std::int16_t code) { return to_string(protocol::error_from_wire(code)); }
 
@@ -55,6 +57,7 @@ std::string subscription_text(const ByteBuffer& bytes) {
 std::string assignment_text(const ByteBuffer& bytes) {
   protocol::Reader reader{bytes};
   protocol::ConsumerProtocolAssignment message;
+  if (bytes.size() >= 2 && bytes[1] > 1) return "newer than the subscription";
   return bytes.empty() || protocol::decode_versioned(reader, message) ? text(partition_names(message.assigned_partitions))
                                                                       : "corrupt";
 }
@@ -79,11 +82,16 @@ std::expected<Names, std::string> Server::matching(const std::string& regex) con
   return world_.matching(regex);
 }
 
-broker::GroupMoment Server::moment() const {
-  return {Instant{std::chrono::microseconds{world_.now}}, 1'800'000'000'000 + world_.now / millisecond, this};
+std::optional<Duration> Server::group_setting(std::string_view group, std::string_view key) const {
+  if (group != "g0" || world_.g0_session == 0) return std::nullopt;
+  return std::chrono::microseconds{world_.g0_session / (key == "consumer.session.timeout.ms" ? 1 : 9)};
 }
 
-Micros Server::next_deadline() const { return core_->next_deadline().time_since_epoch() / std::chrono::microseconds{1}; }
+broker::GroupMoment Server::moment() const {
+  return {Instant{std::chrono::microseconds{world_.now}}, wall_ms(world_.now), this, this};
+}
+
+Micros Server::next_deadline() const { return micros(core_->next_deadline()); }
 
 std::string Server::name(const std::string& id) {
   if (id.size() < 20) return id;
@@ -101,6 +109,9 @@ broker::GroupEffects Server::step_member(const broker::GroupCall& call, const Re
     if constexpr (requires { message.generation_id; }) message.generation_id = request.epoch;
     if constexpr (requires { message.protocol_type; }) message.protocol_type = request.type;
     if constexpr (requires { message.rebalance_timeout_ms; }) message.rebalance_timeout_ms = milliseconds(request.rebalance);
+    if constexpr (requires { message.session_timeout_ms; }) {
+      if (request.version == 0) message.rebalance_timeout_ms = -1;
+    }
     return core_->step(call, message);
   };
   if (request.api == Api::join) {
@@ -130,6 +141,7 @@ broker::GroupEffects Server::step_member(const broker::GroupCall& call, const Re
   if (protocol::HeartbeatRequest classic; request.api == Api::heartbeat) return send_as_member(classic);
   protocol::ConsumerGroupHeartbeatRequest heartbeat;
   heartbeat.member_epoch = request.epoch;
+  if (request.epoch == 0) heartbeat.rack_id = "rack";
   heartbeat.instance_id = nullable(request.instance);
   heartbeat.server_assignor = nullable(request.assignor);
   heartbeat.subscribed_topic_regex = request.regex;
@@ -212,9 +224,8 @@ Response Server::translate(const broker::GroupAnswer& answer) {
     for (const auto& one : leave->members) body += fmt::format("[{}]", error_name(one.error_code));
   } else if (const auto* heartbeat = std::get_if<protocol::ConsumerGroupHeartbeatResponse>(&answer)) {
     body = fmt::format("{} epoch={}", name(heartbeat->member_id.value_or("")), heartbeat->member_epoch);
+    if (heartbeat->member_epoch >= 0) body += fmt::format(" interval={}", heartbeat->heartbeat_interval_ms);
     if (heartbeat->assignment) body += " " + text(partition_names(heartbeat->assignment->topic_partitions));
-    if (heartbeat->member_epoch >= 0)
-      run_.expect_equal(heartbeat->heartbeat_interval_ms, 5000, "response", "heartbeat interval");
   } else if (const auto* commit = std::get_if<protocol::OffsetCommitResponse>(&answer)) {
     for (const auto& topic : commit->topics) {
       for (const auto& one : topic.partitions)
@@ -380,6 +391,44 @@ Names Server::list() const {
   for (const broker::ListedGroup& one : core_->list())
     lines.insert(fmt::format("{}:{}:{}/{}", one.id, one.state, one.type, one.protocol_type));
   return lines;
+}
+
+void Server::compare_internals(const std::string& id, const Group& model) {
+  const auto found = core_->groups().find(id);
+  if (found == core_->groups().end() || run_.mismatch()) return;
+  const auto& group = found->second;
+  const auto same = [&](const auto& server, const auto& expected, std::string_view field, std::string_view owner) {
+    run_.expect(server == expected, "internal_state", "{} of {}: the server has {}, and the model {}", field, owner, server,
+                expected);
+  };
+  for (const auto& [key, expected] : model.members) {
+    if (const broker::ClassicMember* const classic = group.classic.find(id_of(key))) {
+      same(micros(classic->deadline()), expected.deadline(), "the deadline", key);
+      same(to_ms(classic->session_timeout), expected.session / millisecond, "the session timeout", key);
+      same(to_ms(classic->rebalance_timeout), expected.rebalance / millisecond, "the rebalance timeout", key);
+      same(classic->protocols.size(), expected.protocols.size(), "the number of assignors", key);
+      same(classic->client_host, "host", "the host", key);
+      continue;
+    }
+    const broker::ConsumerMember& member = group.consumer.value().members.at(id_of(key));
+    same(micros(member.session_ends), expected.session_ends, "the session's end", key);
+    same(micros(std::min(member.revocation_ends, member.join_ends)), expected.rebalance_ends, "the rebalance deadline", key);
+    same(micros(member.sync_ends), expected.sync_ends, "the sync deadline", key);
+    same(member.metadata.rebalance_timeout_ms, expected.rebalance / millisecond, "the rebalance timeout", key);
+    same(member.metadata.server_assignor.value_or(""), expected.assignor, "the assignor", key);
+    same(member.metadata.rack_id.has_value(), !expected.is_classic(), "the rack", key);
+    same(member.revoking.size(), expected.revoking.size(), "the number of revocations", key);
+    if (member.epoch > 0) same(member.previous_epoch, expected.previous_epoch, "the previous epoch", key);
+  }
+  if (!model.is_consumer) same(group.classic.generation, model.epoch, "the generation", id);
+  same(micros(group.classic.join_ends), model.join_ends, "the join deadline", id);
+  same(group.classic.pending.size(), model.pending.size(), "the number of pending ids", id);
+  same(group.pending_offsets.size(), model.transactional.size(), "the number of unstable offsets", id);
+  for (const auto& [key, expected] : model.offsets) {
+    const broker::CommittedOffset& offset = group.offsets.at(topic_of(key)).at(index_of(key));
+    same(offset.committed_ms, wall_ms(expected.committed), "the commit time", key);
+    same(offset.expires_ms, expected.expires == never ? -1 : wall_ms(expected.expires), "the expiry", key);
+  }
 }
 
 std::string Server::describe(const std::string& group) {

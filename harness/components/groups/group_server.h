@@ -7,7 +7,7 @@
 
 namespace squall::components::groups_search {
 
-class Server final : public broker::GroupTopics {
+class Server final : public broker::GroupTopics, public broker::TopicFilter {
  public:
   // Only the settings, the topics and the clock of `world` are used.
   Server(ComponentRun& run, const Model& world) : run_{run}, world_{world} {}
@@ -25,10 +25,15 @@ class Server final : public broker::GroupTopics {
   [[nodiscard]] Choices choices(const std::string& group);
   [[nodiscard]] std::string describe(const std::string& group);
   [[nodiscard]] Names list() const;
+  // Compares the state that clients see only later, if at all: timers, previous epochs, revocations and commit times.
+  void compare_internals(const std::string& id, const Group& model);
 
   [[nodiscard]] std::optional<Topic> find(std::string_view name) const override;
   [[nodiscard]] std::optional<std::string> name_of(Uuid id) const override;
   [[nodiscard]] std::expected<Names, std::string> matching(const std::string& regex) const override;
+  [[nodiscard]] std::optional<Duration> group_setting(std::string_view group, std::string_view key) const override;
+  [[nodiscard]] bool passes(std::string_view topic) const override { return topic != world_.denied_topic; }
+  [[nodiscard]] std::uint64_t version() const override { return world_.acl_version; }
 
   Responses responses;  // here `needs_commit` says that the response did wait
 

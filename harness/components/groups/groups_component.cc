@@ -16,6 +16,7 @@ std::vector<OperationKind> operation_table() {
   const Parameter timeout = word("rebalance_timeout", {"same", "short", "long"}, 25);
   const Parameter owns = word("owns", {"assigned", "also_revoked", "one_revoked", "nothing", "unreported"}, 45);
   const Parameter old_version = flag("old_version", 15);
+  const Parameter version_zero = flag("version_zero", 30);  // with `old_version`
   const Parameter other_type = flag("other_protocol_type", 4);
   const Parameter partitions = word("partitions", {"owned", "a-0", "a-1", "b-0", "all"}, 50);
   const Parameter topic = word("topic", {"a", "b", "c"});
@@ -24,12 +25,16 @@ std::vector<OperationKind> operation_table() {
        10,
        "a new client joins, or restarts as a static instance",
        {group, flag("kip848_if_mixed", 35), number("instance", 0, 3, 40), flag("only_get_id", 15), topics, regex, assignors,
-        session, timeout, old_version, other_type}},
+        session, timeout, old_version, version_zero, other_type}},
       {"rejoin",
        10,
        "a member sends JoinGroup, or a KIP-848 heartbeat with all fields",
        {group, member, sender, flag("epoch_zero", 25), topics, regex, assignors, session, timeout, owns, old_version,
-        other_type}},
+        version_zero, other_type}},
+      {"restart",
+       4,
+       "a static member restarts; a copy of the log is then loaded",
+       {group, member, topics, regex, assignors, session, timeout, old_version, version_zero, other_type}},
       {"sync",
        8,
        "a classic member sends SyncGroup",
@@ -53,12 +58,14 @@ std::vector<OperationKind> operation_table() {
       {"fetch_offsets", 3, "fetch committed offsets", {group, member, sender, epoch, partitions, flag("require_stable")}},
       {"delete_offsets", 2, "send OffsetDelete", {group, partitions}},
       {"delete_group", 1, "send DeleteGroups", {group}},
-      {"add_partitions", 2, "create a topic, or add partitions to it", {topic, number("count", 1, 3)}},
-      {"delete_topic", 1, "delete a topic", {topic, flag("during_failover", 25), flag("create_again", 50)}},
+      {"add_partitions", 4, "create a topic, or add partitions to it", {topic, number("count", 1, 3)}},
+      {"delete_topic", 3, "delete a topic", {topic, flag("during_failover", 25), flag("create_again"), flag("same_size")}},
       {"wait",
        10,
        "advance the clock",
        {word("to", {"one_second", "next_deadline", "before_deadline", "retention_check"}), flag("with_heartbeats", 35)}},
+      {"set_session", 1, "set the KIP-848 heartbeat interval and session timeout of group 0", {number("interval_s", 0, 9)}},
+      {"deny_topic", 1, "an ACL hides one topic from regular expressions", {word("topic", {"none", "a", "b", "c"})}},
       {"outage", 1, "the coordinator cannot write for a while, and suspends its timers", {number("seconds", 1, 200)}},
       {"compact", 2, "compact the start of the log", {number("dirty_percent", 0, 90, 50), flag("drop_tombstones")}},
       {"failover", 3, "a new coordinator loads the log", {number("new_max_size", 0, 4, 8)}},
@@ -83,7 +90,7 @@ const Component& groups_component() {
        {word("protocol", {"mixed", "classic", "consumer"}, 60),
         word("migration", {"bidirectional", "upgrade", "downgrade", "disabled"}, 25), number("partitions", 1, 6),
         number("initial_delay_s", 0, 3, 40), number("retention_s", 20, 300), number("max_size", 2, 7),
-        number("consumer_max_size", 2, 7), flag("regex_only", 15)}},
+        number("consumer_max_size", 2, 7), flag("regex_only", 15), flag("all_static", 25)}},
       groups_search::operation_table(),
       groups_search::run_groups};
   return component;

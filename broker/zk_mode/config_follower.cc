@@ -32,13 +32,17 @@ void ZnodePlane::take_configs(const std::vector<std::string>& notes, bool some_m
   std::vector<std::string> paths;
   for (const std::string& name : notes) paths.push_back(zookeeper::child_path(zookeeper::config_changes_path, name));
   std::set<std::string> topics;
-  bool brokers = some_missed;
+  bool brokers = false;
   for (const auto& note : session_.read_all(paths)) {
+    some_missed = some_missed || !note;  // purged since it was listed
     brokers = brokers || (note && zookeeper::decode_config_change(*note, "brokers"));
     if (auto topic = note ? zookeeper::decode_config_change(*note) : std::nullopt) topics.insert(std::move(*topic));
   }
+  if (some_missed) {
+    for (const auto& [name, topic] : image_->topics) topics.insert(name);
+  }
   for (const std::string& topic : topics) take_config(topic, end_of_time);
-  if (brokers) read_broker_configs(end_of_time);
+  if (brokers || some_missed) read_broker_configs(end_of_time);
 }
 
 // Reads the settings of every broker, as a KRaft image holds them.

@@ -48,6 +48,7 @@ foreach name : [
   'cleaning_ends_inside_a_batch',
   'downgrade_record_too_large',
   'mirror_gap_unobserved',
+  'purged_config_notification',
   'repair_during_cleaning',
   'repair_over_remote_fetch_quota',
   'restart_before_repair_of_transactions',

@@ -9,6 +9,7 @@
 #include "client/transactional_producer.h"
 #include "harness/features/link/link_steps.h"
 #include "harness/features/link/mirror_settings.h"
+#include "harness/targets/fault_injector.h"
 #include "protocol/messages/offset_commit.h"
 #include "protocol/messages/offset_fetch.h"
 #include "raft/metadata/links.h"
@@ -19,13 +20,29 @@ namespace {
 
 const CheckInfo link_drill_check{
     "link_drill", CheckKind::safety, Listed::if_used,
-    "Without faults, a link copies exactly what it selects, stops while it is paused, and is promoted "
-    "only when no transaction is open. It runs if expect.enforced names it."};
+    "After the heal, a link copies exactly what it selects, stops while it is paused, and is promoted "
+    "only when its requests succeed and no transaction is open. It runs if expect.enforced names it."};
 
 // The name of the link, and of the topic and the group that it selects.
 constexpr const char* drill_name = "drill";
 // One is excluded, and the pattern matches only a part of the other.
 constexpr std::array drill_unselected{"drill-excluded", "no-drill"};
+
+struct DrainRequest {
+  const char* api;
+  const char* error;
+  bool to_destination = false;
+};
+constexpr auto drain_requests = std::to_array<DrainRequest>({
+    {"ListGroups", "COORDINATOR_LOAD_IN_PROGRESS"},
+    {"OffsetFetch", "COORDINATOR_LOAD_IN_PROGRESS"},
+    {"OffsetCommit", "COORDINATOR_LOAD_IN_PROGRESS", true},
+    {"FindCoordinator", "COORDINATOR_NOT_AVAILABLE", true},
+    {"ListOffsets", "OFFSET_NOT_AVAILABLE"},
+    {"ListOffsets", "OFFSET_NOT_AVAILABLE", true},
+    {"DescribeConfigs", "UNKNOWN_TOPIC_OR_PARTITION"},
+    {"Metadata", "UNKNOWN_TOPIC_OR_PARTITION"},
+});
 
 // The clients of one cluster.
 class DrillSide {
@@ -236,8 +253,48 @@ class LinkDrill {
     return waits;
   }
 
+  // Each request of this API from the link's coordinator fails. `rejected` counts them.
+  std::optional<AppliedFault> reject(const DrainRequest& request, const std::shared_ptr<std::size_t>& rejected) {
+    FaultSpec spec;
+    spec.kind = FaultKind::request_error;
+    spec.values = {{"api", Value::word(request.api)},
+                   {"error", Value::word(random_.below(4) == 0 ? "retriable" : request.error)},
+                   {"client_id", Value::word("squall-link-drill-coordinator")},
+                   {"nth", Value::fixed(1, Unit::count)},
+                   {"count", Value::fixed(0, Unit::count)},
+                   {"for", Value::fixed(0, Unit::duration)}};
+    RequestScope scope{
+        [](NodeIndex) { return true; }, {}, "the drill's link", "brokers", [rejected](const auto&...) { ++*rejected; }};
+    for (const ServerNode& server : (request.to_destination ? link_.destination : link_.source).servers)
+      scope.servers.push_back(server.node);
+    return link_.source.target.fault_injector()->inject_on_requests(spec, scope, random_);
+  }
+
+  // A drain takes two complete passes, so it must not end while one of its requests keeps failing.
+  bool drain_with_failing_requests() {
+    bool waits = true;
+    std::function<void()> end_fault = [] {};
+    for (bool is_draining = false; const DrainRequest& request : drain_requests) {
+      if (!waits || random_.below(3) == 0) continue;
+      const auto rejected = std::make_shared<std::size_t>(0);
+      const auto fault = reject(request, rejected);
+      if (!fault) break;
+      std::exchange(end_fault, fault->cancel)();
+      if (!std::exchange(is_draining, true)) (void)links_.promote(drill_name, scope_, world_.now() + pass_time());
+      const Instant limit = world_.now() + 4 * pass_time();
+      while (*rejected <= 2 * link_.source.servers.size() && world_.now() < limit) runtime::sleep_for(world_, interval_);
+      waits = protocol::is_fetching(raft::find_mirror(*link_.mirrors.image(), drill_name)->state);
+      check_.expect(waits, "promoted_early", {}, "the drain ends while {} fails", request.api);
+      if (*rejected == 0) break;  // a slow pass could also avoid the next fault
+    }
+    const bool is_cancelled = waits && succeeds(links_.resume(drill_name, scope_, deadline_), "resume");
+    end_fault();
+    return is_cancelled;
+  }
+
   bool promote() {
-    if (!change_source() || (random_.below(4) != 0 && !drain_with_open_transaction())) return false;
+    if (!drain_with_failing_requests() || !change_source() || (random_.below(4) != 0 && !drain_with_open_transaction()))
+      return false;
     if (!succeeds(links_.promote(drill_name, scope_, deadline_), "promote")) return false;
     const std::string copied = destination_.committed(drill_name);
     const auto difference = metadata_difference();

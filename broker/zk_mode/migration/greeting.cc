@@ -94,7 +94,10 @@ void Migration::greet(const raft::MetadataImage& mirrored) {
     batch_.publish_brokers();
     return true;
   });
-  cluster_.brokers = all_brokers(brokers_, *image_);
+  // UpdateMetadata also lists a broker that has no roles yet, so the others must learn when it comes or goes.
+  const auto before = std::exchange(cluster_.brokers, all_brokers(brokers_, *image_));
+  const auto registration = [](const auto& entry) { return std::pair{entry.first, entry.second.epoch}; };
+  if (!std::ranges::equal(before, cluster_.brokers, {}, registration, registration)) batch_.publish_brokers();
   zookeeper::Nodes arrived;
   for (const auto& [id, broker] : brokers_) {
     if (!greeted_.contains(id) && has_current_roles(id, mirrored)) arrived.push_back(id);

@@ -12,6 +12,7 @@
 #include "harness/components/tier/tier_component.h"
 #include "harness/components/tools/tools_component.h"
 #include "harness/components/transactions/transactions_component.h"
+#include "harness/components/zookeeper/zookeeper_component.h"
 
 namespace squall::components {
 
@@ -27,6 +28,7 @@ std::span<const ListedComponent> all_components() {
       {&tier_component(), 27'000},
       {&tools_component(), 40'000},  // above its real cost, because it has few states
       {&transactions_component(), 600},
+      {&zookeeper_component(), 25'000},
   });
   return all;
 }

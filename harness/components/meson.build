@@ -41,5 +41,7 @@ components_lib = static_library('squall_components', files(
   'transactions/transactions_component.cc',
   'transactions/transactions_driver.cc',
   'transactions/transactions_model.cc',
+  'zookeeper/znode_tree.cc',
+  'zookeeper/zookeeper_component.cc',
 ), override_options: cold_options, implicit_include_directories: false, include_directories: root,
   dependencies: [base, runtime, protocol, log, raft, raft_shell, broker, client, sim])

@@ -21,6 +21,7 @@ DEEP_CASES = {
     "tier": ["fetch remote", "list_offsets remote", "retry remote", "elect unclean"],
     "tools": ["abort_uploads aborted", "format ignored", "format recovered", "put unknown_outcome"],
     "transactions": ["add held", "failover resumed", "failover lost", "wait timed_out", "wait expired"],
+    "zookeeper": ["reassign predicted", "delete busy", "alter_isr dual_write", "migrate rolled_back"],
 }
 
 

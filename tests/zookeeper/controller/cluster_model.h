@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "tests/zookeeper/controller/znode_tree.h"
+#include "harness/components/zookeeper/znode_tree.h"
 #include "zookeeper/controller/controller.h"
 
 namespace squall::zookeeper::testing {

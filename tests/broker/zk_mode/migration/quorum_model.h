@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "broker/zk_mode/migration/migration.h"
+#include "harness/components/zookeeper/znode_tree.h"
 #include "tests/raft/controller/fixture.h"
-#include "tests/zookeeper/controller/znode_tree.h"
 
 namespace squall::broker {
 

@@ -1,4 +1,4 @@
-#include "tests/zookeeper/controller/znode_tree.h"
+#include "harness/components/zookeeper/znode_tree.h"
 
 #include <fmt/format.h>
 

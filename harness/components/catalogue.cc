@@ -7,6 +7,7 @@
 #include "harness/components/groups/groups_component.h"
 #include "harness/components/leader/leader_component.h"
 #include "harness/components/log/log_component.h"
+#include "harness/components/network/network_components.h"
 #include "harness/components/producers/producers_component.h"
 #include "harness/components/quotas/quotas_component.h"
 #include "harness/components/tier/tier_component.h"
@@ -19,10 +20,12 @@ namespace squall::components {
 std::span<const ListedComponent> all_components() {
   static const auto all = std::to_array<ListedComponent>({
       {&acls_component(), 2'700},
+      {&connections_component(), 3'000},
       {&controller_component(), 3'900},
       {&groups_component(), 7'000},
       {&leader_component(), 1'000},
       {&log_component(), 6'000},
+      {&logins_component(), 4'000},
       {&producers_component(), 2'000},
       {&quotas_component(), 1'400},
       {&tier_component(), 27'000},

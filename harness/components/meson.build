@@ -25,6 +25,8 @@ components_lib = static_library('squall_components', files(
   'log/log_model.cc',
   'log/log_operations.cc',
   'log/log_reader.cc',
+  'network/connections_component.cc',
+  'network/logins_component.cc',
   'node/simulated_node.cc',
   'producers/producers_component.cc',
   'producers/producers_driver.cc',

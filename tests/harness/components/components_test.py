@@ -12,10 +12,12 @@ PROGRAM = os.path.abspath(sys.argv.pop(1)) if __name__ == "__main__" else ""
 # Operations with the start of a result that takes several earlier operations to reach.
 DEEP_CASES = {
     "acls": ["authorize mixed", "authorize loading", "create exists", "delete deleted"],
+    "connections": ["produce pipelined", "produce rejected", "fetch stalled", "close closed with 2"],
     "controller": ["alter_partition NEW_LEADER_ELECTED", "controlled_shutdown shutting_down", "failover torn", "wait expired"],
     "groups": ["commit STALE_MEMBER_EPOCH", "heartbeat FENCED_MEMBER_EPOCH", "join UNRELEASED_INSTANCE_ID", "failover Reconciling"],
     "leader": ["fetch proposes", "check_isr proposes", "wait retries", "respond committed"],
     "log": ["clean_all removed_markers", "clean removed_aborted", "clean recovered", "apply_retention expired", "restart recovered_shorter"],
+    "logins": ["login again; authenticated", "login timed_out", "request expired", "connect_tls OPS/AL"],
     "producers": ["retry duplicate", "marker TRANSACTION_COORDINATOR_FENCED", "expire expired", "truncate truncated"],
     "quotas": ["use throttled", "use withheld", "use exempt", "accept delayed"],
     "tier": ["fetch remote", "list_offsets remote", "retry remote", "elect unclean"],

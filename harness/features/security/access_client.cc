@@ -82,6 +82,7 @@ AccessClient::AccessClient(Cluster& cluster, ClusterModel& model, CheckList& che
   if (!cluster.plan.topics.empty()) tenant_.replication = cluster.plan.topics.front().replication;
   const broker::BrokerConfig& config = broker_config();
   tenant_.allows_everyone = config.boolean("allow.everyone.if.no.acl.found");
+  tenant_.auto_creates = config.auto_create_topics;
   // The first request creates the internal topics, whose default of 50 partitions is expensive.
   tenant_.uses_coordinators =
       config.integer("offsets.topic.num.partitions") + config.integer("transaction.state.log.num.partitions") < 10;

@@ -32,6 +32,7 @@
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/describe_acls.h"
 #include "protocol/messages/describe_client_quotas.h"
+#include "protocol/messages/describe_cluster.h"
 #include "protocol/messages/describe_configs.h"
 #include "protocol/messages/describe_groups.h"
 #include "protocol/messages/describe_log_dirs.h"
@@ -71,6 +72,7 @@
 #include "protocol/messages/update_raft_voter.h"
 #include "protocol/messages/vote.h"
 #include "protocol/messages/write_txn_markers.h"
+#include "protocol/record_batch_builder.h"
 
 namespace squall::scenarios::conformance {
 namespace permissions {
@@ -148,7 +150,7 @@ class Tester {
     if (send<MetadataRequest>({}, all_topics)) judge_listed_topics(true);
     if (send<DescribeTopicPartitionsRequest>({}, [](auto& request) { request.topics.clear(); })) judge_listed_topics(false);
     send<CreatePartitionsRequest>({true, Op::alter});
-    send<CreateTopicsRequest>({true, Op::create, on_cluster(Op::create)}, [&](auto& request) {
+    const auto created = send<CreateTopicsRequest>({true, Op::create, on_cluster(Op::create)}, [&](auto& request) {
       request.validate_only = round_.random.below(2) == 0;
       for (auto& topic : request.topics) {
         topic.name += "-new";
@@ -156,6 +158,10 @@ class Tester {
         topic.replication_factor = tenant_.replication;
       }
     });
+    for (const auto& topic : created.value_or(CreateTopicsResponse{}).topics) {
+      expect(!topic.configs || topic.configs->empty() || may(AclResource::topic, topic.name, Op::describe_configs), "disclosed",
+             "returns the settings of " + topic.name);
+    }
     // For a topic that does not exist, the response depends only on Describe, and is not judged if that is granted.
     send<DeleteTopicsRequest>({true, Op::remove, on_cluster(Op::remove)}, [&](auto& request) {
       request.topics.clear();
@@ -167,6 +173,44 @@ class Tester {
     test_configs<DescribeConfigsRequest>(Op::describe_configs);
     test_configs<AlterConfigsRequest>(Op::alter_configs);
     test_configs<IncrementalAlterConfigsRequest>(Op::alter_configs);
+  }
+
+  // Topic ids, automatic creation and transactional batches. A request that would change a topic is sent only without its
+  // grant.
+  void test_indirect_access() {
+    const std::size_t index = round_.random.below(tenant_.topics.size());
+    const std::string& name = tenant_.topics.at(index);
+    const bool describes = on_topic(index, Op::describe);
+    const auto by_id = [&](auto& topics) {
+      topics.resize(1);
+      topics[0].name.reset();
+      topics[0].topic_id = tenant_.topic_ids.at(index);
+    };
+    const auto judge_name = [&](const auto& topics) {
+      for (const auto& topic : topics) expect(describes || topic.name != name, "disclosed", "returns the name of a topic id");
+    };
+    if (const auto found = send<MetadataRequest>({describes}, [&](auto& request) { by_id(*request.topics); }, 12))
+      judge_name(found->topics);
+    if (!on_cluster(Op::remove) && !on_topic(index, Op::remove)) {
+      if (const auto found = send<DeleteTopicsRequest>({false}, [&](auto& request) { by_id(request.topics); }, 6))
+        judge_name(found->responses);
+    }
+    const auto missing = [&](auto& request) { request.topics->emplace_back().name = name + "-missing"; };
+    const bool is_permitted = describes && !tenant_.auto_creates;
+    if (!on_cluster(Op::create) && !on_topic(index, Op::create) && send<MetadataRequest>({is_permitted}, missing))
+      expect(is_permitted || std::ranges::any_of(parts_, &Part::is_denial), "no_grant", "was not denied for a missing topic");
+    if (may(AclResource::transactional_id, tenant_.name, Op::write)) return;
+    RecordBatchBuilder builder;
+    builder.start(
+        {.transactional = true, .producer_id = ProducerId{unknown_id}, .producer_epoch = ProducerEpoch{0}, .base_sequence = 0});
+    builder.append(0, std::nullopt, std::nullopt);
+    const auto fill = [&, batch = builder.finish()](auto& request) {
+      request.acks = -1;
+      add_topics(request.topic_data);
+      for (auto& topic : request.topic_data) topic.partition_data.emplace_back().records = Records::of(batch);
+    };
+    if (send<ProduceRequest>({false}, fill))
+      expect(parts_.back().code == ErrorCode::transactional_id_authorization_failed, "no_grant", "may use a transactional id");
   }
 
   void test_groups() {
@@ -256,6 +300,8 @@ class Tester {
     for (const auto& resource : described->resources) count += resource.acls.size();
     expect(count == tenant_.acls.size(), "wrong_description", fmt::format("lists {} of {} ACLs", count, tenant_.acls.size()));
   }
+
+  void test_controller_listing() { send<DescribeClusterRequest>({on_cluster(Op::alter)}); }
 
   // With the permission, these would disturb the cluster.
   void test_requests_of_nodes() {
@@ -485,6 +531,7 @@ void test_broker_permissions(const PermissionRound& round) {
   permissions::Tester tester{round};
   tester.test_records();
   tester.test_topics();
+  tester.test_indirect_access();
   tester.test_cluster();
   if (!round.tenant.uses_coordinators) return;
   tester.test_groups();
@@ -494,6 +541,7 @@ void test_broker_permissions(const PermissionRound& round) {
 void test_controller_permissions(const PermissionRound& round) {
   permissions::Tester tester{round};
   tester.test_cluster();
+  tester.test_controller_listing();
   tester.test_requests_of_nodes();
 }
 

@@ -21,6 +21,7 @@ struct Tenant {
   std::int16_t replication = 1;
   bool uses_coordinators = false;
   bool allows_everyone = false;  // allow.everyone.if.no.acl.found
+  bool auto_creates = false;     // auto.create.topics.enable
   std::vector<client::Acl> acls{};
 };
 

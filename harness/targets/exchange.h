@@ -34,6 +34,8 @@ class ExchangeListener {
   virtual void abandoned(const Exchange& exchange) = 0;
   // Whether to capture a response that is larger than a few kilobytes, which costs a copy.
   [[nodiscard]] virtual bool wants_large_response(const Exchange& exchange) const = 0;
+  // The client has written the whole request.
+  virtual void requested(const Exchange& /*exchange*/) {}
 
  protected:
   ~ExchangeListener() = default;

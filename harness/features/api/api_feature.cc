@@ -28,7 +28,7 @@ struct ApiFeature::Watches {
 
   Watches(ClusterRun& run, DamageWaivers& damage)
       : exchanges{run.cluster, run.model, run.checks, damage},
-        stability{run.cluster, run.model, run.checks},
+        stability{run.cluster, run.model, run.checks, exchanges.admin_requests()},
         handover{run.cluster, run.model.quiet, run.checks} {}
 };
 

@@ -117,6 +117,7 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
   void finish_request() {
     if (protocol::api_info(request_.key()) != nullptr) {
       if (!is_one_way(request_)) pending_.push_back(request_);
+      if (listener_ != nullptr) listener_->requested(exchange_of(request_));
       offer_to_faults(request_, false);
     }
     request_seen_ = request_.captured = 0;

@@ -16,7 +16,9 @@
 #include "harness/targets/node_inspector.h"
 #include "protocol/api.h"
 #include "protocol/messages/allocate_producer_ids.h"
+#include "protocol/messages/alter_partition_reassignments.h"
 #include "protocol/messages/fetch.h"
+#include "protocol/messages/init_producer_id.h"
 #include "protocol/messages/metadata.h"
 #include "protocol/messages/produce.h"
 #include "protocol/record_batch_builder.h"
@@ -24,7 +26,7 @@
 #include "raft/metadata/metadata_image.h"
 #include "runtime/events.h"
 #include "runtime/metrics.h"
-#include "tests/harness/service/loaded_run.h"
+#include "tests/harness/service/service_fixture.h"
 
 namespace squall::scenarios {
 namespace {
@@ -32,75 +34,6 @@ namespace {
 using protocol::ApiKey;
 using std::chrono::milliseconds;
 using testing::HasSubstr;
-
-struct Setting {
-  std::string config = "broker.session.timeout.ms = 1000";
-  std::string rate = "'20/s'";
-  std::string faults{};
-  int controllers = 1;
-};
-
-Scenario service_scenario(const Setting& setting) {
-  const std::string text = "title = 't'\n[cluster]\nbrokers = 3\ncontrollers = " + std::to_string(setting.controllers) +
-                           "\nconfig = { " + setting.config +
-                           ", broker.heartbeat.interval.ms = 200, replica.fetch.wait.max.ms = 100, "
-                           "replica.fetch.backoff.ms = 100 }\n[[topic]]\nname = 'orders'\nreplication = 3\n"
-                           "[[workload]]\nproduce = 'orders'\nrate = " +
-                           setting.rate + "\n" + setting.faults + "\n[run]\nduration = '1s'\n";
-  auto scenario = parse_scenario(text, "t.toml", "t");
-  EXPECT_TRUE(scenario.has_value()) << (scenario ? "" : scenario.error().to_string());
-  return scenario.value_or(Scenario{});
-}
-
-struct CalmRun : LoadedRun {
-  explicit CalmRun(const Setting& setting = {}) : LoadedRun{service_scenario(setting)} {}
-  // The checks see these settings, while the running servers keep theirs.
-  void pretend(const Setting& setting) {
-    const Scenario other = service_scenario(setting);
-    const auto configs = configure_servers(other, make_plan(other, 1));
-    for (ServerNode& server : cluster.servers)
-      server.config = std::make_shared<const broker::BrokerConfig>((*configs)[server.node]);
-  }
-  [[nodiscard]] runtime::ProductEvent event(runtime::EventName name, std::span<const runtime::EventField> fields = {}) const {
-    return {.at = cluster.now(), .node = 0, .node_name = "broker-1", .name = name, .fields = fields};
-  }
-};
-
-struct ServiceTest : testing::Test, CalmRun {
-  explicit ServiceTest(const Setting& setting = {}) : CalmRun{setting} {}
-
-  // broker-1 sends `response` to the producer's node.
-  template <class Response>
-  void respond(const Response& response, Duration waited = {}) {
-    const auto api = static_cast<ApiKey>(Response::api_key);
-    const std::array<std::uint8_t, 16> request{};  // as a Fetch: no client id and min_bytes 0
-    ByteBuffer bytes;
-    {
-      protocol::Writer writer{bytes};
-      writer.unsigned_varint(0);
-      EXPECT_TRUE(encode(writer, Response::version_max, response).has_value());
-    }
-    watch.answered({.client = cluster.clients.front()->node,
-                    .server = 0,
-                    .api = api,
-                    .version = Response::version_max,
-                    .sent = cluster.now() - waited,
-                    .first_in_line = cluster.now() - waited,
-                    .request = request,
-                    .response = bytes});
-  }
-  void fail_produce(protocol::ErrorCode code, Duration waited = {}) {
-    protocol::ProduceResponse response;
-    response.responses.emplace_back().partition_responses.emplace_back().error_code = static_cast<std::int16_t>(code);
-    response.responses.back().topic_id = cluster.newest_image()->find("orders")->id;
-    respond(response, waited);
-  }
-
-  DamageWaivers damage{cluster, model, run.checks.waivers()};
-  ExchangeWatch watch{cluster, model, run.checks, damage};
-  StabilityWatch stability{cluster, model, run.checks};
-  ClusterWatch replicas{cluster, model, run.checks};
-};
 
 TEST_F(ServiceTest, CorrectClusterIsQuietAndPasses) {
   pass(std::chrono::seconds{1});
@@ -321,12 +254,60 @@ TEST_F(ServiceTest, FailoversNeedAFault) {
   EXPECT_EQ(counts("stable_when_quiet").violations, 4U);
 }
 
-TEST_F(ServiceTest, OnlyTheReassignedPartitionOfALifecycleTopicMayShrinkItsIsr) {
-  std::uint64_t violations = 0;
-  for (const std::string_view partition : {"api-1-moving-0", "api-1-moving-1", "api-1-0", "fast-moving-0"}) {
+TEST_F(ServiceTest, IsrMayShrinkOnlyDuringARequestedReassignment) {
+  run.checks.on_first_finding(nullptr);
+  const auto may_shrink = [&](std::string_view partition) {
+    const auto before = counts("stable_when_quiet").violations;
     const std::array<runtime::EventField, 1> fields{{{"partition", partition}}};
     stability.event(event(runtime::EventName::isr_shrunk, fields));
-    EXPECT_EQ(counts("stable_when_quiet").violations, violations++) << partition;
+    return counts("stable_when_quiet").violations == before;
+  };
+  EXPECT_FALSE(may_shrink("api-1-moving-0"));
+  send(protocol::AlterPartitionReassignmentsRequest{1, true, {{"orders", {{0, std::vector{1}}, {1, std::vector{9}}}}}});
+  EXPECT_TRUE(may_shrink("orders-1"));
+  protocol::AlterPartitionReassignmentsResponse response;
+  response.responses.push_back({"orders", {{1, protocol::to_wire(protocol::ErrorCode::invalid_replica_assignment), {}}}});
+  respond(response);
+  EXPECT_TRUE(may_shrink("orders-0"));
+  EXPECT_FALSE(may_shrink("orders-1"));
+  EXPECT_FALSE(may_shrink("orders-2"));
+  pass(model.quiet.allowances().aftermath_max + std::chrono::seconds{2});
+  stability.sample();
+  EXPECT_FALSE(may_shrink("orders-0"));
+}
+
+TEST_F(ServiceTest, OnlyAClientsAdminRequestExplainsMetadataWrites) {
+  send(protocol::MetadataRequest{}, "drill");
+  for (const NodeIndex node : {NodeIndex{1}, cluster.control}) {
+    EXPECT_LT(watch.admin_requests().writes_until(), cluster.now());
+    sender = node;
+    send(protocol::AlterPartitionReassignmentsRequest{});
+  }
+  EXPECT_GT(watch.admin_requests().writes_until(), cluster.now());
+}
+
+TEST_F(ServiceTest, OnlyTheSameTransactionalIdGetsAProducerIdAgain) {
+  cluster.plan.workloads.front().operations = {AdminOperation::test_transactions};
+  const auto violations_after = [&](std::optional<std::string> owner, std::int64_t id) {
+    send(protocol::InitProducerIdRequest{.transactional_id = std::move(owner)}, "drill");
+    respond(protocol::InitProducerIdResponse{.producer_id = id});
+    return counts("responses_valid").violations;
+  };
+  EXPECT_EQ(violations_after("a", 7), 0U);
+  EXPECT_EQ(violations_after("a", 7), 0U);
+  EXPECT_EQ(violations_after("drill", 7), 1U);
+  EXPECT_EQ(violations_after(std::nullopt, 7), 2U);
+  EXPECT_EQ(violations_after(std::nullopt, 8), 2U);
+  EXPECT_EQ(violations_after("a", 8), 3U);
+}
+
+TEST_F(ServiceTest, TransactionErrorNeedsATransactionalRequest) {
+  protocol::ProduceRequest request;
+  for (const bool is_transactional : {true, false}) {
+    request.transactional_id = is_transactional ? std::optional<std::string>{"a"} : std::nullopt;
+    send(request, "drill");
+    fail_produce(protocol::ErrorCode::invalid_txn_state);
+    EXPECT_EQ(findings().empty(), is_transactional);
   }
 }
 

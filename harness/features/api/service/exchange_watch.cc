@@ -67,18 +67,7 @@ bool is_transaction_outcome(ApiKey api, KafkaError code) {
   return (api == ApiKey::produce || api == ApiKey::init_producer_id) && std::ranges::count(codes, code) > 0;
 }
 
-bool is_from_transactional_client(Cluster& cluster, const Exchange& exchange) {
-  // The link drill runs its transactional producer on the control client.
-  if (exchange.client == cluster.control) return cluster.scenario.link && as_text(exchange.request).contains("drill");
-  const ClientNode* const client = cluster.client_at(exchange.client);
-  return client != nullptr && cluster.plan.workloads[client->workload].is_transactional();
-}
-
-bool tests_transactions(Cluster& cluster, const Exchange& exchange) {
-  const ClientNode* const client = cluster.client_at(exchange.client);
-  return client != nullptr &&
-         std::ranges::count(cluster.plan.workloads[client->workload].operations, AdminOperation::test_transactions) > 0;
-}
+bool has_transactional_id(const Exchange& exchange) { return !read_request_head(exchange).transactional_id.empty(); }
 
 // A client may keep asking for a topic that an admin client has deleted, or has failed to create.
 bool reports_only_absent_topics(const Cluster& cluster, const ResponseSummary& summary) {
@@ -239,9 +228,8 @@ void ExchangeWatch::answered(const Exchange& exchange) {
                         [&] { return fmt::format("{} got a response with {}", text_of(exchange), summary->defect); });
     }
     if (!summary->errors.empty() && !may_be_invalid(exchange)) judge_errors(exchange, *summary, route);
-    if (summary->producer_ids > 0 && !is_from_transactional_client(cluster_, exchange) &&
-        !tests_transactions(cluster_, exchange))
-      judge_producer_ids(exchange, *summary);
+    if (!summary->errors.empty()) admin_requests_.answered(exchange, *summary);
+    if (summary->producer_ids > 0) judge_producer_ids(exchange, *summary);
     if (!summary->records.empty() && wants_large_response(exchange)) judge_fetch_wait(exchange, *summary);
   }
   if (exchange.api != ApiKey::fetch) judge_duration(exchange, summary);
@@ -270,7 +258,7 @@ bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {
 bool ExchangeWatch::is_explained(const Exchange& exchange, ErrorCause cause, const ResponsePart& error) const {
   if (cause == ErrorCause::request || cause == ErrorCause::change || is_store_failure(cluster_, model_, exchange, error.code))
     return true;
-  if (is_transaction_outcome(exchange.api, error.code) && is_from_transactional_client(cluster_, exchange)) return true;
+  if (is_transaction_outcome(exchange.api, error.code) && has_transactional_id(exchange)) return true;
   if (exchange.api == ApiKey::produce && error.code == KafkaError::policy_violation)
     return has_read_only_mirror(cluster_, exchange.server);
   // A compacted topic rejects records without a key.
@@ -321,7 +309,11 @@ void ExchangeWatch::judge_producer_ids(const Exchange& exchange, const ResponseS
   const std::int64_t end = first + summary.producer_ids;
   const auto after = given.lower_bound(end);
   const bool is_new = after == given.begin() || std::prev(after)->second <= first;
-  responses_.expect(is_new, "producer_id_reused", subject_of(exchange), [&] {
+  // A transactional id keeps its producer id across epochs.
+  const std::string_view owner = read_request_head(exchange).transactional_id;
+  if (is_new && !owner.empty()) transactional_ids_.emplace(first, owner);
+  const bool is_own = !owner.empty() && transactional_ids_[first] == owner;
+  responses_.expect(is_new || is_own, "producer_id_reused", subject_of(exchange), [&] {
     return fmt::format("{} got producer id {}, which was given out before", text_of(exchange),
                        std::max(first, std::prev(after)->first));
   });
@@ -357,10 +349,8 @@ void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSumma
   if (waits_for_offsets_topic(exchange.api)) wait = std::max(wait, allowances.replication);
   if (exchange.api == ApiKey::list_offsets) wait += store_read_time(cluster_.plan);
   // It may wait for the previous transaction's markers and its last state record, and then for its own writes.
-  const bool is_transactional_write =
-      (exchange.api == ApiKey::produce || exchange.api == ApiKey::init_producer_id) &&
-      (is_from_transactional_client(cluster_, exchange) || tests_transactions(cluster_, exchange));
-  if (is_transactional_write || is_transaction_api(exchange.api)) wait = std::chrono::seconds{1} + 4 * allowances.replication;
+  if (has_transactional_id(exchange) || is_transaction_api(exchange.api))
+    wait = std::chrono::seconds{1} + 4 * allowances.replication;
   const Duration limit = allowances.response + wait + confirmation_wait(exchange, summary);
   const Duration waited = cluster_.now() - exchange.first_in_line;
   if (timely_.try_pass(waited <= limit)) return;
@@ -371,12 +361,11 @@ void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSumma
 }
 
 void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSummary& summary) {
-  // Brokers also read __remote_log_metadata as consumers. The request starts with the client id.
-  const bool from_follower = sender_of(exchange) == SenderKind::server &&
-                             !(cluster_.plan.store && as_text(exchange.request).contains("remote-metadata-consumer"));
-  if ((from_follower && (may_throttle_ || has_reconfigured(cluster_))) || fetch_min_bytes(exchange).value_or(2) > 1) return;
-  // A read_committed Fetch waits for the last stable offset.
-  if (is_from_transactional_client(cluster_, exchange) || may_be_over_quota(cluster_, exchange)) return;
+  const RequestHead head = read_request_head(exchange);
+  // Brokers also read __remote_log_metadata as consumers, with a fixed client id.
+  const bool from_follower = sender_of(exchange) == SenderKind::server && !head.client_id.contains("remote-metadata-consumer");
+  if (from_follower && (may_throttle_ || has_reconfigured(cluster_))) return;
+  if (head.waits_for_more || may_be_over_quota(cluster_, exchange)) return;
   const ServerInspector* server = cluster_.inspector->server(exchange.server);
   const auto image = server == nullptr ? nullptr : server->image();
   if (image == nullptr) return;

@@ -14,6 +14,7 @@
 #include "harness/features/api/service/error_rules.h"
 #include "harness/features/api/service/remote_read_failures.h"
 #include "harness/features/api/service/response_reader.h"
+#include "harness/features/api/service/sent_requests.h"
 #include "harness/model/cluster_model.h"
 
 namespace squall::scenarios {
@@ -31,6 +32,9 @@ class ExchangeWatch final : public ExchangeListener {
   void event(const runtime::ProductEvent& event);
   // For `records_appended` and `high_watermark_moved`.
   void note_progress(const runtime::ProductEvent& event);
+  [[nodiscard]] AdminRequests& admin_requests() { return admin_requests_; }
+
+  void requested(const Exchange& exchange) override { admin_requests_.sent(exchange); }
   void answered(const Exchange& exchange) override;
   void abandoned(const Exchange& exchange) override;
   [[nodiscard]] bool wants_large_response(const Exchange& exchange) const override;
@@ -88,10 +92,12 @@ class ExchangeWatch final : public ExchangeListener {
   Check timely_;
   Check bounded_;
   ResponseReader reader_;
+  AdminRequests admin_requests_{cluster_, model_};
   std::map<std::uint64_t, Route> routes_;
   std::map<std::int64_t, std::int64_t> producer_ids_;  // from the first id to one past the last
   std::map<std::int64_t, std::int64_t> producer_id_blocks_;
-  std::vector<ProgressByPartition> committed_;  // by server
+  std::map<std::int64_t, std::string> transactional_ids_;  // by producer id
+  std::vector<ProgressByPartition> committed_;             // by server
   std::vector<ProgressByPartition> appended_;
   std::vector<NameMap<Instant>> remote_read_at_;  // by server and partition
   std::vector<CacheWaits> cache_waits_;           // by server

@@ -5,5 +5,6 @@ harness_sources += files(
   'handover_watch.cc',
   'remote_read_failures.cc',
   'response_reader.cc',
+  'sent_requests.cc',
   'stability_watch.cc',
 )

@@ -193,16 +193,4 @@ const ResponseSummary* ResponseReader::read(const Exchange& exchange) {
   }
 }
 
-std::optional<std::int32_t> fetch_min_bytes(const Exchange& exchange) {
-  constexpr std::int16_t first_without_replica_id = 15;
-  protocol::Reader reader{exchange.request};
-  const auto client_id_bytes = reader.integer<std::int16_t>();
-  if (client_id_bytes > 0) (void)reader.take(static_cast<std::size_t>(client_id_bytes));
-  if (protocol::request_header_version(exchange.api, exchange.version) > 1) reader.skip_tagged_fields();
-  if (exchange.version < first_without_replica_id) (void)reader.integer<std::int32_t>();
-  (void)reader.integer<std::int32_t>();  // max_wait_ms
-  const auto min_bytes = reader.integer<std::int32_t>();
-  return reader.failed() ? std::nullopt : std::optional{min_bytes};
-}
-
 }  // namespace squall::scenarios

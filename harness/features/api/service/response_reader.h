@@ -52,7 +52,4 @@ class ResponseReader {
   ResponseSummary summary_;
 };
 
-// The min_bytes of a Fetch request. Empty if the captured bytes do not include it.
-[[nodiscard]] std::optional<std::int32_t> fetch_min_bytes(const Exchange& exchange);
-
 }  // namespace squall::scenarios

@@ -25,9 +25,10 @@ bool is_log_of_mirror(const Cluster& cluster, std::string_view directory) {
 
 }  // namespace
 
-StabilityWatch::StabilityWatch(Cluster& cluster, ClusterModel& model, CheckList& checks)
+StabilityWatch::StabilityWatch(Cluster& cluster, ClusterModel& model, CheckList& checks, AdminRequests& requests)
     : cluster_{cluster},
       model_{model},
+      requests_{requests},
       responses_{checks, responses_valid_check},
       stable_{checks, stable_when_quiet_check},
       bounded_{checks, work_bounded_check} {
@@ -73,9 +74,8 @@ bool StabilityWatch::may_be_stale_produce(const runtime::ProductEvent& event) {
 
 void StabilityWatch::event(const runtime::ProductEvent& event) {
   using enum runtime::EventName;
-  // The operation test-lifecycle gives this name to a topic whose partition 0 it reassigns.
   const std::string_view partition = event.text("partition").value_or("");
-  const bool may_move = event.at <= moves_until_ || (partition.starts_with("api-") && partition.ends_with("-moving-0"));
+  const bool may_move = event.at <= moves_until_ || requests_.is_reassigned(partition);
   switch (event.name) {
     case quorum_role_changed:
     case controller_elected:
@@ -106,10 +106,6 @@ void StabilityWatch::event(const runtime::ProductEvent& event) {
         return;
       if (!may_move && event.at > leader_changed_ + model_.quiet.allowances().replication)
         forbid_when_quiet(event, "log_truncated");
-      return;
-    case config_changed:
-      // The link drill sends admin requests for a link and a topic of this name.
-      if (event.text("name") == "drill") writes_until_ = event.at + model_.quiet.allowances().settle;
       return;
     case log_dir_failed:
     case log_quarantined: return forbid_without_disk_fault(event);
@@ -154,7 +150,8 @@ void StabilityWatch::judge_idle_writes() {
   const std::int64_t position =
       leader != nullptr ? cluster_.inspect(*leader)->status().applied.value() : cluster_.view().metadata_end().value();
   // New partitions, such as those of the offsets topic, and a leader rebalance need no admin client.
-  const Instant busy_until = std::max(writes_until_, leader_changed_ + model_.quiet.allowances().replication);
+  const Instant busy_until =
+      std::max({writes_until_, requests_.writes_until(), leader_changed_ + model_.quiet.allowances().replication});
   // The upper half of a zxid is the epoch, which changes only with the first write after an election.
   const bool new_epoch =
       idle_ && leader != nullptr &&
@@ -176,6 +173,7 @@ void StabilityWatch::judge_idle_writes() {
 }
 
 void StabilityWatch::sample() {
+  requests_.expire();
   follow_workloads();
   if (stable_.skips("server_down", {}) || !model_.quiet.since()) return;
   judge_servers();

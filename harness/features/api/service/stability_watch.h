@@ -7,6 +7,7 @@
 
 #include "harness/engine/cluster.h"
 #include "harness/features/api/history/service_checks.h"
+#include "harness/features/api/service/sent_requests.h"
 #include "harness/model/cluster_model.h"
 
 namespace squall::scenarios {
@@ -17,7 +18,7 @@ class StabilityWatch {
   static constexpr std::int64_t idle_writes_max = 100;
 
   // The servers are configured. Needs an inspector.
-  StabilityWatch(Cluster& cluster, ClusterModel& model, CheckList& checks);
+  StabilityWatch(Cluster& cluster, ClusterModel& model, CheckList& checks, AdminRequests& requests);
 
   void event(const runtime::ProductEvent& event);
   // About every 100 ms.
@@ -40,6 +41,7 @@ class StabilityWatch {
 
   Cluster& cluster_;
   ClusterModel& model_;
+  AdminRequests& requests_;
   Check responses_;
   Check stable_;
   Check bounded_;

@@ -87,6 +87,7 @@ RoleChange Partition::apply(const PartitionRegistration& registration, const Bro
   if (!begins_anew(registration)) {
     take_over(registration, brokers, role);
     replica_watchers_.notify();
+    low_watermark_watchers_.notify();  // DeleteRecords does not wait for a removed replica
     if (host_ != nullptr && online()) host_->role_begun(shared_from_this());
     return role;
   }
@@ -183,7 +184,11 @@ void Partition::tell_isr(const std::vector<NodeId>& before) const {
 }
 
 void Partition::brokers_changed(const Brokers& brokers) {
-  if (LeaderState* leader = core_.leader()) carry_out(leader->step(world_.now(), BrokersChanged{brokers}));
+  LeaderState* leader = core_.leader();
+  if (leader == nullptr) return;
+  const Offset deleted = leader->low_watermark();
+  carry_out(leader->step(world_.now(), BrokersChanged{brokers}));
+  if (leader->low_watermark() > deleted) low_watermark_watchers_.notify();  // a fenced broker is not waited for
 }
 
 }  // namespace squall::broker

@@ -10,6 +10,7 @@
 #include "harness/components/network/network_components.h"
 #include "harness/components/producers/producers_component.h"
 #include "harness/components/quotas/quotas_component.h"
+#include "harness/components/replicas/replicas_component.h"
 #include "harness/components/tier/tier_component.h"
 #include "harness/components/tools/tools_component.h"
 #include "harness/components/transactions/transactions_component.h"
@@ -28,6 +29,7 @@ std::span<const ListedComponent> all_components() {
       {&logins_component(), 4'000},
       {&producers_component(), 2'000},
       {&quotas_component(), 1'400},
+      {&replicas_component(), 9'000},
       {&tier_component(), 27'000},
       {&tools_component(), 40'000},  // above its real cost, because it has few states
       {&transactions_component(), 600},

@@ -34,6 +34,8 @@ components_lib = static_library('squall_components', files(
   'quotas/quota_driver.cc',
   'quotas/quota_model.cc',
   'quotas/quotas_component.cc',
+  'replicas/replica_set.cc',
+  'replicas/replicas_component.cc',
   'tier/tier_brokers.cc',
   'tier/tier_checker.cc',
   'tier/tier_component.cc',

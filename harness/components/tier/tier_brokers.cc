@@ -29,8 +29,10 @@ class Process final : public broker::ControlPlane {
   void start(const std::shared_ptr<Process>& self) {
     status_.set_owner(self);
     status_.begin_start();
-    fetch_.remote = &reader_;
-    partitions_.record_deletion = [this](const broker::PartitionRef& one) { tiered_.record_deletion(one); };
+    if (brokers_.is_tiered_) {
+      fetch_.remote = &reader_;
+      partitions_.record_deletion = [this](const broker::PartitionRef& one) { tiered_.record_deletion(one); };
+    }
     for (const auto& handler : {produce_handler(lookup_, status_, *this, verifier_), fetch_handler(fetch_, status_, *this),
                                 list_offsets_handler(fetch_), api_versions_handler(config_, identity_, *this),
                                 delete_records_handler(lookup_, status_), offset_for_leader_epoch_handler(lookup_)})
@@ -45,7 +47,7 @@ class Process final : public broker::ControlPlane {
     server_.start();
     logs_.start();
     replication_.start();
-    tiered_.start();
+    if (brokers_.is_tiered_) tiered_.start();
     status_.end_start(true);
     machine_.process = self;
     follow();
@@ -70,12 +72,13 @@ class Process final : public broker::ControlPlane {
     const auto next = std::make_shared<const raft::MetadataImage>(brokers_.image_);
     const broker::ImageChange change{.topics = {topic_name}, .brokers = true};
     applied_.set_image(next);
+    replication_.update_throttles();
     partitions_.table().apply(*next, change);
-    tiered_.follow(*image_, *next, change);
+    if (brokers_.is_tiered_) tiered_.follow(*image_, *next, change);
     image_ = next;
   }
 
-  [[nodiscard]] broker::Partition& partition() const { return *partitions_.table().find(topic_name, 0); }
+  [[nodiscard]] broker::Partition& partition(std::int32_t index) const { return *partitions_.table().find(topic_name, index); }
   void run_retention() { logs_.run_retention(); }
   [[nodiscard]] const broker::ImageRef& image() const override { return image_; }
 
@@ -83,15 +86,29 @@ class Process final : public broker::ControlPlane {
   template <class Response>
   using Result = broker::ControllerResult<Response>;
 
-  bool confirms_leadership(const broker::Partition&, LeaderEpoch epoch, Instant) override {
-    return brokers_.state.leader == machine_.id && brokers_.state.leader_epoch == epoch;
+  raft::PartitionImage& state_of(std::int32_t index) { return brokers_.states.at(static_cast<std::size_t>(index)); }
+
+  bool confirms_leadership(const broker::Partition& one, LeaderEpoch epoch, Instant) override {
+    const raft::PartitionImage& state = state_of(one.name().partition.value());
+    return state.leader == machine_.id && state.leader_epoch == epoch;
   }
 
   Result<protocol::AlterPartitionResponse> ask(const protocol::AlterPartitionRequest& request, Instant) override {
+    machine_.awaits_controller = true;
     runtime::sleep_for(world_, 5ms);
     wait_out(machine_, Traffic::images);
-    raft::PartitionImage& state = brokers_.state;
-    const auto& wanted = request.topics.at(0).partitions.at(0);
+    while (brokers_.holds_isr_changes) runtime::sleep_for(world_, 50ms);
+    protocol::AlterPartitionResponse response;
+    for (const auto& topic : request.topics) {
+      response.topics.emplace_back().topic_id = topic.topic_id;
+      for (const auto& wanted : topic.partitions) response.topics.back().partitions.push_back(change_isr(wanted));
+    }
+    machine_.awaits_controller = false;
+    return response;
+  }
+
+  protocol::AlterPartitionResponse::PartitionData change_isr(const protocol::AlterPartitionRequest::PartitionData& wanted) {
+    raft::PartitionImage& state = state_of(wanted.partition_index);
     auto error = protocol::ErrorCode::none;
     std::vector<std::int32_t> isr;
     for (const auto& member : wanted.new_isr_with_epochs) {
@@ -100,16 +117,15 @@ class Process final : public broker::ControlPlane {
         error = protocol::ErrorCode::ineligible_replica;
     }
     if (wanted.partition_epoch != state.partition_epoch) error = protocol::ErrorCode::invalid_update_version;
+    if (isr.size() > state.in_sync_replicas.size() && brokers_.expansions_to_fail-- > 0)
+      error = protocol::ErrorCode::not_controller;
     if (error == protocol::ErrorCode::none) {
       state.in_sync_replicas = raft::NodeList::of(isr);
       state.recovery = raft::LeaderRecovery::recovered;
       brokers_.send_image();
     }
-    protocol::AlterPartitionResponse response;
-    response.topics.push_back(
-        {request.topics[0].topic_id,
-         {{0, broker::wire(error), state.leader.value(), state.leader_epoch.value(), isr, 0, state.partition_epoch}}});
-    return response;
+    return {wanted.partition_index, broker::wire(error), state.leader.value(), state.leader_epoch.value(), isr, 0,
+            state.partition_epoch};
   }
 
   // ---- the data path does not depend on these ----
@@ -131,7 +147,8 @@ class Process final : public broker::ControlPlane {
 #undef SQUALL_NO_DECISION
 
   void wait_out(Machine& machine, Traffic traffic) {
-    while (machine.is_stalled(traffic) && !status_.is_stopping()) runtime::sleep_for(world_, 20ms);
+    while (machine.is_stalled(traffic) && !status_.is_stopping())
+      runtime::sleep_for(world_, brokers_.is_tiered_ ? 20ms : 500ms);
   }
 
   broker::Disposition serve(broker::RequestContext& context, const broker::ApiHandler& handler) {
@@ -144,9 +161,12 @@ class Process final : public broker::ControlPlane {
       machine_.node.simulation().network().reset_connections(sender.node, machine_.node);
       return sender.applies_failed_write ? handler.handle(context) : broker::Disposition::unanswered;
     }
+    if (brokers_.on_replica_request) brokers_.on_replica_request(sender);
     const broker::Disposition disposition = handler.handle(context);
-    wait_out(sender, &machine_ == &brokers_.machines.back() ? Traffic::metadata_reads : Traffic::replication);
-    return disposition;
+    wait_out(sender,
+             brokers_.is_tiered_ && &machine_ == &brokers_.machines.back() ? Traffic::metadata_reads : Traffic::replication);
+    // A shutdown ends the wait, and the untiered model relies on a stalled follower getting nothing.
+    return !brokers_.is_tiered_ && sender.is_stalled(Traffic::replication) ? broker::Disposition::close : disposition;
   }
 
   log::LogManagerOptions log_options() {
@@ -187,43 +207,49 @@ class Process final : public broker::ControlPlane {
       {world_, config_, metrics_, status_, identity_.listeners, last_connection_}, broker::ListenerKind::broker, apis_};
 };
 
-broker::Partition& Machine::partition() const { return process.lock()->partition(); }
+broker::Partition& Machine::partition(std::int32_t index) const { return process.lock()->partition(index); }
 
-Brokers::Brokers(ComponentRun& run, sim::Simulation& simulation, sim::Node& client) : run_{run}, client_{client} {
+Brokers::Brokers(ComponentRun& run, sim::Simulation& simulation, sim::Node& client, const raft::ConfigValues& untiered)
+    : states(untiered.empty() ? 1 : 3), run_{run}, client_{client}, is_tiered_{untiered.empty()} {
   const Operation& settings = run.settings();
-  const Duration latency = settings.number("store_latency_ms") * 1ms;
-  simulation.add_object_store(
-      {.latency = [latency](Random& random) { return random.between(latency / 4, latency); }, .page_size = 50});
-  for (std::int32_t id = 0; id <= settings.int32("replicas"); ++id) {
+  raft::ConfigValues chosen = untiered;
+  if (is_tiered_) {
+    const Duration latency = settings.number("store_latency_ms") * 1ms;
+    simulation.add_object_store(
+        {.latency = [latency](Random& random) { return random.between(latency / 4, latency); }, .page_size = 50});
+    chosen = {{"follower.fetch.last.tiered.offset.enable", settings.flag("follower_skips_uploaded") ? "true" : "false"},
+              {"squall.remote.block.bytes", std::to_string(settings.number("block_records") * record_bytes)},
+              {"squall.remote.cache.bytes", std::to_string(settings.number("cache_kib") * 1024)},
+              {"squall.remote.scrub.bytes.per.second", settings.flag("scrub") ? "4000" : "0"}};
+  }
+  for (std::int32_t id = 0; id <= (is_tiered_ ? settings.int32("replicas") : 2); ++id) {
     const std::string host = fmt::format("broker{}", id);
-    auto parsed = broker::broker_config_from(
-        {{"node.id", std::to_string(id)},
-         {"listeners", "PLAINTEXT://" + host + ":9092"},
-         {"replica.fetch.backoff.ms", "50"},
-         {"remote.log.storage.system.enable", "true"},
-         {"remote.log.manager.task.interval.ms", "100"},
-         {"remote.log.manager.task.retry.backoff.ms", "50"},
-         {"remote.log.manager.task.retry.backoff.max.ms", "200"},
-         {"follower.fetch.last.tiered.offset.enable", settings.flag("follower_skips_uploaded") ? "true" : "false"},
-         {"squall.remote.block.bytes", std::to_string(settings.number("block_records") * record_bytes)},
-         {"squall.remote.cache.bytes", std::to_string(settings.number("cache_kib") * 1024)},
-         {"squall.remote.orphan.check.interval.ms", "3000"},
-         {"squall.remote.scrub.bytes.per.second", settings.flag("scrub") ? "4000" : "0"},
-         {"rsm.config.storage.s3.endpoint.url", std::string{sim::store_endpoint}},
-         {"rsm.config.storage.s3.bucket.name", std::string{sim::store_bucket}},
-         {"rsm.config.storage.s3.region", "us-east-1"},
-         {"rsm.config.storage.s3.max.attempts", "1"},
-         {"rsm.config.storage.aws.access.key.id", std::string{sim::store_access_key}},
-         {"rsm.config.storage.aws.secret.access.key", "simulated-secret"}});
+    raft::ConfigValues properties{{"node.id", std::to_string(id)},
+                                  {"listeners", "PLAINTEXT://" + host + ":9092"},
+                                  {"replica.fetch.backoff.ms", "50"},
+                                  {"remote.log.storage.system.enable", "true"},
+                                  {"remote.log.manager.task.interval.ms", "100"},
+                                  {"remote.log.manager.task.retry.backoff.ms", "50"},
+                                  {"remote.log.manager.task.retry.backoff.max.ms", "200"},
+                                  {"squall.remote.orphan.check.interval.ms", "3000"},
+                                  {"rsm.config.storage.s3.endpoint.url", std::string{sim::store_endpoint}},
+                                  {"rsm.config.storage.s3.bucket.name", std::string{sim::store_bucket}},
+                                  {"rsm.config.storage.s3.region", "us-east-1"},
+                                  {"rsm.config.storage.s3.max.attempts", "1"},
+                                  {"rsm.config.storage.aws.access.key.id", std::string{sim::store_access_key}},
+                                  {"rsm.config.storage.aws.secret.access.key", "simulated-secret"}};
+    properties.insert(chosen.begin(), chosen.end());
+    auto parsed = broker::broker_config_from(properties);
     SQUALL_ASSERT(parsed.has_value(), "the broker settings are valid");
     machines.push_back({NodeId{id}, simulation.add_node({.name = host}), std::move(parsed->config)});
     register_broker(machines.back());
   }
+  if (!is_tiered_) return;
   raft::PartitionImage metadata;
   metadata.leader = machines.back().id;
   metadata.replicas = metadata.in_sync_replicas = {metadata.leader};
   const std::string name{broker::remote_metadata_topic};
-  put_topic(name, {8, 1}, metadata);
+  put_topic(name, {8, 1}, {&metadata, 1});
   configure(name, {{"cleanup.policy", "delete"}, {"flush.messages", "1"}, {"retention.bytes", "-1"}, {"retention.ms", "-1"}});
 }
 
@@ -261,14 +287,16 @@ void Brokers::shut_down(Machine& machine) {
 void Brokers::create_topic() {
   image_.topics_by_id.erase(topic_id);
   ++topic_id.least_significant;
-  state.replicas = state.in_sync_replicas =
-      raft::NodeList::of(std::span<const std::int32_t>{std::array{0, 1, 2}}.first(machines.size() - 1));
-  state.leader = NodeId{0};
-  state.leader_epoch = LeaderEpoch{0};
+  for (raft::PartitionImage& one : states) {
+    one.replicas = one.in_sync_replicas =
+        raft::NodeList::of(std::span<const std::int32_t>{std::array{0, 1, 2}}.first(machines.size() - (is_tiered_ ? 1 : 0)));
+    one.leader = NodeId{0};
+    one.leader_epoch = LeaderEpoch{0};
+  }
 }
 
-void Brokers::configure(const std::string& topic, raft::ConfigValues values) {
-  image_.configs.set({raft::ConfigResource::topic, topic}, std::make_shared<const raft::ConfigValues>(std::move(values)));
+void Brokers::configure(const std::string& name, raft::ConfigValues values, raft::ConfigResource resource) {
+  image_.configs.set({resource, name}, std::make_shared<const raft::ConfigValues>(std::move(values)));
 }
 
 void Brokers::register_broker(const Machine& machine) {
@@ -276,19 +304,23 @@ void Brokers::register_broker(const Machine& machine) {
   registration.id = machine.id;
   registration.epoch = image_.end_offset.value() + 1;
   registration.endpoints = {{"PLAINTEXT", machine.node.host(), 9092}};
+  registration.rack = machine.node.host();
   registration.fenced = false;
 }
 
-void Brokers::put_topic(const std::string& name, Uuid id, const raft::PartitionImage& partition) {
+void Brokers::put_topic(const std::string& name, Uuid id, std::span<const raft::PartitionImage> partitions) {
   const auto topic = std::make_shared<raft::TopicImage>(raft::TopicImage{name, id, {}});
-  topic->partitions.push_back(partition);
+  for (const raft::PartitionImage& partition : partitions) topic->partitions.push_back(partition);
   image_.topics.set(name, topic);
   image_.topics_by_id.set(id, topic);
 }
 
 void Brokers::send_image() {
-  ++state.partition_epoch;
-  put_topic(topic_name, topic_id, state);
+  const auto sent = image_.find(topic_id);
+  for (std::size_t index = 0; index < states.size(); ++index) {
+    if (is_tiered_ || sent == nullptr || sent->partitions[index] != states[index]) ++states[index].partition_epoch;
+  }
+  put_topic(topic_name, topic_id, states);
   image_.end_offset = image_.end_offset + 1;
   for (Machine& machine : machines) {
     if (const auto process = machine.process.lock()) machine.node.spawn("image", [process] { process->follow(); });
@@ -303,6 +335,7 @@ void Brokers::publish() {
   send_image();
   for (Machine& machine : machines) {
     if (machine.node.state() == sim::NodeState::running) continue;
+    machine.awaits_controller = false;
     machine.node.start("broker", [this, &machine](runtime::World& world) {
       const auto process = std::make_shared<Process>(world, *this, machine);
       process->start(process);

@@ -1,4 +1,4 @@
-// The data path of a few brokers, with a scripted controller instead of a quorum. The last broker stores only
+// The data path of a few brokers, with a scripted controller instead of a quorum. With tiering, the last broker stores only
 // __remote_log_metadata, and never fails. All calls come from one fiber of another node.
 #pragma once
 
@@ -31,15 +31,17 @@ struct Machine {
   std::array<Instant, 4> stalled_until{};  // by Traffic
   std::int64_t writes_before_fault = -1;
   bool applies_failed_write = false;
+  bool awaits_controller = false;
 
   [[nodiscard]] Instant& stall(Traffic traffic) { return stalled_until[static_cast<std::size_t>(traffic)]; }
   [[nodiscard]] bool is_stalled(Traffic traffic) { return stall(traffic) > node.simulation().now(); }
-  [[nodiscard]] broker::Partition& partition() const;
+  [[nodiscard]] broker::Partition& partition(std::int32_t index = 0) const;
 };
 
 class Brokers {
  public:
-  Brokers(ComponentRun& run, sim::Simulation& simulation, sim::Node& client);
+  // Without `untiered` settings, the topic has one tiered partition. With them, three brokers have three partitions.
+  Brokers(ComponentRun& run, sim::Simulation& simulation, sim::Node& client, const raft::ConfigValues& untiered = {});
   ~Brokers();
   Brokers(const Brokers&) = delete;
   Brokers& operator=(const Brokers&) = delete;
@@ -53,23 +55,29 @@ class Brokers {
 
   // These three, and changes of `state`, take effect with `publish`.
   void create_topic();
-  void configure(const std::string& topic, raft::ConfigValues values);
+  void configure(const std::string& name, raft::ConfigValues values,
+                 raft::ConfigResource resource = raft::ConfigResource::topic);
   void register_broker(const Machine& machine);
   // Starts the stopped brokers, and waits until all have applied the new image, unless their images are stalled.
   void publish();
   [[nodiscard]] bool is_up_to_date(const Machine& machine) const;
 
   std::deque<Machine> machines;
-  raft::PartitionImage state;
+  std::vector<raft::PartitionImage> states;
+  raft::PartitionImage& state = states.front();
+  std::function<void(const Machine& sender)> on_replica_request;
+  bool holds_isr_changes = false;
+  std::int64_t expansions_to_fail = 0;
   Uuid topic_id{7, 0};
 
  private:
   friend class Process;
-  void put_topic(const std::string& name, Uuid id, const raft::PartitionImage& partition);
+  void put_topic(const std::string& name, Uuid id, std::span<const raft::PartitionImage> partitions);
   void send_image();
 
   ComponentRun& run_;
   sim::Node& client_;
+  bool is_tiered_;
   raft::MetadataImage image_;
 };
 

@@ -4,13 +4,30 @@
 #include <set>
 
 #include "protocol/messages/list_offsets.h"
-#include "protocol/record_batch.h"
+#include "protocol/record_batch_builder.h"
 #include "sim/object_store.h"
 
 namespace squall::components::tier_search {
 
-Offsets::Offsets(const Machine& machine) {
-  const log::Log& log = machine.partition().log();
+ByteBuffer encode_batch(std::span<const Record> records) {
+  const Record& first = records.front();
+  const bool is_marker = first.kind >= Kind::commit;
+  protocol::RecordBatchBuilder builder;
+  builder.start({.transactional = first.kind >= Kind::transactional, .control = is_marker});
+  if (first.kind != Kind::plain) builder.set_producer(ProducerId{first.producer}, ProducerEpoch{0}, first.sequence);
+  for (const Record& record : records) {
+    // The first record shares its bytes with the batch header, and a timestamp delta of hours needs three more.
+    const ByteBuffer padding(&record == &first ? 10 : record.time_ms == first.time_ms ? 69 : 66, 0);
+    if (!is_marker) builder.append(record.time_ms, std::nullopt, ByteView{padding});
+  }
+  if (is_marker) builder.append_end_transaction_marker(first.time_ms, first.kind == Kind::commit, 0);
+  const MutableBytes bytes = builder.finish();
+  SQUALL_ASSERT(std::ssize(bytes) == std::ssize(records) * record_bytes, "all records have one size");
+  return {bytes.begin(), bytes.end()};
+}
+
+Offsets::Offsets(const Machine& machine, std::int32_t partition) {
+  const log::Log& log = machine.partition(partition).log();
   start = log.log_start_offset().value();
   local_start = log.local_log_start_offset().value();
   stable = log.last_stable_offset().value();
@@ -77,9 +94,8 @@ void Checker::retry_without_faults(std::string_view request, const std::function
              "{} keeps failing without a fault", request);
 }
 
-std::int64_t Checker::check_records(const protocol::FetchResponse::PartitionData& data, std::int64_t from, bool read_committed,
-                                    std::int32_t max_bytes) {
-  const History& history = model.log();
+std::int64_t check_records(ComponentRun& run, const History& history, const protocol::FetchResponse::PartitionData& data,
+                           std::int64_t from, bool read_committed, std::int32_t max_bytes) {
   const std::int64_t end = std::min(history.end(), read_committed ? data.last_stable_offset : data.high_watermark);
   std::set<std::pair<std::int64_t, std::int64_t>> pending;
   if (data.aborted_transactions) {
@@ -130,7 +146,7 @@ std::int64_t Checker::consume(Machine& machine, std::int64_t from, bool read_com
         return run.expect(data.error_code != 0, "read-below-start", "deleted offset {} is served", from);
       if (protocol::error_from_wire(data.error_code) == protocol::ErrorCode::offset_out_of_range)
         return run.expect(from < after.start, "out-of-range", "retained offset {} is out of range", from);
-      from = check_records(data, from, read_committed, max_bytes);
+      from = check_records(run, model.log(), data, from, read_committed, max_bytes);
       return from > wanted.fetch_offset || from >= (read_committed ? after.stable : after.high_watermark);
     });
   } while (--requests > 0 && from > wanted.fetch_offset);

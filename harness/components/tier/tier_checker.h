@@ -11,11 +11,16 @@ namespace squall::components::tier_search {
 inline constexpr std::int64_t earliest = -2, max_timestamp = -3, earliest_local = -4, latest_tiered = -5, pending_upload = -6;
 
 struct Offsets {
-  explicit Offsets(const Machine& machine);
+  explicit Offsets(const Machine& machine, std::int32_t partition = 0);
   std::int64_t start, local_start, stable, high_watermark, end;
   std::int32_t last_epoch;  // -1 without records
   bool operator==(const Offsets&) const = default;
 };
+
+[[nodiscard]] ByteBuffer encode_batch(std::span<const Record> records);
+// Returns the offset after the last whole batch.
+std::int64_t check_records(ComponentRun& run, const History& history, const protocol::FetchResponse::PartitionData& data,
+                           std::int64_t from, bool read_committed, std::int32_t max_bytes);
 
 struct Listing {
   std::vector<Copy> copies;
@@ -54,8 +59,6 @@ struct Checker {
 
  private:
   void retry_without_faults(std::string_view request, const std::function<bool()>& attempt);
-  std::int64_t check_records(const protocol::FetchResponse::PartitionData& data, std::int64_t from, bool read_committed,
-                             std::int32_t max_bytes);
 };
 
 }  // namespace squall::components::tier_search

@@ -6,7 +6,7 @@
 #include "harness/components/tier/tier_checker.h"
 #include "log/partition/log_state.h"
 #include "protocol/messages/delete_records.h"
-#include "protocol/record_batch_builder.h"
+#include "protocol/record_batch.h"
 #include "runtime/deadline.h"
 #include "sim/object_store.h"
 
@@ -30,6 +30,7 @@ class Driver {
         {"retry", &Driver::retry},
         {"roll", &Driver::roll},
         {"fall_behind", &Driver::fall_behind},
+        {"overwrite_upload", &Driver::overwrite_upload},
         {"offload", &Driver::offload},
         {"wait", &Driver::wait},
         {"local_retention", &Driver::local_retention},
@@ -103,19 +104,8 @@ class Driver {
 
   // Returns the base offset, or -1. The model gets the records unless they are a duplicate.
   std::int64_t write(std::vector<Record> records) {
-    const Record& first = records.front();
-    const bool is_marker = first.kind >= Kind::commit;
-    protocol::RecordBatchBuilder builder;
-    builder.start({.transactional = first.kind >= Kind::transactional, .control = is_marker});
-    if (first.kind != Kind::plain) builder.set_producer(ProducerId{first.producer}, ProducerEpoch{0}, first.sequence);
-    for (const Record& record : records) {
-      // The first record shares its bytes with the batch header, and a timestamp delta of hours needs three more.
-      const ByteBuffer padding(&record == &first ? 10 : record.time_ms == first.time_ms ? 69 : 66, 0);
-      if (!is_marker) builder.append(record.time_ms, std::nullopt, ByteView{padding});
-    }
-    if (is_marker) builder.append_end_transaction_marker(first.time_ms, first.kind == Kind::commit, 0);
-    const MutableBytes bytes = builder.finish();
-    SQUALL_ASSERT(std::ssize(bytes) == std::ssize(records) * record_bytes, "all records have one size");
+    const bool is_marker = records.front().kind >= Kind::commit;
+    ByteBuffer bytes = encode_batch(records);
     std::expected<log::AppendInfo, log::AppendError> info;
     brokers_.run_on(leader(), [&] {
       info = leader().partition().append(bytes, is_marker ? log::AppendOrigin::coordinator : log::AppendOrigin::client);
@@ -314,9 +304,12 @@ class Driver {
     run_.result("local start {} on the leader", Offsets{leader()}.local_start);
   }
 
+  void roll_log(Machine& machine) {
+    brokers_.run_on(machine, [&] { (void)machine.partition().log().roll(); });
+  }
   void roll(const Operation& operation) {
     Machine& machine = target(operation);
-    brokers_.run_on(machine, [&] { (void)machine.partition().log().roll(); });
+    roll_log(machine);
     run_.result("rolled broker {} at {}", machine.id, Offsets{machine}.end);
   }
 
@@ -386,13 +379,34 @@ class Driver {
   void fall_behind(const Operation& operation) {
     Machine& machine = machine_of(NodeId{state_.leader.value() + 1});
     machine.stall(Traffic::replication) = fault_end(1s);
-    if (operation.flag("misses_uploads")) machine.stall(Traffic::metadata_reads) = fault_end(1s);
+    const bool overwrites = operation.name() == "overwrite_upload";
+    if (overwrites || operation.flag("misses_uploads")) machine.stall(Traffic::metadata_reads) = fault_end(1s);
     leave_isr(machine);
     brokers_.publish();
     append(operation);
+    if (overwrites) roll_log(leader());
     offload(operation);
-    if (operation.flag("then_lead")) make_leader(machine, false);
+    if (overwrites || operation.flag("then_lead")) make_leader(machine, false);
     machine.stalled_until = {};
+  }
+
+  // The follower's segments end at other offsets, so reads prefer the old leader's copy, whose tail is lost.
+  void overwrite_upload(const Operation& operation) {
+    const std::int64_t from = model_.log().end();
+    for (Machine* rolling : {&leader(), &machine_of(NodeId{state_.leader.value() + 1})}) {
+      roll_log(*rolling);
+      append(operation);
+      runtime::sleep_for(world_, 20ms);
+    }
+    fall_behind(operation);
+    if (run_.mismatch()) return;
+    append(operation);
+    roll_log(leader());
+    offload(operation);
+    for (std::int64_t offset = from; offset < model_.log().end() && offset < from + 3; ++offset) {
+      checker_.consume(leader(), offset, offset > from, 1 << 20, 3);
+      checker_.list_offsets(leader(), clock_ms_ - (offset - from) * hour_ms, false);
+    }
   }
 
   void leave_isr(const Machine& machine) {

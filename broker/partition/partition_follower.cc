@@ -5,6 +5,7 @@
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_writing.h"
 #include "log/cleaner/copy_check.h"
+#include "log/partition/log_start.h"
 #include "protocol/record_batch.h"
 
 namespace squall::broker {
@@ -20,6 +21,16 @@ OrderFailure failure_of(log::LogError error) {
 std::expected<void, log::LogError> done_or_error(const std::expected<Offset, log::LogError>& truncated) {
   if (!truncated) return std::unexpected(truncated.error());
   return {};
+}
+
+// The leader cannot compare records that either replica has deleted. After an unclean election it may lack a transaction that
+// is open here, or have deleted its marker. That transaction would hold back this replica's last stable offset for ever.
+bool has_unverifiable_transaction(const log::Log& log, const FetchAnswered& answer) {
+  const Offset end = log.log_end_offset();
+  if (answer.error != protocol::ErrorCode::none || answer.diverging || log.high_watermark() < end) return false;
+  const bool is_unverifiable = answer.log_start == end ? log.latest_epoch() != answer.tag.leader_epoch
+                                                       : log.log_start_offset() == end && log.latest_epoch() == no_epoch;
+  return is_unverifiable && log.producers().oldest_open_transaction() != nullptr;
 }
 
 }  // namespace
@@ -43,6 +54,8 @@ std::optional<FetchTag> Partition::fetch_answered(FetchAnswered answer, MutableB
   FollowerEffects effects = core_.follower()->step(world_.now(), answer);
   // The high watermark of an earlier leader must not complete a repair.
   if (effects.late) return std::nullopt;
+  // After an error the log rejects the append too.
+  if (has_unverifiable_transaction(*log_, answer)) (void)log::forget_deleted_transactions(*log_);
   if (const std::optional<LogOrder> order = effects.order; order && order->kind == LogOrderKind::append) {
     const auto appended = append_fetched(records, order->tag.leader_epoch);
     effects = order_ended(*order, appended);

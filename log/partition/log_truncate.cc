@@ -7,9 +7,11 @@
 #include "base/reached.h"
 #include "log/damage/examine.h"
 #include "log/damage/transaction_check.h"
+#include "log/files.h"
 #include "log/partition/log_start.h"
 #include "log/partition/log_state.h"
 #include "log/partition/truncation_point.h"
+#include "log/producers/producer_snapshot.h"
 #include "log/recovery/recovery.h"
 #include "log/tiering/tiering.h"
 #include "runtime/events.h"
@@ -302,6 +304,23 @@ std::expected<void, LogError> Log::delete_records_before(Offset offset) {
 
 std::expected<void, LogError> Log::advance_log_start(Offset offset) {
   return advance_log_start_if(*this, offset, [] { return true; });
+}
+
+std::expected<void, LogError> forget_deleted_transactions(Log& self) {
+  LogState& log = self.state();
+  if (auto moved = self.advance_log_start(log.log_end); !moved) return moved;
+  const std::lock_guard turn{log.writing};
+  if (const auto usable = log.usable(); !usable) return usable;
+  // A replay starts from the snapshot at the base of the new segment, so that segment must be durable.
+  if (auto rolled = log.roll(self.shared_from_this(), log.log_end); !rolled) return rolled;
+  if (auto synced = log.sync_snapshots_below(log.log_end); !synced) return synced;
+  std::vector<ProducerEntry> entries;
+  for (const auto& [id, entry] : log.producers.producers()) entries.emplace_back(entry).current_txn_first_offset = no_offset;
+  log.producers.reset(entries, log.log_end, to_ms(log.world.wall_now()));
+  const auto written =
+      write_file_atomically(log.world, log.active().path(snapshot_suffix), encode_producer_snapshot(log.producers.producers()));
+  if (!written) return log.failed(written.error(), "snapshot");
+  return {};
 }
 
 std::expected<void, LogError> advance_log_start_if(Log& self, Offset offset, const std::function<bool()>& is_due) {

@@ -77,6 +77,46 @@ TEST_F(TrialRestarts, MissingSyncFailsOnlyAfterAPowerCut) {
   });
 }
 
+TEST_F(TrialRestarts, MovingLogIsCompared) {
+  with_log([&](log::Log& live) {
+    live.state().moves_in_progress = 1;
+    live.state().producers.forget_producers();
+    restart(live);
+    expect_violation("restart_matches", "give producer 7");
+  });
+}
+
+using RestartInsideWaiver = TrialRestarts;
+using RestartOutsideWaiver = TrialRestarts;
+
+TEST_F(RestartInsideWaiver, restart_not_compared) {
+  with_log([&](log::Log& live) {
+    const CheckCounts& counts = checks.counts(restart_matches_check);
+    const std::uint64_t compared = counts.compared;
+    live.state().producers.forget_producers();
+    log::list_damage(live, {.from = Offset{2}, .to = Offset{3}});
+    restart(live);
+    live.state().dir->set_damage(live.partition(), std::nullopt);  // not stored yet
+    restart(live);
+    live.state().quarantine(Offset{0}, "test");
+    restart(live);
+    EXPECT_EQ(counts.waived, 3U);
+    EXPECT_EQ(counts.compared, compared);
+  });
+}
+
+TEST_F(RestartOutsideWaiver, restart_not_compared) {
+  with_log([&](log::Log& live) {
+    log::list_damage(live, {.from = Offset{2}, .to = Offset{3}});
+    restart(live);
+    log::forget_damage(live);
+    live.state().producers.forget_producers();
+    restart(live);
+    expect_violation("restart_matches", "give producer 7");
+    EXPECT_NE(checks.waivers().records().at(0).until, end_of_time);
+  });
+}
+
 TEST_F(TrialRestarts, StaleSnapshotFails) {
   with_log([&](log::Log& live) {
     ASSERT_TRUE(live.state().write_snapshot(Offset{5}, as_bytes("stale")));

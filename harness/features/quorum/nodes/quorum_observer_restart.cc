@@ -8,10 +8,14 @@
 namespace squall::scenarios {
 
 void QuorumObserver::sample_restart(std::string_view trigger) {
-  if (!cluster_.restarts || !process_ || !process_->is_started || !cluster_.is_checked()) return;
-  if (machine_.state() != sim::NodeState::running || is_damaged() || durability_.is_waived("metadata_files", replica_)) return;
+  if (!cluster_.restarts || !process_ || !process_->is_started) return;
+  if (machine_.state() != sim::NodeState::running) return;
   cluster_.restarts->sample(machine_, process_->files.path(), replica_, std::string{"metadata log: "}.append(trigger),
-                            [this](const TrialRestart& restart) { compare_restart(restart); });
+                            [this](const TrialRestart& restart) {
+                              if (is_damaged() || durability_.is_waived("metadata_files", replica_))
+                                return waive_trial_restart(restart, "a fault has waived the checks on the log's files");
+                              if (cluster_.is_checked()) compare_restart(restart);
+                            });
 }
 
 void QuorumObserver::compare_restart(const TrialRestart& restart) const {

@@ -13,6 +13,9 @@
 namespace squall::scenarios {
 namespace {
 
+const WaiverRule restart_not_compared_waiver{"restart_not_compared", WaiverBasis::fault, "restart_matches/not_compared",
+                                             "the files of a damaged or offline log need not match its state in memory"};
+
 bool lists_stored_damage(runtime::World& world, const std::string& directory, const log::TopicPartition& name) {
   const auto list = log::read_file(world, fmt::format("{}/{}", directory, log::damage_list_name));
   if (list && *list && log::parse_damage_list(as_text(**list)).value_or(log::DamageList{}).contains(name)) return true;
@@ -159,12 +162,22 @@ std::string entry_trigger(std::string_view from, std::string_view to) {
   return std::string{to.empty() ? "removing " : from.empty() ? "creating " : "renaming to "}.append(name);
 }
 
+void waive_trial_restart(const TrialRestart& restart, std::string_view cause) {
+  CheckList& checks = restart.check.list();
+  checks.waivers().open(restart_not_compared_waiver, restart.subject, {checks.now(), std::string{cause}});
+  (void)restart.check.skips("not_compared", restart.subject);
+}
+
 std::unique_ptr<log::LogManager> recover_log_copy(const TrialRestart& restart, const log::LogConfig& config) {
   const std::string directory = log::parent_of(restart.path);
   const std::string child = restart.path.substr(directory.size() + 1);
   const log::TopicPartition name = *log::parse_directory_name(child);
   restart.world.copy_directory(directory, child);
-  if (lists_stored_damage(restart.world, directory, name)) return nullptr;
+  if (lists_stored_damage(restart.world, directory, name)) {
+    waive_trial_restart(restart, "the disk still lists the log as damaged");
+    return nullptr;
+  }
+  restart.check.list().waivers().close(restart_not_compared_waiver, restart.subject, restart.check.list().now());
   log::LogManagerOptions options;
   options.log_dirs = {directory};
   options.node_id = restart.subject.server;
@@ -187,7 +200,9 @@ bool is_log_idle(const log::Log& log) { return !log.state().writing.locked() && 
 
 void compare_restarted_log(const TrialRestart& restart, const log::Log& live, bool producers_may_expire) {
   const log::LogState& before = live.state();
-  if (before.lacks_files || !before.usable() || before.moves_in_progress > 0) return;
+  if (live.is_offline()) return waive_trial_restart(restart, "the log is offline");
+  if (log::damage_of(live)) return waive_trial_restart(restart, "the log awaits its repair");
+  if (before.lacks_files || before.closed) return;
   const auto logs = recover_log_copy(restart, live.config());
   if (!logs) return;
   const log::LogState& after = logs->find(live.partition())->state();

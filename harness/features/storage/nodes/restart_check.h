@@ -70,11 +70,13 @@ class RestartSampler {
 // The trigger for a rename of `from` to `to`, without the offsets in the name. An empty path means a creation or a removal.
 [[nodiscard]] std::string entry_trigger(std::string_view from, std::string_view to);
 
-// Copies and recovers the log at `restart.path`. Null after a violation, or if the end of a repair is not stored yet.
+// Counts the trial as one waived comparison, because of `cause`. It permits no violation in any other trial.
+void waive_trial_restart(const TrialRestart& restart, std::string_view cause);
+// Copies and recovers the log at `restart.path`. Null after a violation, or if the trial is waived.
 [[nodiscard]] std::unique_ptr<log::LogManager> recover_log_copy(const TrialRestart& restart, const log::LogConfig& config);
 // Whether no append, truncation, deletion or swap is in flight. Only then must the files equal the state in memory.
 [[nodiscard]] bool is_log_idle(const log::Log& log);
-// `live` is the undamaged log at `restart.path`.
+// `live` is the log at `restart.path`. The trial is waived if it is damaged or offline.
 void compare_restarted_log(const TrialRestart& restart, const log::Log& live, bool producers_may_expire);
 
 }  // namespace squall::scenarios

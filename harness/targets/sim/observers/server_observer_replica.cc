@@ -135,16 +135,16 @@ void ServerObserver::check_flush_policy(Replica& replica, Offset end) {
 
 // ---- trial restarts ----
 
-// A replica is sampled only while the checks on its files are enforced.
+// A replica is compared only while the checks on its files are enforced.
 void ServerObserver::sample_restart(std::string_view log_name, std::string_view trigger) {
   const Replica* const replica = find_by_name(log_name);
-  if (replica == nullptr || machine_.state() != sim::NodeState::running || !cluster_.is_checked()) return;
+  if (replica == nullptr || machine_.state() != sim::NodeState::running) return;
   const broker::Partition& partition = replica->partition;
-  if (!partition.online() || log::damage_of(partition.log()) ||
-      check(durability_claims_true_check).is_waived("", subject(partition)))
-    return;
+  if (!partition.online() && !partition.log().is_offline() && !log::damage_of(partition.log())) return;
   cluster_.restarts->sample(machine_, partition.log().path(), subject(partition), trigger, [&](const TrialRestart& restart) {
-    compare_restarted_log(restart, partition.log(), producers_may_expire());
+    if (check(durability_claims_true_check).is_waived("", restart.subject))
+      return waive_trial_restart(restart, "a fault has waived the checks on the log's files");
+    if (cluster_.is_checked()) compare_restarted_log(restart, partition.log(), producers_may_expire());
   });
 }
 

@@ -177,6 +177,21 @@ RepairResult trust_again(LogState& log, const std::shared_ptr<Segment>& segment,
   return RepairResult::repaired;
 }
 
+// No flush covers the segments below the recovery point. After a crash, their transaction indexes would be lost again.
+bool store_replayed_indexes(LogState& log) {
+  for (const std::shared_ptr<Segment>& segment : log.segments) {
+    if (!segment->sealed() || end_of_segment(log, *segment) > log.recovery_point) break;
+    if (!segment->lacked_transactions_at_start() || segment->indexes_durable() || segment->is_closing()) continue;
+    log.manifest.mark_contradicted();
+    const auto written = segment->write_indexes(true);
+    if (written) continue;
+    if (written.error() != runtime::IoError::no_space && written.error() != runtime::IoError::too_many_open)
+      (void)log.failed(written.error(), "repair");
+    return false;
+  }
+  return true;
+}
+
 // Rebuilds the producer state if it is unknown, and leaves only a missing end listed. Returns what was repaired.
 std::optional<Damage> finish_repair(LogState& log) {
   const std::lock_guard turn{log.writing};
@@ -199,7 +214,7 @@ std::optional<Damage> finish_repair(LogState& log) {
     log.needs_replay = false;
     log.replay_from.reset();
   }
-  if (!log.manifest.store_if_contradicted(Shortage::returns_error)) return std::nullopt;
+  if (!store_replayed_indexes(log) || !log.manifest.store_if_contradicted(Shortage::returns_error)) return std::nullopt;
   const std::optional<Damage> damage = log.dir->damage_of(log.partition);
   if (!damage || std::ranges::any_of(log.segments, &Segment::is_damaged)) return std::nullopt;
   log.next_index_rebuild = {};

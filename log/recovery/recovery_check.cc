@@ -107,7 +107,8 @@ class HeaderCheck {
     return has_checkpoint_ && batch.partition_leader_epoch() > latest_;
   }
   // If an intact batch does not fit after a batch that follows a gap, the base offset of either may be corrupt.
-  [[nodiscard]] bool follows_gap() const { return last_gap_.has_value(); }
+  // If it would not fit without the gap either, its own is wrong, as after a torn write.
+  [[nodiscard]] bool follows_gap(Offset base) const { return last_gap_ && base > last_gap_->from; }
   void accept(const BatchInfo& batch, Offset expected) {
     last_gap_.reset();
     if (gaps_) gaps_->to = batch.next_offset();
@@ -150,7 +151,7 @@ std::expected<Found, LogError> check_segment(LogState& log, Segment& segment, Of
       const auto valid = batch.validate();
       const bool flushed = batch.last_offset() < recovery_point;
       good = batch.base_offset() >= next && batch.last_offset_delta() >= 0 && segment.fits(batch.last_offset());
-      if (valid && !good && headers.follows_gap()) return Found::broken;
+      if (valid && !good && headers.follows_gap(batch.base_offset())) return Found::broken;
       const bool has_bad_epoch = headers.has_unknown_epoch(batch);
       if (batch.partition_leader_epoch() <= log.epochs.latest() && !has_expected_epoch(batch, log.epochs) &&
           !segment.is_damaged())

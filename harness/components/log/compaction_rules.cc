@@ -62,7 +62,8 @@ void CleaningAudit::check_removal(const Batch& old, const Record& record) {
     return;
   }
   // Unlike Kafka, Squall also waits until the other replicas have cleaned this far (docs/internals/compaction.md).
-  const bool has_expired = old.delete_horizon_ms <= limits.now_ms.most && record.offset < limits.peer_cleaned_end;
+  const bool has_expired =
+      old.delete_horizon_ms <= limits.now_ms.most && record.offset < std::min(limits.peer_cleaned_end, limits.removed_end);
   if (is_marker) {
     run.expect(has_expired && !producers_with_data.contains(old.writer.producer), "marker-lost",
                "marker {} was removed before it expired, or before its records", record.offset);
@@ -119,6 +120,19 @@ std::int64_t check_cleaning(ComponentRun& run, const LogModel& before, std::span
   if (!stored.empty()) run.expect(false, "batch-appeared", "batch {} was removed earlier, or never written", stored[0].base);
   for (const std::string_view kind : audit.removed_kinds) run.result("removed_{}", kind);
   return audit.evidence_end;
+}
+
+void check_clean_section(ComponentRun& run, const LogModel& model, std::int64_t checkpoint) {
+  std::set<std::string_view> keys;
+  for (const Batch& batch : model.from(model.start)) {
+    if (batch.base >= checkpoint) break;
+    if (batch.writer.is_marker || model.is_aborted(batch)) continue;
+    for (const Record& record : batch.records) {
+      if (record.offset < model.start || record.offset >= checkpoint || !record.key) continue;
+      run.expect(keys.insert(*record.key).second, "not-cleaned",
+                 "record {} is below the cleaner checkpoint, but an older one of its key remains", record.offset);
+    }
+  }
 }
 
 void check_fully_cleaned(ComponentRun& run, const LogModel& model, const CleaningLimits& limits, bool has_made_pass) {

@@ -25,7 +25,7 @@ protocol::BatchOptions next_batch_options(const log::Log& log, const LogModel& m
 
 // `index` counts the operation's records.
 void add_record(protocol::RecordBatchBuilder& builder, SearchState& state, const Operation& operation, std::int64_t index) {
-  const std::string_view order = operation.word("timestamps");
+  const std::string_view order = state.run.settings().flag("without_timestamps") ? "none" : operation.word("timestamps");
   const std::string_view flaw = index + 1 == operation.number("records") ? operation.word("flaw") : "none";
   const std::string_view content = index == 0 ? operation.word("first_record") : "value";
   std::int64_t timestamp_ms = state.legal.began_ms - operation.number("age_ms");

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "log/cleaner/history.h"
 #include "log/partition/log_state.h"
 
 namespace squall::components::log_search {
@@ -25,15 +26,13 @@ void run_process(SearchState& state, runtime::World& world) {
   if (state.machine.last_stop() != NodeStop::crash)
     state.legal.end.least = std::min(state.legal.end.least, state.model.durable_end);
   const Operation& settings = state.run.settings();
-  log::LogManagerOptions options;
-  options.log_dirs = {"/data"};
-  options.cluster_id = Uuid{1, 1}.to_string();
-  options.node_id = NodeId{1};
-  options.config_of = [&state](std::string_view) { return state.config; };
-  options.retention_check_interval_ms = options.producer_id_expiration_check_interval_ms = INT32_MAX;
-  log::LogManager manager{world, std::move(options)};
+  if (const auto& fault = state.fault; fault && !fault->is_repairing)
+    fault->operation->name() == "damage" ? damage_file(state, world, *fault)
+                                         : create_second_copy(state, world, *fault->operation);
+  log::LogManager manager{world, manager_options(state)};
   constexpr std::int64_t bytes_per_map_slot = 40;
   manager.configure_cleaner({.workers = 0,
+                             .backoff_ms = 10,
                              .dedupe_buffer_bytes = bytes_per_map_slot * limit_or(settings, "map_slots", 100),
                              .io_buffer_bytes = limit_or(settings, "io_buffer_bytes", 16'384)});
   const auto opened = manager.open();
@@ -41,13 +40,34 @@ void run_process(SearchState& state, runtime::World& world) {
   if (!state.run.expect(opened.has_value(), "recovery-fails", "{}", opened ? "" : opened.error().reason)) return;
   manager.start();
   const auto files = settings.flag("files_with_first_record") ? log::LogFiles::with_first_record : log::LogFiles::at_once;
-  const auto created = manager.create_log({"topic", PartitionIndex{0}}, Uuid{2, 2}, log::PartitionAge::known, {}, files);
-  world.yield();
-  if (state.run.expect(created.has_value(), "recovery-fails", "the log cannot be opened"))
-    LogDriver{state, world, manager, **created}.run_operations();
+  for (bool continues = true; continues;) {
+    const log::TopicPartition name{"topic", PartitionIndex{0}};
+    manager.prefer_directory(name, state.directory);
+    const auto created = manager.create_log(name, state.topic_id, log::PartitionAge::known, {}, files);
+    world.yield();
+    continues = state.run.expect(created.has_value(), "recovery-fails", "the log cannot be opened") &&
+                LogDriver{state, world, manager, **created}.run_operations();
+  }
 }
 
 }  // namespace
+
+log::LogManagerOptions manager_options(SearchState& state) {
+  log::LogManagerOptions options;
+  options.log_dirs = {"/data"};
+  if (state.run.settings().flag("second_directory")) options.log_dirs.emplace_back("/other");
+  options.cluster_id = Uuid{1, 1}.to_string();
+  options.node_id = NodeId{1};
+  options.config_of = [&state](std::string_view) { return state.config; };
+  options.retention_check_interval_ms = options.producer_id_expiration_check_interval_ms = INT32_MAX;
+  return options;
+}
+
+void SearchState::recreate_topic() {
+  ++topic_id.least_significant;
+  model = {};
+  legal = {};
+}
 
 void configure_topic(log::LogConfig& config, const Operation& settings) {
   config.cleanup_compact = settings.word("policy") != "delete";
@@ -88,14 +108,23 @@ LogDriver::LogDriver(SearchState& state, runtime::World& world, log::LogManager&
       world_{world},
       manager_{manager},
       log_{log},
-      reader_{run_, model_, log, state.compressor, {}, log.log_end_offset()} {
+      reader_{run_, model_, log, state.compressor, {}} {
   reader_.on_error = [this](log::LogError error) {
     // A read that overlaps a truncation may fail with this error, which clients retry.
     if (error != log::LogError::storage_error || !(legal_.truncates || legal_.emptied_at)) fail(error);
   };
 }
 
-void LogDriver::run_operations() {
+void LogDriver::arm_stop(const Operation& operation) {
+  if (!has_argument(operation, "stop")) return;
+  state_.machine.stop_after_disk_calls(operation.number("stop_after"), static_cast<NodeStop>(operation.number("stop") - 1));
+}
+
+bool LogDriver::run_operations() {
+  for (auto& move : manager_.take_interrupted_moves()) move_ = std::move(move);
+  if (state_.fault) repair(*state_.fault);
+  state_.fault.reset();
+  reader_.own_start = log_.log_end_offset();
   run_.result("{} with offsets [{}, {})", log_.log_end_offset().value() < model_.end ? "recovered_shorter" : "recovered",
               log_.log_start_offset().value(), log_.log_end_offset().value());
   // Unlike Kafka, a truncation below the log start stores the lower start first. After a crash, the follower repeats it.
@@ -103,9 +132,14 @@ void LogDriver::run_operations() {
   reconcile(true);
   state_.peer_cleaned_end = never;
   while (const Operation* operation = run_.next()) {
-    if (has_argument(*operation, "stop")) {
-      const auto how = static_cast<NodeStop>(operation->number("stop") - 1);
-      state_.machine.stop_after_disk_calls(operation->number("stop_after"), how);
+    if (has_argument(*operation, "during_move") && move_ == nullptr && log_.size_bytes() > 0)
+      step_move(static_cast<std::int64_t>(log_.size_bytes()) - 1);
+    arm_stop(*operation);
+    if (has_argument(*operation, "new_topic") && !state_.has_disk_fault) {
+      cancel_move();
+      state_.recreate_topic();
+      if (operation->word("new_topic") == "after_deletion") require(manager_.remove_log(log_.partition()));
+      return true;
     }
     if (has_argument(*operation, "with")) {
       apply_with_second_fiber(*operation);
@@ -116,6 +150,7 @@ void LogDriver::run_operations() {
   }
   state_.machine.disarm();
   if (!run_.mismatch()) reader_.read_all(config_.segment_bytes);
+  return false;
 }
 
 void LogDriver::apply_with_second_fiber(const Operation& operation) {
@@ -132,6 +167,7 @@ void LogDriver::apply_with_second_fiber(const Operation& operation) {
     if (other == "cleaner" && operation.name() != "clean") clean();
     if (other == "flush") require(log_.flush());
     if (other == "checkpoint") manager_.checkpoint();
+    if (other == "move" && operation.name() != "move") step_move(config_.segment_bytes);
     std::int64_t position = model_.start;
     for (int count = 0; other == "consumer" && !is_applied && count < concurrent_fetches_max; ++count) {
       state_.machine.node().page_cache().clear();  // so that the reads wait
@@ -181,6 +217,7 @@ void LogDriver::reconcile(bool has_restarted) {
     run_.expect(false, "false-damage", "the log reports {} from offset {} to {}", log::to_string(damage->kind),
                 damage->from.value(), damage->to.value());
   }
+  compare_directories();
   if (run_.mismatch()) return;
   const std::int64_t start = log_.log_start_offset().value();
   const std::int64_t end = log_.log_end_offset().value();
@@ -193,12 +230,15 @@ void LogDriver::reconcile(bool has_restarted) {
     if (legal_.truncates) legal_.start.least = std::min(legal_.start.least, end);
     expect_within(start, legal_.start, "log-start-offset");
     if (start > model_.start) model_.advance_start(start);
-    if (has_restarted || is_shorter || legal_.may_clean) compare_files({start, end});
+    if (has_restarted || is_shorter || legal_.may_clean || legal_.has_moved) compare_files({start, end});
     if (is_shorter || legal_.truncates) model_.truncate(end);
     model_.batches.erase(model_.batches.begin(), model_.batches.end() - std::ssize(model_.from(segment_bases()[0])));
   }
   model_.stored_high_watermark.most = std::max(model_.stored_high_watermark.most, model_.high_watermark);
   if (has_restarted) accept_recovered_state(is_shorter);
+  const std::int64_t cleaned = log_.state().dir->cleaned_end(log_.partition()).value_or(Offset{0}).value();
+  expect_within(cleaned, {0, end}, "cleaner-checkpoint");
+  if (has_restarted || legal_.may_clean || legal_.has_moved) check_clean_section(run_, model_, cleaned);
   compare_state();
   model_.durable_end = std::max(model_.durable_end, log_.recovery_point().value());
   legal_ = {.start = {start, start}, .end = {end, end}, .began_ms = now_ms()};
@@ -214,8 +254,12 @@ void LogDriver::compare_files(Range window) {
   std::vector<Batch> stored = reader_.decode(bytes);
   std::int64_t cleanable_end = legal_.may_clean ? model_.last_stable().most : 0;
   if (!legal_.truncates) cleanable_end = std::min(cleanable_end, segment_bases().back());
+  CleaningLimits limits = cleaning_limits(cleanable_end);
+  const auto history = state_.machine.node().disk().peek(fmt::format("{}/{}", log_.path(), log::compaction_history_name));
+  limits.removed_end =
+      log::parse_compaction_history(history ? as_text(*history) : "").value_or(log::CompactionHistory{}).removed_end.value();
   // A power cut must not take a record that has replaced another.
-  const std::int64_t evidence_end = check_cleaning(run_, model_, stored, window, cleaning_limits(cleanable_end));
+  const std::int64_t evidence_end = check_cleaning(run_, model_, stored, window, limits);
   if (!legal_.truncates) expect_within(window.most, {evidence_end, never}, "log-end-offset");
   model_.durable_end = std::max(model_.durable_end, evidence_end);
   model_.cleaned_end = std::max(model_.cleaned_end, cleanable_end);

@@ -8,6 +8,7 @@
 #include "harness/components/log/log_reader.h"
 #include "harness/components/node/simulated_node.h"
 #include "log/log_manager.h"
+#include "log/move/log_move.h"
 
 namespace squall::components::log_search {
 
@@ -18,6 +19,8 @@ struct Outcomes {
   Range end{};
   std::optional<std::int64_t> emptied_at{};
   bool may_clean = false;
+  bool may_move = false;
+  bool has_moved = false;
   bool truncates = false;
   bool is_writing_epochs = false;
   std::int64_t began_ms = 0;
@@ -25,8 +28,22 @@ struct Outcomes {
   bool stamps_requests = false;
 };
 
+// A `damage` or `fail_directory` operation, which continues after the node has stopped.
+struct StoredFault {
+  const Operation* operation = nullptr;
+  std::int64_t segment = 0;  // base offsets
+  std::int64_t batch = 0;
+  bool is_clean = true;
+  bool loses_records = false;
+  bool is_repairing = false;
+};
+
+inline constexpr Uuid first_topic_id{2, 2};
+
 // Outlives the node's processes.
 struct SearchState {
+  void recreate_topic();
+
   ComponentRun& run;
   SimulatedNode machine{run};
   LogModel model{};
@@ -36,16 +53,23 @@ struct SearchState {
   std::int64_t peer_cleaned_end = never;
   std::int64_t values_written = 0;
   bool has_disk_fault = false;
+  Uuid topic_id = first_topic_id;
+  std::string directory = "/data";
+  bool is_moving = false;
+  bool had_damage = false;
+  std::optional<StoredFault> fault{};
 };
 
-// One for each process.
+// One for each process and topic id.
 class LogDriver {
  public:
   LogDriver(SearchState& state, runtime::World& world, log::LogManager& manager, log::Log& log);
-  void run_operations();
+  // Returns true if the topic was deleted, so that the operations continue on a new log.
+  bool run_operations();
 
  private:
   // ---- log_driver.cc ----
+  void arm_stop(const Operation& operation);
   void apply_with_second_fiber(const Operation& operation);
   void reconcile(bool has_restarted = false);
   void compare_files(Range window);
@@ -82,6 +106,19 @@ class LogDriver {
   void fail_disk(const Operation& operation);
   [[noreturn]] void restart(const Operation& operation);
 
+  // ---- log_directories.cc ----
+  void step_move(std::int64_t bytes, bool may_fail = false);
+  void cancel_move();
+  void finish_move();
+  void fill_disk(const Operation& operation);
+  void compare_directories();
+
+  // ---- log_repairs.cc ----
+  void stop_for_fault(const Operation& operation);
+  void read_damaged_log();
+  void try_insufficient_peers(const StoredFault& fault);
+  void repair(StoredFault& fault);
+
   SearchState& state_;
   ComponentRun& run_;
   LogModel& model_;
@@ -91,8 +128,13 @@ class LogDriver {
   log::LogManager& manager_;
   log::Log& log_;
   LogReader reader_;
+  std::unique_ptr<log::LogMove> move_;
 };
 
 void configure_topic(log::LogConfig& config, const Operation& settings);
+[[nodiscard]] log::LogManagerOptions manager_options(SearchState& state);
+// These two run before the node opens its logs.
+void create_second_copy(SearchState& state, runtime::World& world, const Operation& operation);
+void damage_file(SearchState& state, runtime::World& world, const StoredFault& fault);
 
 }  // namespace squall::components::log_search

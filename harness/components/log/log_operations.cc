@@ -5,6 +5,7 @@
 #include "harness/components/log/log_driver.h"
 #include "log/cleaner/coordination.h"
 #include "log/damage/scrub.h"
+#include "log/files.h"
 #include "log/partition/log_state.h"
 
 namespace squall::components::log_search {
@@ -31,6 +32,18 @@ void check_no_pass_due(SearchState& state, std::span<const std::int64_t> bases, 
                    "the cleaner is idle, but {} of {} bytes are dirty", dirty_bytes, total_bytes);
 }
 
+// The log has been idle for longer than file.delete.delay.ms.
+void check_no_leaked_file(SearchState& state, const log::Log& log) {
+  if (log.lacks_files() || state.has_disk_fault) return;
+  for (const auto& entry : state.machine.node().disk().names().find(log.path())->directory->entries) {
+    const auto name = log::parse_segment_file_name(entry.first.text());
+    if (!name || name->suffix.starts_with(log::snapshot_suffix)) continue;
+    const auto segment = log.state().segment_of(name->base);
+    state.run.expect(log::is_segment_suffix(name->suffix) && segment && segment->base_offset() == name->base, "file-leaked",
+                     "{} belongs to no segment", entry.first.text());
+  }
+}
+
 }  // namespace
 
 void LogDriver::apply(const Operation& operation) {
@@ -47,15 +60,31 @@ void LogDriver::apply(const Operation& operation) {
   if (name == "delete_records") return delete_records(operation);
   if (name == "apply_retention") return apply_retention();
   if (name == "clean_all") return clean_all();
-  if (name == "wait") return sleep(std::chrono::milliseconds{operation.number("ms")});
   if (name == "fail_disk") return fail_disk(operation);
+  if (name == "fill_disk") return fill_disk(operation);
+  if (name == "damage" || name == "fail_directory") return stop_for_fault(operation);
+  if (name == "move") {
+    // A step of almost the whole log leaves the most for later operations to invalidate.
+    const auto left = static_cast<std::int64_t>(log_.size_bytes() - (move_ ? move_->copied_bytes() : 0));
+    return operation.flag("cancel") ? cancel_move()
+                                    : step_move(std::max<std::int64_t>(left - operation.number("bytes_left"), 1));
+  }
   if (name == "restart") restart(operation);
   if (name == "commit") {
     commit(model_.round_down(model_.end - operation.number("back")));
     run_.result("committed up to {}", model_.high_watermark);
+  } else if (name == "wait") {
+    sleep(std::chrono::milliseconds{operation.number("ms")});
+    if (operation.number("ms") > config_.file_delete_delay_ms + 200) check_no_leaked_file(state_, log_);
   } else if (name == "clean") {
     if (!operation.flag("without_commit")) commit(model_.end);
     if (!clean()) run_.result("idle");
+    const auto active = model_.from(segment_bases().back());
+    if (!legal_.may_clean || move_ || operation.flag("with") || state_.has_disk_fault || active.empty() ||
+        model_.start == model_.end)
+      return;
+    run_.expect(active[0].max_timestamp_ms < 0 || legal_.began_ms - active[0].max_timestamp_ms <= config_.max_compaction_lag_ms,
+                "segment-not-rolled", "the active segment is older than max.compaction.lag.ms");
   } else if (name == "become_leader") {
     const std::int32_t epoch = model_.latest_epoch() + operation.int32("epoch_step");
     model_.start_epoch(epoch, model_.end);
@@ -191,6 +220,7 @@ bool LogDriver::clean() {
 void LogDriver::clean_all() {
   constexpr int passes_max = 6;
   if (!config_.cleanup_compact) return run_.result("skipped");
+  finish_move();
   commit(model_.end);
   require(log_.roll());
   flush();
@@ -223,6 +253,7 @@ void LogDriver::fail_disk(const Operation& operation) {
 
 void LogDriver::restart(const Operation& operation) {
   if (operation.flag("shut_down_first")) {
+    if (move_ != nullptr) move_->suspend();
     manager_.shutdown();
     world_.yield();  // unwinds if the node has stopped
     if (!state_.has_disk_fault) {

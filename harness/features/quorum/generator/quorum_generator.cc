@@ -84,6 +84,8 @@ void add_quorum(Draft& draft, const Choices& choices) {
     draft.cluster.word("voters", "dynamic").number("initial_voters", choices.between("initial voters", 1, draft.controllers));
     draft.voters_join = choices.percent("auto join", 20);
     if (draft.voters_join) config.flag("controller.quorum.auto.join.enable", true);
+    if (!draft.calm && !config.has("metadata.log.segment.bytes") && choices.percent("snapshots during voter changes", 60))
+      config.number("metadata.log.max.record.bytes.between.snapshots", 1);
   }
 
   const auto weight = [&](std::int64_t base) { return draft.weight(Focus::metadata, base); };

@@ -9,6 +9,7 @@
 #include "harness/components/log/log_component.h"
 #include "harness/components/network/network_components.h"
 #include "harness/components/producers/producers_component.h"
+#include "harness/components/quorum/quorum_component.h"
 #include "harness/components/quotas/quotas_component.h"
 #include "harness/components/replicas/replicas_component.h"
 #include "harness/components/tier/tier_component.h"
@@ -28,6 +29,7 @@ std::span<const ListedComponent> all_components() {
       {&log_component(), 6'000},
       {&logins_component(), 4'000},
       {&producers_component(), 2'000},
+      {&quorum_component(), 2'400},
       {&quotas_component(), 1'400},
       {&replicas_component(), 9'000},
       {&tier_component(), 27'000},

@@ -1,9 +1,14 @@
+# The tests of the Raft core use this cluster too.
+quorum_cluster_lib = static_library('squall_quorum_cluster', files('quorum/cluster.cc', 'quorum/text.cc'),
+  override_options: cold_options, implicit_include_directories: false, include_directories: root, dependencies: [base, protocol, raft])
+
 # Parts of the server against reference models. The server code that they drive keeps its own optimisation level.
 components_lib = static_library('squall_components', files(
   'acls/acl_driver.cc',
   'acls/acl_model.cc',
   'acls/acls_component.cc',
   'catalogue.cc',
+  'controller/controller_admin.cc',
   'controller/controller_component.cc',
   'controller/controller_driver.cc',
   'controller/controller_model.cc',
@@ -33,6 +38,8 @@ components_lib = static_library('squall_components', files(
   'producers/producers_component.cc',
   'producers/producers_driver.cc',
   'producers/producers_model.cc',
+  'quorum/quorum_component.cc',
+  'quorum/step_rules.cc',
   'quotas/quota_driver.cc',
   'quotas/quota_model.cc',
   'quotas/quotas_component.cc',
@@ -49,5 +56,5 @@ components_lib = static_library('squall_components', files(
   'transactions/transactions_model.cc',
   'zookeeper/znode_tree.cc',
   'zookeeper/zookeeper_component.cc',
-), override_options: cold_options, implicit_include_directories: false, include_directories: root,
+), link_with: quorum_cluster_lib, override_options: cold_options, implicit_include_directories: false, include_directories: root,
   dependencies: [base, runtime, protocol, log, raft, raft_shell, broker, client, sim])

@@ -1,8 +1,6 @@
 // How much the long tests do: less where every step is watched by a sanitizer.
 #pragma once
 
-#include <cstdint>
-
 namespace squall::raft::testing {
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
@@ -19,6 +17,5 @@ inline constexpr bool watched = false;
 #endif
 
 [[nodiscard]] constexpr int explore_depth(int full) { return watched ? full - 2 : full; }
-[[nodiscard]] constexpr std::uint64_t random_steps(std::uint64_t full) { return watched ? full / 10 : full; }
 
 }  // namespace squall::raft::testing

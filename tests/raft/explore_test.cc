@@ -9,7 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "tests/raft/cluster.h"
+#include "harness/components/quorum/cluster.h"
 #include "tests/raft/effort.h"
 
 namespace squall::raft::testing {

@@ -4,8 +4,9 @@ raft_controller_test = executable('raft_controller_test',
   implicit_include_directories: false, override_options: test_options, dependencies: [raft, gtest, gmock])
 test('raft_controller', raft_controller_test, suite: 'unit', timeout: 600)
 raft_test = executable('raft_test',
-  files('cluster.cc', 'epoch_test.cc', 'explore_test.cc', 'fetch_test.cc', 'formats_test.cc', 'random_test.cc', 'snapshot_test.cc', 'text.cc',
+  files('epoch_test.cc', 'explore_test.cc', 'fetch_test.cc', 'formats_test.cc', 'snapshot_test.cc',
         'vote_test.cc', 'voters_test.cc'),
+  link_with: quorum_cluster_lib,
   implicit_include_directories: false, override_options: model_test_options, include_directories: root, dependencies: [raft, gtest, gmock])
 large_models = ':'.join(['Explore.ACandidateLosesWhatItHadNotFlushed', 'Explore.ALeaderWithAnUncommittedRecordIsReplacedInEveryWay',
   'Explore.AVoterReturnsWithARecordThatNobodyElseHas'])

@@ -6,7 +6,7 @@
 #include <numeric>
 
 #include "broker/config/config_schema.h"
-#include "harness/components/controller/controller_pair.h"
+#include "harness/components/controller/controller_admin.h"
 #include "protocol/messages/allocate_producer_ids.h"
 #include "protocol/messages/alter_partition.h"
 #include "protocol/messages/alter_partition_reassignments.h"
@@ -54,7 +54,7 @@ class Driver {
   }
 
   void apply(const Operation& operation) {
-    dispatch(operation);
+    if (!apply_admin_operation(run_, model_, pair_, operation)) dispatch(operation);
     pair_.report_changes();
   }
 
@@ -89,7 +89,8 @@ class Driver {
     if (name == "delay_commits") return pair_.delay_commits(static_cast<std::size_t>(operation.number("decisions")));
     if (name == "snapshot") return pair_.snapshot();
     if (name == "failover") return pair_.failover(operation);
-    if (name == "delete_topic") return delete_topic(topic_name(operation.number("topic")), operation.flag("by_id"));
+    if (name == "delete_topic" && !operation.flag("existing"))
+      return delete_topic(topic_name(operation.number("topic")), operation.flag("by_id"));
     if (name == "create_topic") {
       const NewPartitions wanted = new_partitions(operation, operation.int32("partitions"), operation.number("replicas"));
       return create_topic(topic_name(operation.number("topic")), wanted, operation.number("min_isr"));
@@ -98,6 +99,7 @@ class Driver {
       run_.result("skipped: creating a topic instead");
       return create_topic(topic_name(0), {1, {0, 1, 2}}, 0);
     }
+    if (name == "delete_topic") return delete_topic(pick_key(metadata_.topics, operation, "topic"), operation.flag("by_id"));
     if (name == "add_partitions") return add_partitions(operation);
     if (name == "set_min_isr") return set_config(operation, min_isr_key, std::to_string(operation.number("value")));
     if (name == "set_unclean_election") return set_config(operation, unclean_key, std::string{operation.word("value")});
@@ -166,7 +168,7 @@ class Driver {
     request.cluster_id = wrong_cluster ? "other" : cluster_id;
     request.incarnation_id = {1, process.incarnation};
     request.listeners.push_back({"PLAINTEXT", "broker", static_cast<std::uint16_t>(process.incarnation), 0});
-    for (const auto& [name, levels] : raft::supported_features()) request.features.push_back({name, levels.min, levels.max});
+    for (const auto& [name, levels] : features_of(process.outdated)) request.features.push_back({name, levels.min, levels.max});
     request.rack = std::to_string(id / 2);
     for (const Id directory : process.directories) request.log_dirs.push_back(directory_id(id, directory));
     request.previous_broker_epoch = previous_epoch;
@@ -182,6 +184,7 @@ class Driver {
   void register_again(const Operation& operation, bool same_incarnation, bool wrong_cluster) {
     const Id id = broker_of(operation);
     Broker process = new_incarnation();
+    process.outdated = operation.flag("outdated");
     if (!same_incarnation && operation.word("directories") == "one_replaced") process.directories.back() = 3;
     if (metadata_.brokers.contains(id)) {
       const Broker& known = metadata_.brokers.at(id);
@@ -478,7 +481,7 @@ class Driver {
       if (!run_.expect(found != nullptr, "topics", "{} was not created", key)) return;
       const Ids replicas = wanted.automatic ? found->replicas.ids() : wanted.rotated(index);
       const bool valid = replicas.size() == wanted.replicas.size() && model_.check_assignment(replicas) == ErrorCode::none;
-      run_.expect(valid && (!wanted.automatic || model_.is_active(replicas[0])), "placement", "{} is placed on {}", key,
+      run_.expect(valid && (!wanted.automatic || is_well_placed(model_, replicas)), "placement", "{} is placed on {}", key,
                   replicas);
       model_.add_partition(key, replicas);
     }

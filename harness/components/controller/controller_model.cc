@@ -174,12 +174,15 @@ void Model::activate(std::int64_t last_offset) {
 
 ErrorCode Model::register_broker(Id id, Broker broker, std::int64_t previous_epoch) {
   if (!metadata.has_directories()) broker.directories.clear();
+  // Squall: a broker in controlled shutdown may be replaced at once, and registration starts a session.
+  if (has_session(id) && metadata.brokers.at(id).incarnation != broker.incarnation && !metadata.brokers.at(id).shutting_down)
+    return ErrorCode::duplicate_broker_registration;
+  if (!metadata.accepts(broker.outdated)) return ErrorCode::unsupported_version;
   Broker& known = metadata.brokers[id];
   if (known.incarnation == broker.incarnation) {
     known.directories = broker.directories;
+    known.outdated = broker.outdated;
   } else {
-    // Squall: a broker in controlled shutdown may be replaced at once, and registration starts a session.
-    if (has_session(id) && !known.shutting_down) return ErrorCode::duplicate_broker_registration;
     const bool crashed = metadata.elr && check_epoch(id, previous_epoch) != ErrorCode::none;
     // Squall: the first registration after an unregistration changes no partition.
     const bool was_registered = known.epoch >= 0;

@@ -51,6 +51,7 @@ struct Broker {
   Ids directories;  // online
   bool fenced = true;
   bool shutting_down = false;
+  bool outdated = false;  // see `features_of`
   bool operator==(const Broker&) const = default;
 };
 
@@ -76,11 +77,14 @@ struct Metadata {
   std::map<std::string, Uuid> topics;
   std::map<Key, Partition> partitions;
   std::map<ConfigKey, std::string> configs;
+  std::map<Id, bool> controllers;  // true if outdated
   std::int16_t version = 0;
+  std::int16_t transaction_version = 0;
   bool elr = false;
   std::int64_t next_producer_id = 0;
 
   [[nodiscard]] std::map<Key, Partition> reassigning() const;
+  [[nodiscard]] bool accepts(bool outdated) const { return !outdated || (version <= 29 && transaction_version <= 1); }
   [[nodiscard]] bool has_directories() const { return version >= 17; }
   [[nodiscard]] bool supports_elr() const { return version >= 23; }
 };

@@ -45,6 +45,8 @@ Partition observed(const raft::PartitionImage& image) {
 
 Broker observed(const raft::BrokerImage& image) {
   Broker broker{image.epoch, image.incarnation.least_significant, {}, image.fenced, image.in_controlled_shutdown};
+  const auto levels = image.features.find(raft::transaction_version_feature);
+  broker.outdated = levels == image.features.end() || levels->second.max < 2;
   for (const Uuid id : image.log_dirs) broker.directories.push_back(directory_number(image.id.value(), id));
   return broker;
 }
@@ -92,8 +94,9 @@ std::string text_of(const Partition& partition) {
 }
 
 std::string text_of(const Broker& broker) {
-  return fmt::format("{}{} epoch={} incarnation={} directories={}", broker.fenced ? "fenced" : "unfenced",
-                     broker.shutting_down ? " shutting_down" : "", broker.epoch, broker.incarnation, broker.directories);
+  return fmt::format("{}{}{} epoch={} incarnation={} directories={}", broker.fenced ? "fenced" : "unfenced",
+                     broker.shutting_down ? " shutting_down" : "", broker.outdated ? " outdated" : "", broker.epoch,
+                     broker.incarnation, broker.directories);
 }
 
 ControllerPair::ControllerPair(ComponentRun& run, Model& model, const raft::ConfigSchema& schema)
@@ -166,6 +169,8 @@ void ControllerPair::compare_image(const raft::MetadataImage& server, const Meta
   }
   run_.expect_equal(server.topics.size(), model.topics.size(), "topics", "topic names");
   run_.expect_equal(server.topics_by_id.size(), model.topics.size(), "topics", "topic ids");
+  run_.expect_equal(server.colliding_names.size(), model.topics.count("t.x") + model.topics.count("t_x"), "topics",
+                    "names that can collide");
   std::size_t partitions = 0;
   for (const auto& [name, id] : model.topics) {
     const auto topic = server.find(name);
@@ -187,6 +192,9 @@ void ControllerPair::compare_image(const raft::MetadataImage& server, const Meta
                 key.name, value);
   }
   run_.expect_equal(server.feature(raft::metadata_version_feature), model.version, "features", "metadata.version");
+  run_.expect_equal(server.feature(raft::transaction_version_feature), model.transaction_version, "features",
+                    "transaction.version");
+  run_.expect_equal(server.controllers.size(), model.controllers.size(), "features", "registered controllers");
   run_.expect_equal(raft::elr_enabled(server), model.elr, "features", "ELR enabled");
 }
 

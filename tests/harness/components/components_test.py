@@ -20,6 +20,7 @@ DEEP_CASES = {
             "move moved", "damage repaired"],
     "logins": ["login again; authenticated", "login timed_out", "request expired", "connect_tls OPS/AL"],
     "producers": ["retry duplicate", "marker TRANSACTION_COORDINATOR_FENCED", "expire expired", "truncate truncated"],
+    "quorum": ["run download", "run candidate", "run elected", "heal wiped"],
     "quotas": ["use throttled", "use withheld", "use exempt", "accept delayed"],
     "replicas": ["fetch redirected", "produce waited; NONE", "list_offsets OFFSET_NOT_AVAILABLE", "elect unclean"],
     "tier": ["fetch remote", "list_offsets remote", "retry remote", "elect unclean"],

@@ -40,6 +40,7 @@ struct Disk {
   std::vector<Record> records{};  // from `start`
   Offset flushed{0};
   std::vector<SnapshotFile> snapshots{};
+  bool is_repairing = false;
 
   [[nodiscard]] Offset end() const { return start + static_cast<std::int64_t>(records.size()); }
   [[nodiscard]] const Record& at(Offset offset) const { return records[static_cast<std::size_t>(offset - start)]; }
@@ -54,7 +55,7 @@ struct Message {
   std::optional<ResponseBody> response{};
   std::vector<Record> records{};           // of a fetch response
   std::optional<SnapshotFile> snapshot{};  // of a snapshot response
-  std::uint64_t digest = 0;
+  mutable std::uint64_t digest = 0;        // computed at its first use
 };
 
 // A sync under way. It covers what was written when it was asked for: what replaces that later is another matter.
@@ -100,6 +101,8 @@ struct ClusterOptions {
   bool keep_written = true;
   std::int64_t fetch_records_max = 3;
   std::uint64_t torn_installs = 0;  // one in so many installations of a snapshot is cut short by a crash
+  // Called after each step, before its effects change the node's disk.
+  std::function<void(const Node&, const Quorum& before, const Event&, const Effects&)> observe{};
 };
 
 class Cluster {
@@ -116,8 +119,7 @@ class Cluster {
   [[nodiscard]] const std::optional<std::string>& failure() const { return failure_; }
   // Equal digests: nodes, messages and memory are alike, but for time.
   [[nodiscard]] std::pair<std::uint64_t, std::uint64_t> digest() const;
-  // The last steps in words, if they are kept.
-  void keep_story() { keep_story_ = true; }
+  // The state of each node.
   [[nodiscard]] std::string story() const;
 
   void step(std::size_t index, const Event& event);
@@ -143,8 +145,11 @@ class Cluster {
   // Everything works: messages arrive, disks flush, all nodes run, timers fire in their order. For so many messages.
   void heal(std::size_t messages);
 
- private:
+  // For changes to a node's clock, or to the configuration and disk of one that is down.
   Node& change(std::size_t index);
+
+ private:
+  Effects observed_step(Node& node, const Event& event) const;
   Memory& change_memory();
   void fail_check(std::string what);
   void apply(std::size_t index, const Message* cause, Effects effects);
@@ -158,7 +163,6 @@ class Cluster {
   bool tears_install(std::size_t index);
   void put(Message message);
   void digest_node(Node& node) const;
-  void tell(std::string line);
 
   ClusterOptions options_;
   std::vector<std::shared_ptr<Node>> nodes_{};
@@ -166,8 +170,6 @@ class Cluster {
   std::shared_ptr<Memory> memory_{};
   std::int64_t last_value_ = 0;
   std::optional<std::string> failure_{};
-  bool keep_story_ = false;
-  std::vector<std::string> story_{};
 };
 
 // One line a message or an event; for stories and transcripts.

@@ -1,4 +1,4 @@
-#include "tests/raft/cluster.h"
+#include "harness/components/quorum/cluster.h"
 
 #include <fmt/format.h>
 
@@ -28,7 +28,18 @@ ReplicaKey key_of(std::size_t index, std::int16_t version) {
   return {NodeId{id}, version == static_voters_version ? Uuid{} : Uuid{0, static_cast<std::uint64_t>(100 + id)}};
 }
 
-std::size_t index_of(NodeId id) { return static_cast<std::size_t>(id.value() - 1); }
+std::uint64_t digest_of(const Message& message) {
+  if (message.digest != 0) return message.digest;
+  std::uint64_t hash = mix(message.from * 16 + message.to, message.asker_life);
+  hash = mix(hash, message.request ? to_text(*message.request) : to_text(*message.response));
+  for (const Record& record : message.records)
+    hash = mix(hash, static_cast<std::uint64_t>(record.value * 64 + record.epoch.value()));
+  message.digest = hash;
+  return hash;
+}
+
+// Bootstrap server -2 is the first node.
+std::size_t index_of(NodeId id) { return static_cast<std::size_t>(id < no_node ? -2 - id.value() : id.value() - 1); }
 
 }  // namespace
 
@@ -64,25 +75,25 @@ void Cluster::fail_check(std::string what) {
   if (!failure_) failure_ = std::move(what);
 }
 
-void Cluster::tell(std::string line) {
-  if (!keep_story_) return;
-  story_.push_back(std::move(line));
-  if (story_.size() > 60) story_.erase(story_.begin());
-}
-
 std::string Cluster::story() const {
   std::string text;
-  for (const std::string& line : story_) text += line + "\n";
   for (std::size_t i = 0; i < size(); ++i) text += fmt::format("node {}: {}\n", i + 1, up(i) ? quorum(i).describe() : "down");
   return text;
+}
+
+Effects Cluster::observed_step(Node& node, const Event& event) const {
+  if (!options_.observe) return node.quorum->step(node.now, event);
+  const Quorum before = *node.quorum;
+  Effects effects = node.quorum->step(node.now, event);
+  options_.observe(node, before, event, effects);
+  return effects;
 }
 
 void Cluster::step(std::size_t index, const Event& event) {
   if (failure_ || !up(index)) return;
   Node& node = change(index);
   const Offset before = node.quorum->high_watermark();
-  Effects effects = node.quorum->step(node.now, event);
-  if (keep_story_) tell(fmt::format("{} <- {}\n{}", index + 1, to_text(event), to_text(effects)));
+  Effects effects = observed_step(node, event);
   apply(index, nullptr, std::move(effects));
   check(index, before);
 }
@@ -99,7 +110,6 @@ void Cluster::deliver(std::size_t position, bool again) {
   if (failure_ || !up(message->to)) return;
   Node& node = change(message->to);
   const Offset before = node.quorum->high_watermark();
-  Effects effects;
   Event event;
   if (message->request) {
     const RequestToken token{++node.last_token};
@@ -109,8 +119,7 @@ void Cluster::deliver(std::size_t position, bool again) {
     if (message->asker_life != node.life) return;
     event = ResponseReceived{message->id, *message->response};
   }
-  node.quorum->step(node.now, event, effects);
-  if (keep_story_) tell(fmt::format("{} -> {}: {}\n{}", message->from + 1, message->to + 1, to_text(event), to_text(effects)));
+  Effects effects = observed_step(node, event);
   apply(message->to, message.get(), std::move(effects));
   check(message->to, before);
 }
@@ -153,7 +162,6 @@ void Cluster::propose(std::size_t index, std::int32_t count) {
 void Cluster::crash(std::size_t index, std::size_t kept) {
   if (!up(index)) return;
   Node& node = change(index);
-  tell(fmt::format("{} crashes", index + 1));
   ++node.life;
   node.quorum.reset();
   node.flushes.clear();
@@ -194,7 +202,7 @@ Restored Cluster::restore(Node& node) const {
     if (record.voters) voters.sets.append(offset, record.voters);
     if (record.kraft_version) voters.versions.append(offset, *record.kraft_version);
   }
-  return {disk.election, std::move(log), std::move(voters)};
+  return {disk.election, std::move(log), std::move(voters), Offset{0}, disk.is_repairing};
 }
 
 void Cluster::start(std::size_t index) {
@@ -203,7 +211,6 @@ void Cluster::start(std::size_t index) {
   node.quorum.emplace(node.config, Random{options_.seed}.fork(fmt::format("{}/{}", index, node.life)), restore(node));
   Effects effects;
   node.quorum->start(node.now, effects);
-  if (keep_story_) tell(fmt::format("{} starts\n{}", index + 1, to_text(effects)));
   apply(index, nullptr, std::move(effects));
   check(index, no_offset);
 }
@@ -244,14 +251,7 @@ void Cluster::ask(std::size_t index, RequestBody body) {
   step(index, RequestReceived{RequestToken{++node.last_token}, std::move(body)});
 }
 
-void Cluster::put(Message message) {
-  std::uint64_t hash = mix(message.from * 16 + message.to, message.asker_life);
-  hash = mix(hash, message.request ? to_text(*message.request) : to_text(*message.response));
-  for (const Record& record : message.records)
-    hash = mix(hash, static_cast<std::uint64_t>(record.value * 64 + record.epoch.value()));
-  message.digest = hash;
-  bag_.push_back(std::make_shared<const Message>(std::move(message)));
-}
+void Cluster::put(Message message) { bag_.push_back(std::make_shared<const Message>(std::move(message))); }
 
 void Cluster::heal(std::size_t messages) {
   for (std::size_t i = 0; i < size(); ++i) start(i);
@@ -297,7 +297,7 @@ void Cluster::digest_node(Node& node) const {
   for (const auto& [flush, covers] : node.flushes) {
     hash = mix(hash, static_cast<std::uint64_t>((flush.end.value() * 64 + flush.epoch.value()) * 1024 + covers.value()));
   }
-  for (const auto& [token, message] : node.asked) hash = mix(hash, message->digest);
+  for (const auto& [token, message] : node.asked) hash = mix(hash, digest_of(*message));
   node.digest = hash | 1;
 }
 
@@ -315,7 +315,7 @@ std::pair<std::uint64_t, std::uint64_t> Cluster::digest() const {
     const std::size_t asker = message->request ? message->from : message->to;
     const bool live =
         up(asker) && nodes_[asker]->life == message->asker_life && quorum(asker).requests().in_flight(message->id);
-    const std::uint64_t one = mix(message->digest, live ? 1U : 0U);
+    const std::uint64_t one = mix(digest_of(*message), live ? 1U : 0U);
     sum += one;
     product *= one | 1;
   }
@@ -332,6 +332,7 @@ std::pair<std::uint64_t, std::uint64_t> Cluster::digest() const {
 void Cluster::apply(std::size_t index, const Message* cause, Effects effects) {
   Node& node = change(index);
   if (effects.fatal) fail_check(fmt::format("node {} gave up: {}", index + 1, *effects.fatal));
+  node.disk.is_repairing = node.quorum->is_repairing();
   if (effects.election) node.disk.election = effects.election;
   for (const LogOperation& operation : effects.log) {
     if (std::holds_alternative<InstallSnapshot>(operation) && tears_install(index)) return;
@@ -512,6 +513,8 @@ void Cluster::check_leader(std::size_t index) {
     Memory& memory = change_memory();
     memory.leaders[epoch] = index;
     ++memory.elections;
+    // Delayed votes can elect a leader after a later one has committed records.
+    if (!memory.committed.empty() && memory.committed.back().first > epoch) return;
     if (static_cast<std::size_t>(node.disk.end().value()) < memory.committed.size()) {
       return fail_check(
           fmt::format("leader completeness: node {} leads epoch {} without all that is committed", index + 1, epoch));

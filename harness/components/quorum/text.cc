@@ -1,8 +1,8 @@
 #include <fmt/format.h>
 
 #include "base/overloaded.h"
+#include "harness/components/quorum/cluster.h"
 #include "protocol/error_code.h"
-#include "tests/raft/cluster.h"
 
 namespace squall::raft::testing {
 namespace {

@@ -281,7 +281,8 @@ void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {
                    "with a budget, run only new seeds: no corpus, and nothing derived from earlier runs");
   command
       .add_option("--without", fuzz.without,
-                  "switch mechanisms off, to measure them: corpus, continuations, mutations, feature-time, held-messages or "
+                  "switch mechanisms off, to measure them: components, corpus, continuations, mutations, feature-time, "
+                  "held-messages or "
                   "restart-comparison")
       ->delimiter(',');
   command.add_option("--corpus", fuzz.corpus, "with a budget, start from the runs in this file instead of the built-in corpus");

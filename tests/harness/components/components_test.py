@@ -72,6 +72,7 @@ class ComponentsTest(unittest.TestCase):
     def test_components_get_a_part_of_a_budget(self):
         options = ["--budget", "1h", "--seeds", "1..4", "--jobs", "1", "--without", "corpus"]
         mixed, clusters = self.runs_by_group(*options), self.runs_by_group(*options, "--no-components")
+        self.assertEqual(self.runs_by_group(*options, "--without", "components"), clusters)
         self.assertEqual({name: runs for name, runs in mixed.items() if "component" not in name}, clusters)
         self.assertGreaterEqual(min(mixed[f"fuzz:component:{name}"] for name in DEEP_CASES), 1)
 

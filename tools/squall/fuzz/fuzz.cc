@@ -26,7 +26,7 @@ namespace squall::tools {
 namespace {
 
 constexpr auto fuzz_mechanisms = std::to_array<std::string_view>(
-    {"corpus", "continuations", "mutations", "feature-time", "held-messages", "restart-comparison"});
+    {"components", "corpus", "continuations", "mutations", "feature-time", "held-messages", "restart-comparison"});
 constexpr std::uintmax_t corpus_bytes_max = 16U << 20U;
 constexpr std::uint64_t last_fuzz_seed = INT64_MAX;  // a scenario file cannot name a greater one
 
@@ -74,6 +74,10 @@ std::string component_scenario_text(const components::Component& component, std:
 std::vector<std::string> omitted_features(std::vector<std::string> mechanisms) {
   for (std::string& name : mechanisms) std::ranges::replace(name, '-', ' ');
   return mechanisms;
+}
+
+bool omits_components(const FuzzArguments& arguments) {
+  return arguments.no_components || std::ranges::count(arguments.without, "components") > 0;
 }
 
 bool uses_feedback(const FuzzArguments& arguments, const SweepSettings& settings, std::string_view mechanism) {
@@ -127,7 +131,7 @@ int run_fuzz(const FuzzArguments& arguments, SweepSettings& settings, ShardSeeds
   if (!arguments.corpus.empty())
     fmt::print(stderr, "corpus: {} of {} runs are in this focus and shard\n", search.corpus.size(), corpus->size());
   ClusterRuns clusters{std::move(search)};
-  const bool is_mixed = has_all && settings.has_budget() && !arguments.no_components;
+  const bool is_mixed = has_all && settings.has_budget() && !omits_components(arguments);
   ComponentRuns runs{is_mixed ? components::all_components() : focused, seeds, settings.has_budget(),
                      focused.empty() ? &clusters : nullptr, settings.scenarios};
   const int code = run_sweep(sweep, settings, runs);
@@ -154,7 +158,8 @@ int fuzz_command(const FuzzArguments& arguments) {
     return reject(fmt::format("--focus: \"{}\" is not one of {}, components, or component:NAME (see `squall list components`)",
                               required, fmt::join(names, ", ")));
   }
-  if (!focused.empty() && arguments.no_components) return reject("--no-components leaves nothing in this --focus; remove one");
+  if (!focused.empty() && omits_components(arguments))
+    return reject("--no-components or --without components leaves nothing in this --focus; remove one");
   for (const std::string& name : arguments.without) {
     if (std::ranges::count(fuzz_mechanisms, name) == 0)
       return reject(fmt::format("--without: \"{}\" is not one of {}", name, fmt::join(fuzz_mechanisms, ", ")));

@@ -8,6 +8,7 @@
 #include "harness/components/leader/leader_component.h"
 #include "harness/components/log/log_component.h"
 #include "harness/components/network/network_components.h"
+#include "harness/components/mirror/mirror_component.h"
 #include "harness/components/producers/producers_component.h"
 #include "harness/components/quorum/quorum_component.h"
 #include "harness/components/quotas/quotas_component.h"
@@ -28,6 +29,7 @@ std::span<const ListedComponent> all_components() {
       {&leader_component(), 1'000},
       {&log_component(), 6'000},
       {&logins_component(), 4'000},
+      {&mirror_component(), 2'000},
       {&producers_component(), 2'000},
       {&quorum_component(), 2'400},
       {&quotas_component(), 1'400},

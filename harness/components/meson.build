@@ -34,6 +34,7 @@ components_lib = static_library('squall_components', files(
   'log/log_repairs.cc',
   'network/connections_component.cc',
   'network/logins_component.cc',
+  'mirror/mirror_component.cc',
   'node/simulated_node.cc',
   'producers/producers_component.cc',
   'producers/producers_driver.cc',

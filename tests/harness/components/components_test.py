@@ -19,6 +19,7 @@ DEEP_CASES = {
     "log": ["clean_all removed_markers", "clean removed_aborted", "clean recovered", "apply_retention expired", "restart recovered_shorter",
             "move moved", "damage repaired"],
     "logins": ["login again; authenticated", "login timed_out", "request expired", "connect_tls OPS/AL"],
+    "mirror": ["report failed", "report stale"],
     "producers": ["retry duplicate", "marker TRANSACTION_COORDINATOR_FENCED", "expire expired", "truncate truncated"],
     "quorum": ["run download", "run candidate", "run elected", "heal wiped"],
     "quotas": ["use throttled", "use withheld", "use exempt", "accept delayed"],

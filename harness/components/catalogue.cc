@@ -6,6 +6,7 @@
 #include "harness/components/controller/controller_component.h"
 #include "harness/components/groups/groups_component.h"
 #include "harness/components/leader/leader_component.h"
+#include "harness/components/lifecycle/lifecycle_component.h"
 #include "harness/components/log/log_component.h"
 #include "harness/components/network/network_components.h"
 #include "harness/components/mirror/mirror_component.h"
@@ -27,6 +28,7 @@ std::span<const ListedComponent> all_components() {
       {&controller_component(), 3'900},
       {&groups_component(), 7'000},
       {&leader_component(), 1'000},
+      {&lifecycle_component(), 1'000},
       {&log_component(), 6'000},
       {&logins_component(), 4'000},
       {&mirror_component(), 2'000},

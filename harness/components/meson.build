@@ -23,6 +23,7 @@ components_lib = static_library('squall_components', files(
   'groups/group_server.cc',
   'groups/groups_component.cc',
   'leader/leader_component.cc',
+  'lifecycle/lifecycle_component.cc',
   'log/compaction_rules.cc',
   'log/log_appends.cc',
   'log/log_component.cc',

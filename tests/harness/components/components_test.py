@@ -16,6 +16,7 @@ DEEP_CASES = {
     "controller": ["alter_partition NEW_LEADER_ELECTED", "controlled_shutdown shutting_down", "failover torn", "wait expired"],
     "groups": ["commit STALE_MEMBER_EPOCH", "heartbeat FENCED_MEMBER_EPOCH", "join UNRELEASED_INSTANCE_ID", "failover Reconciling"],
     "leader": ["fetch proposes", "check_isr proposes", "wait retries", "respond committed"],
+    "lifecycle": ["wait registered_directories", "shut_down stopped", "shut_down timed_out"],
     "log": ["clean_all removed_markers", "clean removed_aborted", "clean recovered", "apply_retention expired", "restart recovered_shorter",
             "move moved", "damage repaired"],
     "logins": ["login again; authenticated", "login timed_out", "request expired", "connect_tls OPS/AL"],

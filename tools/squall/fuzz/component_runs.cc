@@ -10,7 +10,12 @@
 namespace squall::tools {
 namespace {
 
-constexpr std::uint64_t cluster_steps_per_component_step = 3;
+// Components find most of what they can find early. They get half of about the first two minutes, and then a quarter.
+std::uint64_t component_steps_allowed(std::uint64_t cluster_steps) {
+  constexpr std::uint64_t early_steps_max = 10'000'000;
+  const std::uint64_t early = std::min(cluster_steps, early_steps_max);
+  return early + ((cluster_steps - early) / 3);
+}
 
 }  // namespace
 
@@ -32,8 +37,7 @@ std::expected<std::optional<PlannedRun>, std::string> ComponentRuns::next(const 
   const auto search = std::ranges::min_element(
       searches_, {}, [this](const Search& one) { return one.seeds_used == seeds_.count ? UINT64_MAX : one.steps; });
   const bool is_done = search == searches_.end() || search->seeds_used == seeds_.count;
-  if (clusters_ != nullptr &&
-      (is_done || search->steps * searches_.size() * cluster_steps_per_component_step >= cluster_steps_))
+  if (clusters_ != nullptr && (is_done || search->steps * searches_.size() >= component_steps_allowed(cluster_steps_)))
     return clusters_->next(counts);
   if (is_done) return std::nullopt;
   const std::uint64_t seed = seeds_.at(search->seeds_used++);

@@ -188,7 +188,9 @@ void Partition::brokers_changed(const Brokers& brokers) {
   if (leader == nullptr) return;
   const Offset deleted = leader->low_watermark();
   carry_out(leader->step(world_.now(), BrokersChanged{brokers}));
-  if (leader->low_watermark() > deleted) low_watermark_watchers_.notify();  // a fenced broker is not waited for
+  leader = core_.leader();
+  // DeleteRecords does not wait for a fenced broker.
+  if (leader != nullptr && leader->low_watermark() > deleted) low_watermark_watchers_.notify();
 }
 
 }  // namespace squall::broker

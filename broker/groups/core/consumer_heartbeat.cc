@@ -29,7 +29,11 @@ bool may_exceed_record_limit(const GroupConfig& config, const GroupMoment& at, c
   const ConsumerMember* const member = group != nullptr && group->consumer ? group->consumer->find(request.member_id) : nullptr;
   if (member == nullptr || request.member_epoch == leaving_epoch) return false;
   const ConsumerGroup& consumer = *group->consumer;
-  if (request.subscribed_topic_names || request.subscribed_topic_regex || request.server_assignor) return true;
+  const auto changes = [](const auto& sent, const auto& stored) { return sent && sent != stored; };
+  if (changes(request.subscribed_topic_names, member->metadata.subscribed_topic_names) ||
+      changes(request.subscribed_topic_regex, member->metadata.subscribed_topic_regex.value_or("")) ||
+      changes(request.server_assignor, member->metadata.server_assignor))
+    return true;
   if (consumer.topics_may_have_changed || consumer.epoch > consumer.assignment_epoch) return true;
   if (at.topic_filter != nullptr && !consumer.regexes.empty() && at.topic_filter->version() != consumer.topic_filter_version)
     return true;

@@ -91,8 +91,8 @@ void GroupCoordinator::remove_consumers(const GroupMoment& at, Group& group, con
     if (!too_large) return;
   }
   for (const std::string& id : ids) erase_consumer(group, id);
-  begin_epoch(group, consumer.metadata_hash, reason);
-  consumer.topics_may_have_changed = true;  // those that it subscribes to
+  begin_epoch(group, group.consumer->metadata_hash, reason);  // an undone downgrade has replaced `consumer`
+  group.consumer->topics_may_have_changed = true;             // those that it subscribes to
 }
 
 void GroupCoordinator::expire_consumers(const GroupMoment& at, Group& group) {

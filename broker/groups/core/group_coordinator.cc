@@ -98,7 +98,8 @@ GroupCoordinator::Verdict GroupCoordinator::all_or_nothing(Group& group, const s
   effects_.replies.resize(replies);
   effects_.news.resize(news);
   return Refusal{protocol::ErrorCode::unknown_server_error,
-                 "A record of the group exceeds max.message.bytes or segment.bytes of __consumer_offsets."};
+                 "A record of the group exceeds max.message.bytes or segment.bytes of __consumer_offsets. Raise the limit, and "
+                 "then restart the coordinator or move its partition's leader."};
 }
 
 void GroupCoordinator::erase(const protocol::GroupKey& key) {

@@ -297,9 +297,9 @@ class LinkOperator {
       const PartitionId id = model.track(key.second.topic, key.second.partition.value());
       const GroupCommit commit{
           .group = key.first, .partition = id, .generation = 0, .offset = offset.value(), .at = source_.now()};
-            // A source client reached it, as mirrored_offsets_valid has checked. A power cut may have shortened the log since.
+      // A source client reached it, as mirrored_offsets_valid has checked. A power cut may have shortened the log since.
       groups.commits.position_reached(id, offset.value());
-groups.commits.sent(commit);
+      groups.commits.sent(commit);
       groups.commits.done(model.history, commit);
       link_.to.transactions.offset_inherited({.group = key.first, .partition = id, .offset = offset.value()});
     }

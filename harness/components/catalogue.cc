@@ -4,6 +4,7 @@
 
 #include "harness/components/acls/acls_component.h"
 #include "harness/components/controller/controller_component.h"
+#include "harness/components/coordinators/coordinators_component.h"
 #include "harness/components/groups/groups_component.h"
 #include "harness/components/leader/leader_component.h"
 #include "harness/components/lifecycle/lifecycle_component.h"
@@ -26,6 +27,7 @@ std::span<const ListedComponent> all_components() {
       {&acls_component(), 2'700},
       {&connections_component(), 3'000},
       {&controller_component(), 3'900},
+      {&coordinators_component(), 15'000},
       {&groups_component(), 7'000},
       {&leader_component(), 1'000},
       {&lifecycle_component(), 1'000},

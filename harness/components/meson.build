@@ -13,6 +13,7 @@ components_lib = static_library('squall_components', files(
   'controller/controller_driver.cc',
   'controller/controller_model.cc',
   'controller/controller_pair.cc',
+  'coordinators/coordinators_component.cc',
   'framework/component.cc',
   'framework/operation.cc',
   'framework/sequence_shrinker.cc',

@@ -14,6 +14,7 @@ DEEP_CASES = {
     "acls": ["authorize mixed", "authorize loading", "create exists", "delete deleted"],
     "connections": ["produce pipelined", "produce rejected", "fetch stalled", "close closed with 2"],
     "controller": ["alter_partition NEW_LEADER_ELECTED", "controlled_shutdown shutting_down", "failover torn", "wait expired"],
+    "coordinators": ["disturb truncated", "repeat_markers done", "settle settled"],
     "groups": ["commit STALE_MEMBER_EPOCH", "heartbeat FENCED_MEMBER_EPOCH", "join UNRELEASED_INSTANCE_ID", "failover Reconciling"],
     "leader": ["fetch proposes", "check_isr proposes", "wait retries", "respond committed"],
     "lifecycle": ["wait registered_directories", "shut_down stopped", "shut_down timed_out"],

@@ -61,6 +61,7 @@ void Partition::configure(const TopicConfig& config) {
   const auto min_in_sync = static_cast<std::int32_t>(config.min_insync_replicas);
   if (std::exchange(min_in_sync_, min_in_sync) == min_in_sync) return;
   carry_out(core_.step(world_.now(), MinInSyncChanged{min_in_sync_}));
+  watchers_.notify();  // a coordinator may be able to write again
 }
 
 bool Partition::next_append_syncs() const {
@@ -85,7 +86,9 @@ RoleChange Partition::apply(const PartitionRegistration& registration, const Bro
   if (!online() || registration.partition_epoch < core_.partition_epoch()) return role;
   SQUALL_ASSERT(!changing_, "metadata is applied one after the other");
   if (!begins_anew(registration)) {
+    const ErrorCode admission = admit_produce(-1);
     take_over(registration, brokers, role);
+    if (admit_produce(-1) != admission) watchers_.notify();  // a coordinator sleeps until it can write
     replica_watchers_.notify();
     low_watermark_watchers_.notify();  // DeleteRecords does not wait for a removed replica
     if (host_ != nullptr && online()) host_->role_begun(shared_from_this());

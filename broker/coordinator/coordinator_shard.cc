@@ -60,7 +60,10 @@ void CoordinatorShard::run() {
     if (load()) {
       work();
     } else if (remains()) {
-      runtime::sleep_for(world_, pause);
+      // A load that a new leader epoch interrupted restarts as soon as the role change ends.
+      Watch watch{world_, 1};
+      if (!leads()) watch.add(partition_->watchers());
+      (void)watch.wait_until(runtime::deadline_in(world_, pause));
     }
   }
   unload();

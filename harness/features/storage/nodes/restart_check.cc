@@ -150,8 +150,9 @@ void RestartSampler::sample(sim::Node& machine, const std::string& path, const S
   const std::optional<sim::PowerCut> stop = stops[random.below(stops.size())];
   sim::ScratchWorld world{machine.disk(path).names(), stop, random, machine.clock().wall(simulation.now())};
   compare({world, machine, path, trigger, check_, subject});
-  spent_ += world.cost();
-  own.spent += world.cost();
+  const std::uint64_t cost = std::max<std::uint64_t>(world.cost(), 4);  // a waived comparison reads nothing
+  spent_ += cost;
+  own.spent += cost;
 }
 
 std::string entry_trigger(std::string_view from, std::string_view to) {

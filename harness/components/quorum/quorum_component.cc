@@ -42,6 +42,8 @@ class Driver {
     const std::string_view name = operation.name();
     if (name == "run") {
       run_until(operation.word("until"), operation.number("steps"));
+    } else if (name == "pause" && operation.flag("one_node")) {
+      cluster_.change(target(operation)).now += milliseconds{operation.number("ms")};
     } else if (name == "pause") {
       set_time(now_ + milliseconds{operation.number("ms")});
     } else if (name == "partition") {
@@ -62,12 +64,37 @@ class Driver {
     } else {
       run_.result("skipped");
     }
+    report();
+  }
+
+  // The healed cluster must commit a proposal. A timer from before the heal can still cause an election that loses it.
+  void finish() {
+    if (has_failed()) return;
+    run_.result("final heal");
+    heal();
+    for (int retries = 2; !has_failed(); --retries) {
+      const std::size_t offset = cluster_.memory().committed.size();
+      const LeaderEpoch epoch = cluster_.quorum(leader()).epoch();
+      cluster_.propose(leader());
+      heal();
+      const auto& committed = cluster_.memory().committed;
+      if (has_failed() || (committed.size() > offset && committed[offset].second != 0)) break;  // 0: a control record
+      run_.expect(retries > 0 && cluster_.quorum(leader()).epoch() > epoch, "recovery",
+                  "the healed cluster does not commit a proposal:\n{}", cluster_.story());
+    }
+    report();
+  }
+
+ private:
+  void report() {
     const auto& memory = cluster_.memory();
+    if (std::exchange(voter_changes_, memory.voter_changes) < memory.voter_changes) run_.result("changed_voters");
+    if (std::exchange(truncations_, memory.truncations) < memory.truncations) run_.result("truncated");
+    if (std::exchange(installs_, memory.snapshots_installed) < memory.snapshots_installed) run_.result("installed_snapshot");
     run_.result("last leader {}, {} committed at {} ms", leader() + 1, memory.committed.size(), to_ms(now_ - Instant{}));
     run_.expect(!cluster_.failure(), "raft-safety", "{}", cluster_.failure().value_or(""));
   }
 
- private:
   [[nodiscard]] bool has_failed() const { return cluster_.failure() || run_.mismatch(); }
   [[nodiscard]] std::size_t leader() const {
     return cluster_.memory().leaders.empty() ? 0 : cluster_.memory().leaders.rbegin()->second;
@@ -140,9 +167,10 @@ class Driver {
     for (std::size_t at = 0; at < cluster_.size(); ++at) start(at);
   }
 
+  // Each node keeps its clock skew.
   void set_time(Instant time) {
+    for (std::size_t at = 0; at < cluster_.size(); ++at) cluster_.change(at).now += time - now_;
     now_ = time;
-    for (std::size_t at = 0; at < cluster_.size(); ++at) cluster_.change(at).now = time;
   }
 
   // Delivers a message or waits for a timer, and then runs the disks and timers. A partition holds the newest messages.
@@ -154,7 +182,7 @@ class Driver {
     Instant next = now_ + milliseconds{message == cluster_.bag().end() ? 1'000 : 1};
     if (message != cluster_.bag().end()) cluster_.deliver(static_cast<std::size_t>(message - cluster_.bag().begin()));
     for (std::size_t at = 0; at < cluster_.size(); ++at) {
-      if (cluster_.up(at)) next = std::min(next, cluster_.quorum(at).next_deadline());
+      if (cluster_.up(at)) next = std::min(next, cluster_.quorum(at).next_deadline() - (cluster_.node(at).now - now_));
       if (stalled_[at] || (cluster_.node(at).flushes.empty() && !cluster_.node(at).finishing)) continue;
       cluster_.flush(at);
       cluster_.snapshot_ready(at);
@@ -162,7 +190,8 @@ class Driver {
     }
     set_time(std::max(now_, next));
     for (std::size_t at = 0; at < cluster_.size(); ++at) {
-      if (cluster_.up(at) && cluster_.quorum(at).next_deadline() <= now_) cluster_.tick(at, now_);
+      const Instant local = cluster_.node(at).now;
+      if (cluster_.up(at) && cluster_.quorum(at).next_deadline() <= local) cluster_.tick(at, local);
     }
   }
 
@@ -212,6 +241,7 @@ class Driver {
   Instant now_{};
   std::bitset<8> isolated_, stalled_;
   bool is_one_way_ = false;
+  std::uint64_t voter_changes_ = 0, truncations_ = 0, installs_ = 0;  // already reported
 };
 
 std::vector<OperationKind> operation_table() {
@@ -227,7 +257,7 @@ std::vector<OperationKind> operation_table() {
        8,
        "Deliver a message out of order, or lose it",
        {number("message", 0, 29), word("fate", {"deliver", "repeat", "drop", "fail"})}},
-      {"pause", 2, "Advance the clocks without firing timers", {number("ms", 1, 8'000)}},
+      {"pause", 3, "Advance all clocks, or one node's, without firing timers", {number("ms", 1, 8'000), flag("one_node"), any}},
       {"partition", 4, "Isolate consecutive nodes", {number("node", 0, 6, 50), number("size", 1, 3, 40), flag("one_way", 25)}},
       {"stall_disk", 2, "Stall or resume a node's flushes", {any}},
       {"crash",
@@ -260,6 +290,7 @@ const Component& quorum_component() {
       [](ComponentRun& run) {
         quorum_search::Driver driver{run};
         while (const Operation* operation = run.next()) driver.apply(*operation);
+        driver.finish();
       }};
   return component;
 }

@@ -149,6 +149,7 @@ class Client {
       ByteBuffer bytes = encode_batch(std::array{Record{}});
       std::int64_t base = 0, end = 0, log_start = 0;
       bool is_committed = false;
+      bool is_committed_in_time = false;
     };
     const bool waits = !operation.flag("acks_1");
     protocol::ProduceRequest request{
@@ -174,6 +175,7 @@ class Client {
       for (auto& [index, part] : parts) {
         if (part.error != none || !leads(index)) continue;
         part.is_committed = !waits || Offsets{*target_, index}.high_watermark >= part.end;
+        if (world_.now() < sent_at_ + timeout_ms * 1ms) part.is_committed_in_time = part.is_committed;
         has_outcomes = has_outcomes && part.is_committed;
       }
       return has_outcomes;
@@ -187,10 +189,13 @@ class Client {
     for (const auto& result : call->response.responses.at(0).partition_responses) {
       const Part& part = parts.at(result.index);
       ErrorCode expected = part.error != none || part.is_committed ? part.error : request_timed_out;
-      // These depend on the order of the commit and a concurrent change.
+      // With acks=all, these depend on the order of the commit and the timeout or a concurrent change.
       const ErrorCode error = protocol::error_from_wire(result.error_code);
-      if (expected == none && error == request_timed_out && (has_timed_out() || !leads(result.index))) expected = error;
-      if (expected == none && error == not_enough_replicas_after_append && !set_.has_min_isr(result.index)) expected = error;
+      if (waits && expected == none) {
+        const bool may_time_out = !leads(result.index) || (has_timed_out() && !part.is_committed_in_time);
+        if (error == request_timed_out && may_time_out) expected = error;
+        if (error == not_enough_replicas_after_append && !set_.has_min_isr(result.index)) expected = error;
+      }
       if (expected == not_leader_or_follower && version >= 10 && *received_at_ < sent_at_ + promptly)
         check_hint(result.index, result.current_leader, call->response.node_endpoints, true);
       if (!check_error(result.error_code, expected)) continue;

@@ -53,6 +53,19 @@ class Driver : Model {
     run_.result("{}", is_migrated() ? "dual_write" : is_exact_ ? "predicted" : is_idle_ ? "idle" : "busy");
   }
 
+  // The last operation may have left messages in flight, or no broker to compare.
+  void finish() {
+    if (run_.mismatch()) return;
+    run_.result("final comparison");
+    is_exact_ = is_idle_ = false;
+    must_stay_.clear();
+    for (int id = 0; id < broker_count; ++id) {
+      if (!at(NodeId{id}).is_live()) start(NodeId{id}, true);
+    }
+    settle();
+    run_.expect(is_idle_, "migration", "the quorum has the metadata, but is not the controller");
+  }
+
  private:
   void put(const std::string& path, const ByteBuffer& data) {
     tree.find(path) != nullptr ? tree.put(path, data) : tree.create(path, data);
@@ -452,6 +465,7 @@ void run_operations(ComponentRun& run) {
   const broker::BrokerConfigSchema schema{parsed->config};
   Driver driver{run, schema};
   while (const Operation* operation = run.next()) driver.apply(*operation);
+  driver.finish();
 }
 
 }  // namespace

@@ -380,6 +380,26 @@ TEST_F(Audited, APartitionMustBeRevokedBeforeItIsReleased) {
   expect_violation("group_assignments_valid", "require epoch 1 with 2 and 2");
 }
 
+TEST_F(Audited, AGroupMustDowngradeIfItsRecordFits) {
+  send(consumer_heartbeat("modern", 0));
+  const std::string member = join_new();
+  const std::size_t records = log.size();
+  const auto leave_with = [&](std::size_t limit, bool downgrades) {
+    config.record_bytes_max = audit_config.record_bytes_max = limit;
+    config.downgrades = downgrades;
+    log.resize(records);
+    load();
+    send(consumer_heartbeat("modern", -1));
+  };
+  // The audit's upper bound for one member without partitions. 14 bytes are the group, client, host and protocol names.
+  const std::size_t bound = 192 + 32 + 14 + member.size() + broker::subscription_to({"orders"}).size();
+  leave_with(bound, true);
+  leave_with(bound - 1, false);
+  EXPECT_THAT(violations, IsEmpty());
+  leave_with(bound, false);
+  expect_violation("group_rebalances_valid", "does not downgrade");
+}
+
 TEST_F(Audited, AnOffsetMustNotExpireEarly) {
   config.offsets_retention = 5min;
   load();

@@ -28,6 +28,7 @@ foreach name : [
   'last_batch_already_cleaned',
   'follower_restarts_at_log_start',
   'flipped_bit_waives_one_batch',
+  'zero_connection_limit_with_overrides',
   'late_listing',
   'late_response_during_truncation',
   'link_report_during_shutdown',

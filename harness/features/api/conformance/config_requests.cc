@@ -1,6 +1,7 @@
 // DescribeConfigs, AlterConfigs and IncrementalAlterConfigs (KIP-133, KIP-226, KIP-339).
 #include <array>
 
+#include "broker/config/config.h"
 #include "harness/features/api/conformance/topic_requests.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/describe_configs.h"
@@ -153,8 +154,11 @@ void test_dynamic_limits(ApiClient& api) {
   const ConfigLimits& limits = broker_limits[api.random.below(broker_limits.size())];
   const bool is_valid = api.random.chance(1, 2);
   const std::string value{(is_valid ? limits.valid : limits.invalid)[api.random.below(2)]};
+  // A limit of 0 is valid if some addresses have their own limit.
+  const bool has_overrides = limits.key == "max.connections.per.ip" && !api.broker().config->max_connections_by_address.empty();
   send_edits(api, broker_resource, "", {{std::string{limits.key}, set_operation, value}}, true,
-             is_valid ? Code::none : Code::invalid_config, fmt::format("{}={} for all brokers", limits.key, value));
+             is_valid || (has_overrides && value == "0") ? Code::none : Code::invalid_config,
+             fmt::format("{}={} for all brokers", limits.key, value));
 }
 
 void test_group_configs(ApiClient& api) {

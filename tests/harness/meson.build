@@ -31,6 +31,7 @@ foreach name : [
   'zero_connection_limit_with_overrides',
   'late_listing',
   'late_response_during_truncation',
+  'link_deletion_on_idle_destination',
   'link_report_during_shutdown',
   'listing_before_announcement',
   'listing_of_failed_node',

@@ -44,6 +44,8 @@ foreach name : [
   'reassigned_leader_serves_deleted',
   'remote_cleanup_with_one_busy_worker',
   'repair_of_divergent_tail_with_short_timeout',
+  'repair_retries_without_remote_metadata',
+  'repair_without_remote_metadata',
   'slow_read_committed',
   'trial_restart_of_large_segment',
   'slow_reopening_after_accepted_loss',

@@ -7,6 +7,7 @@
 
 #include "base/reached.h"
 #include "broker/tiered/upload/remote_policy.h"
+#include "log/damage/damage.h"
 #include "log/producers/producer_snapshot.h"
 
 namespace squall::broker {
@@ -46,14 +47,27 @@ bool was_emptied_by_deletion(const RemotePartition& remote, const log::Log& log)
   return log.log_end_offset() > Offset{0} && remote.deleted_end(no_epoch) == log.log_end_offset();
 }
 
+// An offline leader whose loss is accepted first copies what its followers have, including their remote records.
+bool is_accepting_loss(const TieredContext& context, const Partition& partition) {
+  if (partition.online() || partition.directory().is_zero()) return false;
+  const auto repair = context.partitions.table().repair_of(partition.name());
+  return repair != nullptr && repair->decision.step == RepairStep::accept_loss && partition.log().config().remote_storage;
+}
+
 }  // namespace
 
 struct LeaderRecovery::Candidate {
   RemotePartitionId id;
   PartitionRef partition;
   LeaderEpoch epoch = no_epoch;
+  // Set for an offline leader. It only records the store's segments, because followers cannot serve unrecorded ones.
+  std::shared_ptr<PartitionTable::Repair> repair{};
 
-  [[nodiscard]] bool is_current() const {
+  [[nodiscard]] bool is_current(const TieredContext& context) const {
+    if (repair != nullptr) {
+      return context.partitions.table().find(id.topic_id, id.partition) == partition && repair->leader_epoch == epoch &&
+             is_accepting_loss(context, *partition);
+    }
     if (!partition->online() || partition->leader_epoch() != epoch || partition->is_being_written()) return false;
     if (!partition->log().config().remote_storage) return false;
     return partition->awaits_store() || (partition->leads() && partition->log().log_end_offset() == Offset{0});
@@ -64,6 +78,7 @@ LeaderRecovery::LeaderRecovery(TieredContext& context, std::function<void(const 
     : context_{context}, on_continued_{std::move(on_continued)} {}
 
 bool LeaderRecovery::review(Partition& partition) {
+  if (!partition.online()) return is_accepting_loss(context_, partition);
   const log::Log& log = partition.log();
   if (partition.is_being_written()) return false;
   if (partition.awaits_store()) {
@@ -95,9 +110,11 @@ void LeaderRecovery::forget_removed_partitions() {
 }
 
 TaskResult LeaderRecovery::recover(const RemotePartitionId& id) {
-  const PartitionRef partition = context_.replica(id);
+  const PartitionRef partition = context_.partitions.table().find(id.topic_id, id.partition);
   if (partition == nullptr || !review(*partition)) return TaskResult::done;
-  const auto recovered = try_recover({.id = id, .partition = partition, .epoch = partition->leader_epoch()});
+  const auto repair = partition->online() ? nullptr : context_.partitions.table().repair_of(partition->name());
+  const LeaderEpoch epoch = repair != nullptr ? repair->leader_epoch : partition->leader_epoch();
+  const auto recovered = try_recover({.id = id, .partition = partition, .epoch = epoch, .repair = repair});
   if (recovered) return TaskResult::done;
   if (partition->awaits_store()) {
     reached<"tiered: a partition stays offline until its leader can read the store">();
@@ -109,17 +126,25 @@ TaskResult LeaderRecovery::recover(const RemotePartitionId& id) {
 }
 
 TieredStep LeaderRecovery::try_recover(const Candidate& candidate) {
+  if (candidate.repair != nullptr) {
+    // Only a repair that fails again needs the records. Other leaders find their log start from the unrecorded objects.
+    const Instant attempt = candidate.repair->next_attempt;
+    context_.world.sleep_until(context_.world.now() + std::chrono::seconds{1});
+    if (!candidate.is_current(context_) || candidate.repair->next_attempt == attempt) return {};
+    if (!log::damage_of(candidate.partition->log())) return {};
+  }
   const auto ends = find_store_ends(candidate.id);
   if (!ends) return std::unexpected(ends.error());
-  if (!candidate.is_current()) return {};
+  if (!candidate.is_current(context_)) return {};
   const log::Log& log = candidate.partition->log();
   if (log_ends_before(log, ends->newest)) return continue_after(candidate, *ends);
+  if (candidate.repair != nullptr) return {};
   if (!log_has_records(log) && context_.control.image()->find(remote_metadata_topic) != nullptr) {
     // If all segments have expired, or this broker has the wrong store, only the records know the last offset.
     if (context_.metadata.wait_until_loaded(candidate.id, context_.world.now() + std::chrono::seconds{2}) == nullptr) {
       return std::unexpected(fmt::format("cannot read {}; check that its partitions have leaders", remote_metadata_topic));
     }
-    if (!candidate.is_current()) return {};
+    if (!candidate.is_current(context_)) return {};
   }
   const RemotePartition* const remote = context_.metadata.find(candidate.id);
   if (const auto newest = newest_recorded_copy(remote); log_ends_before(log, newest))
@@ -169,7 +194,7 @@ TieredStep LeaderRecovery::continue_after(const Candidate& candidate, const Stor
   if (!is_finished() && !context_.metadata.find(id)->was_deleted(copy.id)) {
     if (auto adopted = context_.adopt(id, copy); !adopted) return adopted;
   }
-  if (!candidate.is_current()) return {};
+  if (!candidate.is_current(context_)) return {};
   const RemotePartition* const remote = context_.metadata.find(id);
   const RemoteSegmentRef newest = newest_recorded_copy(remote);
   if (!is_finished() || newest == nullptr || ends_earlier(copy, *newest))
@@ -178,6 +203,13 @@ TieredStep LeaderRecovery::continue_after(const Candidate& candidate, const Stor
   const Lineage lineage{.epochs = state->epochs, .end = copy.end_offset};
   const Offset start = std::max({ends.first, lineage.epochs.front().start, remote->recorded_start(lineage),
                                  log_has_records(log) ? log.log_start_offset() : Offset{0}});
+  if (candidate.repair != nullptr) {
+    // The last gap comes first, because the objects of an earlier one may have expired.
+    std::optional<OffsetGap> last;
+    const Offset from = std::max(start, log.log_end_offset());
+    while (const auto gap = first_uncopied(*remote, last ? last->to : from, copy.end_offset, lineage)) last = gap;
+    return last ? fill_gap(id, *last, lineage) : TieredStep{};
+  }
   // The local records are about to be deleted, so they need recorded copies like any others.
   if (const auto gap = first_uncopied(*remote, std::max(start, log.local_log_start_offset()), log.log_end_offset(), lineage)) {
     return fill_gap(id, *gap, lineage);

@@ -35,7 +35,7 @@ void Quorum::restore(Instant now) {
   } else if (voted_for_us && may_stand()) {
     reached<"quorum: a candidate is started again in its own epoch">();
     Candidate candidate{.votes = Tally{voters()}, .election_deadline = election_deadline(now)};
-    candidate.votes.record(config_.local.id, true);
+    candidate.votes.record(config_.local.id, is_voter());
     role_ = std::move(candidate);
   } else {
     role_ = Unattached{.voted = election.voted, .election_deadline = election_deadline(now)};
@@ -136,7 +136,8 @@ void Quorum::become_prospective(Instant now) {
                           .votes = Tally{voters()},
                           .election_deadline = election_deadline(now)};
   leave_role();
-  prospective.votes.record(config_.local.id, true);
+  // After a wipe, the voter with this node's id may be another directory. Its vote is not ours to give.
+  prospective.votes.record(config_.local.id, is_voter());
   role_ = std::move(prospective);
 }
 
@@ -145,7 +146,7 @@ void Quorum::become_candidate(Instant now) {
   SQUALL_ASSERT(!is_leader(), "a leader does not stand for election");
   SQUALL_ASSERT(std::holds_alternative<Prospective>(role_), "an election follows a pre-vote");
   Candidate candidate{.votes = Tally{voters()}, .election_deadline = election_deadline(now)};
-  candidate.votes.record(config_.local.id, true);
+  candidate.votes.record(config_.local.id, is_voter());
   leave_role();
   enter_epoch(epoch_ + 1);
   role_ = std::move(candidate);

@@ -75,6 +75,10 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const No
   } else {
     describe_voters(member.quorum().core(), response);
   }
+  if (!is_broker && context.version == 0) {  // this version has neither endpoint types nor their errors
+    response.error_code = wire(ErrorCode::invalid_request);
+    response.endpoint_type = broker_endpoints;
+  }
   if (request.include_cluster_authorized_operations && response.error_code == 0) {
     response.cluster_authorized_operations = authorized_cluster_operations(context);
   }

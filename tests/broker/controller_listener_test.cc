@@ -75,6 +75,15 @@ TEST(ControllerListener, TellsOfTheQuorumAndWhoFollowsIt) {
 }
 
 // KIP-919: each kind of listener tells of its own kind.
+TEST(ControllerListener, RejectsDescribeClusterVersionZero) {
+  ReplicaCluster cluster;
+  cluster.talk([&](runtime::World& world) {
+    const auto response = call_controller(world).ask<protocol::DescribeClusterResponse>(protocol::DescribeClusterRequest{}, 0);
+    ASSERT_TRUE(response.has_value());
+    EXPECT_EQ(response->error_code, wire(ErrorCode::invalid_request));
+  });
+}
+
 TEST(ControllerListener, DescribesControllersAndNotBrokers) {
   struct Row {
     bool at_controller;

@@ -23,25 +23,29 @@
 namespace squall::components {
 
 std::span<const ListedComponent> all_components() {
+  // A cost is the mean `wall_s` of a component's runs in a results database, times the clusters' steps per second, plus 500 for
+  // starting and recording a run. These factors give three times as much time to a component with many states.
+  const auto few_states = [](std::uint64_t cost) { return cost * 9 / 5; };
+  const auto many_states = [](std::uint64_t cost) { return cost * 3 / 5; };
   static const auto all = std::to_array<ListedComponent>({
-      {&acls_component(), 2'700},
-      {&connections_component(), 3'000},
-      {&controller_component(), 3'900},
-      {&coordinators_component(), 15'000},
-      {&groups_component(), 7'000},
-      {&leader_component(), 1'000},
-      {&lifecycle_component(), 1'000},
-      {&log_component(), 6'000},
-      {&logins_component(), 4'000},
-      {&mirror_component(), 2'000},
-      {&producers_component(), 2'000},
-      {&quorum_component(), 2'400},
-      {&quotas_component(), 1'400},
-      {&replicas_component(), 9'000},
-      {&tier_component(), 27'000},
-      {&tools_component(), 40'000},  // above its real cost, because it has few states
-      {&transactions_component(), 600},
-      {&zookeeper_component(), 25'000},
+      {&acls_component(), few_states(2'900)},
+      {&connections_component(), few_states(1'700)},
+      {&controller_component(), many_states(2'600)},
+      {&coordinators_component(), many_states(4'000)},
+      {&groups_component(), many_states(4'700)},
+      {&leader_component(), few_states(600)},
+      {&lifecycle_component(), few_states(700)},
+      {&log_component(), many_states(5'400)},
+      {&logins_component(), few_states(2'400)},
+      {&mirror_component(), few_states(600)},
+      {&producers_component(), few_states(1'500)},
+      {&quorum_component(), many_states(1'900)},
+      {&quotas_component(), few_states(1'100)},
+      {&replicas_component(), many_states(5'900)},
+      {&tier_component(), many_states(30'000)},
+      {&tools_component(), few_states(5'200)},
+      {&transactions_component(), few_states(900)},
+      {&zookeeper_component(), many_states(10'300)},
   });
   return all;
 }

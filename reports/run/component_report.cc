@@ -26,8 +26,12 @@ std::string component_text(const RunResult& result, bool is_verbose) {
     text += fmt::format("violation of {} ({})\n  {}\n", finding.check, finding.code, printable(finding.what));
   if (!result.findings.empty()) return text + fmt::format("FAILED: {} at operation {}\n", result.findings.front().check, count);
   if (!result.gates.empty()) return text + fmt::format("INCONCLUSIVE: {}\n", result.gates.front());
-  return text + fmt::format("passed: {} agree with the model, in {}\n", counted(result.checks.front().compared, "comparison"),
-                            counted(count, "operation"));
+  const auto skipped = std::ranges::count_if(component.steps, [](const auto& step) {
+    const auto& [operation, outcome] = step;
+    return outcome.starts_with("skipped");
+  });
+  return text + fmt::format("passed: {} agree with the model, in {}{}\n", counted(result.checks.front().compared, "comparison"),
+                            counted(count, "operation"), skipped > 0 ? fmt::format(" ({} skipped)", skipped) : "");
 }
 
 Json component_json(const RunResult& result, bool is_verbose) {

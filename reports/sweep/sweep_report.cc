@@ -200,7 +200,7 @@ std::string sweep_text(const SweepOutcome& outcome, const SweepFindings& finding
   }
   if (!outcome.generated && outcome.left > 0 && !outcome.runs.empty()) text += scenarios_without_run_line(findings);
   if (outcome.runs.empty()) {
-        const bool had_none = outcome.left == 0 && !outcome.interrupted && !outcome.aborted && outcome.inconclusive == 0;
+    const bool had_none = outcome.left == 0 && !outcome.interrupted && !outcome.aborted && outcome.inconclusive == 0;
     text += fmt::format("inconclusive: no runs{}\n", had_none ? "; the sweep has more shards than runs" : "");
   }
   if (!outcome.mostly_conclusive()) text += "inconclusive: most generated runs did too little to test anything\n";

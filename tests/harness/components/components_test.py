@@ -80,11 +80,11 @@ class ComponentsTest(unittest.TestCase):
         self.assertEqual({name: runs for name, runs in mixed.items() if "component" not in name}, clusters)
         self.assertGreaterEqual(min(mixed[f"fuzz:component:{name}"] for name in DEEP_CASES), 1)
 
-        def test_the_summary_counts_skipped_operations(self):
+    def test_the_summary_counts_skipped_operations(self):
         scenario = self.write("name = 'quorum'\noperations = ['heal', 'crash node=1 stay_down=true', 'stall_disk node=1']")
         self.assertIn("in 3 operations (1 skipped)", self.squall(0, "run", scenario).stdout)
 
-def test_bad_input_names_its_place_and_the_remedy(self):
+    def test_bad_input_names_its_place_and_the_remedy(self):
         for keys, message in [
             ("name = 'lgo'", r":3:8: component.name: unknown component.*log"),
             ("name = 'log'\nsettings = 'x=1'", r":4:12: component.settings: unknown parameter \"x\"; valid: "),

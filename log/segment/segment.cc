@@ -130,6 +130,7 @@ void Segment::seal() {
 template <class Index>
 Result<void> Segment::write_index(const Index& index, std::string_view suffix, std::uint32_t& written, bool sync) {
   if (deleted_) return {};
+  const std::uint64_t shape = shape_;
   auto file = world_.open(path(suffix), OpenMode::create);
   if (!file) return std::unexpected(file.error());
   if (rewrite_) {
@@ -138,6 +139,8 @@ Result<void> Segment::write_index(const Index& index, std::string_view suffix, s
   }
   ByteBuffer bytes;
   const std::size_t count = index.entries().size();
+  // During a wait, the segment can be truncated, grow and be written by another fiber. `index` is then outdated.
+  if (written > count || (shape != shape_ && !rewrite_)) return sync ? (*file)->sync() : Result<void>{};
   index.encode(written, bytes);
   if (!bytes.empty()) {
     if (auto done = runtime::pwrite_all(**file, bytes, written * Index::entry_bytes); !done) return done;
@@ -192,9 +195,10 @@ Result<void> Segment::write_indexes(bool sync) {
   const TransactionIndex transactions = known_->transactions;
   const bool was_sealed = sealed_;
   const std::uint64_t shape = shape_;
+  const auto is_superseded = [&] { return shape != shape_ && !rewrite_; };
   // First, because startup takes an offset index without a transaction index to mean that nothing was aborted.
-  if (auto done = write_transactions(transactions, sync); !done) return done;
-  if (auto done = write_index(offsets, index_suffix, offsets_written_, sync); !done) return done;
+  if (auto done = write_transactions(transactions, sync); !done || is_superseded()) return done;
+  if (auto done = write_index(offsets, index_suffix, offsets_written_, sync); !done || is_superseded()) return done;
   if (auto done = write_times(times, sync); !done) return done;
   if (shape != shape_) return {};  // truncated meanwhile: the files will be written anew
   if (sync && was_sealed) {

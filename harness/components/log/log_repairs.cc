@@ -177,6 +177,7 @@ void LogDriver::repair(StoredFault& fault) {
   run_.expect(is_repaired, "repair-fails", "a complete peer does not repair batch {}", fault.batch);
   run_.result("repaired batch {}", fault.batch);
   model_.stored_high_watermark.least = 0;
+  if (operation.word("then") == "clean") sleep(std::chrono::milliseconds{100});  // the backoff after the failed pass
 }
 
 }  // namespace squall::components::log_search

@@ -1,5 +1,5 @@
 project('squall', 'cpp',
-  version: '0.1.0',
+  version: '0.3.0',
   meson_version: '>=1.0.0',
   default_options: ['cpp_std=none', 'warning_level=3', 'werror=true', 'buildtype=release', 'b_ndebug=false', 'b_pie=true', 'b_staticpic=false'])
 
@@ -10,6 +10,10 @@ add_project_arguments(cpp.get_supported_arguments(
   '-ffp-contract=off'), language: 'cpp')
 # Where several files are compiled as one, names that a file has to itself hide each other, and seem to belong to a header.
 add_project_arguments(get_option('unity') == 'off' ? ['-Wshadow'] : cpp.get_supported_arguments('-Wno-subobject-linkage'), language: 'cpp')
+# A char is unsigned on Arm. Trace hashes must not depend on the processor.
+if host_machine.cpu_family() != 'x86_64'
+  add_project_arguments('-fsigned-char', '-Wno-psabi', language: 'cpp')
+endif
 if get_option('poison')
   add_project_arguments('-ftrivial-auto-var-init=pattern', language: 'cpp')
 endif

@@ -1,4 +1,4 @@
-"""Prints a manual page built from the --help output of a program and its commands: man_page.py NAME VERSION PROGRAM"""
+"""Prints a manual page built from the --help output of a program and its commands: man_page.py NAME VERSION PROGRAM [EMULATOR...]"""
 
 import os
 import re
@@ -13,11 +13,11 @@ SUMMARIES = {
 COMMAND_LIST = re.compile(r"^(?:Subcommands:|  COMMAND)\n((?: .*\n)+)", re.M)  # CLI11, argparse
 
 
-def help_text(name: str, program: str, *command: str) -> str:
+def help_text(name: str, program: str, emulator: tuple[str, ...], *command: str) -> str:
     """The output of --help, with the installed name in the usage line."""
     environment = {**os.environ, "COLUMNS": "1000", "PYTHONDONTWRITEBYTECODE": "1"}
     path = os.path.abspath(program)
-    text = subprocess.check_output([path, *command, "--help"], env=environment, encoding="utf-8")
+    text = subprocess.check_output([*emulator, path, *command, "--help"], env=environment, encoding="utf-8")
     return re.sub(r"(?im)^usage: \S+", f"Usage: {name}", text.replace(path, name))
 
 
@@ -46,8 +46,8 @@ def to_roff(text: str) -> list[str]:
     return output
 
 
-def man_page(name: str, version: str, program: str) -> list[str]:
-    overview = help_text(name, program)
+def man_page(name: str, version: str, program: str, *emulator: str) -> list[str]:
+    overview = help_text(name, program, emulator)
     usage = re.search(r"^Usage: (.*)\n", overview, re.M)
     commands = COMMAND_LIST.search(overview)
     if not usage or not commands:
@@ -58,7 +58,7 @@ def man_page(name: str, version: str, program: str) -> list[str]:
             ".SH DESCRIPTION", *to_roff(overview.replace(usage[0], "")),
             ".SH COMMANDS"]
     for command in re.findall(r"^ {2,4}([a-z][\w-]*)", commands[1], re.M):
-        page += [f".SS {name} {command}", *to_roff(help_text(name, program, command))]
+        page += [f".SS {name} {command}", *to_roff(help_text(name, program, emulator, command))]
     return [*page, ".SH SEE ALSO", ", ".join(rf"\fB{other}\fR(1)" for other in SUMMARIES if other != name),
             ".PP", "The full manual is in share/doc/squall under the installation prefix."]
 

@@ -24,10 +24,14 @@ configure_file(input: 'squall-broker.service.in', output: 'squall-broker.service
 
 man_pages = []
 foreach name, program : {'squall': squall, 'squall-broker': squall_broker, 'squall-cluster': files('../cluster')}
+  emulator = name == 'squall-cluster' ? [] : meson.get_external_property('emulator', [])
   man_pages += custom_target(name + '.1', input: ['man_page.py', program], output: name + '.1', capture: true,
-    command: [python, '-B', '@INPUT0@', name, meson.project_version(), '@INPUT1@'],
+    command: [python, '-B', '@INPUT0@', name, meson.project_version(), '@INPUT1@', emulator],
     install: true, install_dir: get_option('mandir') / 'man1')
 endforeach
 
+# Only the portable archive uses it.
+launcher = executable('launcher', 'portable/launcher.cc', pie: false, link_args: ['-static', '-Wl,--gc-sections'], override_options: ['unity=off', 'b_pie=false'])
+
 # `ninja programs` builds all that is installed, and no tests.
-alias_target('programs', squall, squall_broker, man_pages)
+alias_target('programs', squall, squall_broker, launcher, man_pages)

@@ -8,6 +8,7 @@ if rdkafka.found()
     c_args: '-Wno-gnu-statement-expression-from-macro-expansion')  # librdkafka's own macros
 endif
 client_environment = environment({'SQUALL_BUILD': meson.project_build_root(), 'PYTHONDONTWRITEBYTECODE': '1'})
+client_environment.set('AWS_EC2_METADATA_DISABLED', 'true')
 # These run clusters with sub-second timeouts, so no other test runs at the same time.
 needs_quiet_machine = ['cluster', 'cluster_bad_input', 'groups', 'java', 'mirror', 'soak', 'storage_faults', 'zookeeper_mode']
 foreach client : [['kcat', 300], ['python_kafka', 120], ['librdkafka', 300], ['kafkajs', 120], ['java', 300], ['groups', 300], ['consumer_protocol', 200], ['bad_input', 300], ['broken_files', 300], ['kafka_files', 120], ['zookeeper', 300],

@@ -14,6 +14,10 @@ import time
 BUILD = pathlib.Path(os.environ.get("SQUALL_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build"))
 PROGRAM = BUILD / "tools" / "squall-broker"
 CLUSTER_ID = "c3F1YWxsLWFuZC1rYWZrYQ"
+# An S3 store without a key would otherwise request the credentials of the machine that runs the tests.
+NO_CLOUD_ROLE = {"AWS_EC2_METADATA_DISABLED": "true", "AWS_WEB_IDENTITY_TOKEN_FILE": "",
+                 "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI": "", "AWS_CONTAINER_CREDENTIALS_FULL_URI": ""}
+os.environ.update(NO_CLOUD_ROLE)
 
 
 class ServerProcess:
@@ -56,6 +60,8 @@ class ServerProcess:
         return result
 
     def spawn(self, command, **popen):
+        if popen.get("env") is not None:
+            popen["env"] = {**NO_CLOUD_ROLE, **popen["env"]}
         with self.log.open("ab" if self.keeps_earlier_output else "wb") as output:
             self.process = subprocess.Popen([*self.prefix, *command, *self.options], stdin=subprocess.DEVNULL, stdout=output,
                                             stderr=subprocess.STDOUT, **popen)

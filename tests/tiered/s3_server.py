@@ -80,7 +80,7 @@ class S3Server:
 
     def environment(self):
         """For a process that must not see the user's AWS variables and files."""
-        return {"PATH": "/usr/bin:/bin", "HOME": str(self.directory)}
+        return {"PATH": "/usr/bin:/bin", "HOME": str(self.directory), "AWS_EC2_METADATA_DISABLED": "true"}
 
     def command_prefix(self):
         """The same, for `Node.prefix`."""
@@ -91,7 +91,7 @@ class S3Server:
             (port,) = self._inner_ports
             if not self._moto:
                 self._moto = self._launch([sys.executable, "-BS", HERE / "moto_server.py", port, KEY_ID, SECRET], PYTHONPATH=str(MOTO),
-                                          MOTO_S3_DEFAULT_KEY_BUFFER_SIZE=str(1 << 30), AWS_EC2_METADATA_DISABLED="true")
+                                          MOTO_S3_DEFAULT_KEY_BUFFER_SIZE=str(1 << 30))
             self.process = self._launch([sys.executable, HERE / "tcp_proxy.py", self.port, port])
         else:
             self.process = self._launch(self._seaweedfs_command())

@@ -163,8 +163,7 @@ class Scoring(unittest.TestCase):
         self.score("--only", "001-a", "--write", page)
         self.assertIn("Not scored yet: 1.", page.read_text())
         self.score("--only", "002-b", "--write", page)
-        self.assertRegex(page.read_text(), r"(?s)^before\n<!-- results: sample -->\n1 of 2 mutants.*`order_kept` \| 001 \(\d\.\d, 3\).*-->\nafter\n$")
-        self.assertIn("| 002 | a \\| b &lt;i&gt; in 002-b | 7 |", page.read_text())
+        self.assertRegex(page.read_text(), r"(?s)^before\n<!-- results: sample -->\n1 of 2 mutants[^\n]*\nNot caught: 002\.\n\n<!-- end of results -->\nafter\n$")
 
     def test_survivors_count_towards_the_median(self):
         scores = {"a": Score(60, 1, check="x"), "b": Score(60, 20, check="x"), "c": Score(60, 60)}

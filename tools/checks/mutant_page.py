@@ -2,7 +2,7 @@
 
 import html
 import re
-from collections import Counter, defaultdict
+from collections import Counter
 from pathlib import Path
 
 from mutant_results import Results, summary, survivors
@@ -15,13 +15,8 @@ def label(name: str) -> str:
     return re.sub(r"^(\d+)-.*", r"\1", name)
 
 
-def cell(text: str) -> str:
+def escaped(text: str) -> str:
     return re.sub(r"([|\[\]*`\\])", r"\\\1", html.escape(" ".join(text.split()), quote=False))
-
-
-def bug_line(patch: Path) -> str:
-    found = re.search(r"^Bug: (.*)$", patch.read_text(), re.M)
-    return found[1] if found else ""
 
 
 def results_text(results: Results) -> str:
@@ -33,17 +28,9 @@ def results_text(results: Results) -> str:
         text += f" Failures that also happen without a mutant: {false_alarms}."
     if sample.exclusions:
         counts = ", ".join(f"{count} {name}" for name, count in Counter(one.label for one in sample.exclusions).items())
-        text += f"\nThe sample's `labels.toml` ({cell(sample.labelled_by)}) gives the reason for each mutant that is not scored: {counts}."
-    by_check = defaultdict(list)
-    for name, score in scores.items():
-        if score.check:
-            by_check[score.check].append(f"{cell(label(name))} ({score.cpu_s:.1f}, {score.runs})")
-    if by_check:
-        text += "\n\n| First check to fail | Mutants (CPU-seconds, runs) |\n| --- | --- |"
-        text += "".join(f"\n| `{check}` | {', '.join(by_check[check])} |" for check in sorted(by_check))
+        text += f"\nThe sample's `labels.toml` ({escaped(sample.labelled_by)}) gives the reason for each mutant that is not scored: {counts}."
     if missed := survivors(scores):
-        text += "\n\n| Survivor | Bug | Runs |\n| --- | --- | --- |"
-        text += "".join(f"\n| {cell(label(name))} | {cell(bug_line(sample.folder / f'{name}.patch'))} | {scores[name].runs} |" for name in missed)
+        text += f"\nNot caught: {', '.join(escaped(label(name)) for name in missed)}."
     return text
 
 

@@ -208,6 +208,28 @@ class Links(CheckTest):
         self.assert_finds("links", "no heading")
 
 
+class Pages(CheckTest):
+    def test_only_the_table_of_releases_may_cite_a_commit(self):
+        text = f"Measured at a6a95d1.\nSee `da94dfc6`\n{'1f' * 20}\ncommit 75637054\n"
+        self.write("docs/reference/releases.md", text)
+        self.assert_passes("pages")
+        self.write("docs/guide/page.md", text)
+        self.assert_finds("pages", "docs/guide/page.md:1: a6a95d1 looks like a commit")
+        self.assert_finds("pages", "4 problems")
+
+    def test_accept_numbers_words_and_other_hashes(self):
+        self.write("docs/page.md", f"86400000 defaced 0x7371646f orders@17#1a2b3c4d crc32c c352bd23 trace {'1f' * 16}\n"
+                                   "123e4567-e89b-12d3-a456-42661417400a (commit 0123456789ab)\n")
+        self.assert_passes("pages")
+
+    def test_the_readme_may_have_800_words(self):
+        self.write("README.md", "word " * 800)
+        self.write("docs/README.md", "word " * 801)
+        self.assert_passes("pages")
+        self.write("README.md", "word " * 801)
+        self.assert_finds("pages", "README.md: 801 words")
+
+
 class Format(CheckTest):
     def test_accept_formatted_code(self):
         self.write(".clang-format", "BasedOnStyle: Google\n")

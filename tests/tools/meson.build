@@ -1,6 +1,6 @@
 # The checks are tests like the others; checks_test.py proves that each can fail.
 checks = meson.project_source_root() / 'tools' / 'checks'
-foreach check : ['layers', 'words', 'sizes', 'links', 'format', 'patches', 'waivers']
+foreach check : ['layers', 'words', 'sizes', 'links', 'pages', 'format', 'patches', 'waivers']
   test(check, python, args: [checks / check + '.py', meson.project_source_root()], suite: 'checks', timeout: 180)
 endforeach
 test('symbols', python, args: [checks / 'symbols.py', meson.project_build_root()], suite: 'checks')

@@ -47,7 +47,7 @@ void print_serve_line(std::string_view prefix, std::string_view text) {
 double serve_seconds(Duration duration) { return std::chrono::duration<double>{duration}.count(); }
 
 Json broker_port_json(const BrokerPort& broker) {
-  return Json::object({{"id", broker.id}, {"host", serve_host}, {"port", broker.port}});
+  return Json::object({{"id", broker.id}, {"host", broker.advertised_host}, {"port", broker.port}});
 }
 
 }  // namespace
@@ -71,9 +71,7 @@ std::expected<void, std::string> LiveOutside::open(const Plan& plan) {
     if (!server.is_broker) break;
     if (port > UINT16_MAX)
       return std::unexpected(fmt::format("--port: {} would need port {}; choose a lower one", server.name, port));
-    if (const auto added = ports_.add(server.id, server.name, static_cast<std::uint16_t>(port)); !added) {
-      return std::unexpected(added.error() + (port == 0 ? "" : "; choose another --port, or omit it to use free ports"));
-    }
+    if (auto added = ports_.add(server.id, server.name, static_cast<std::uint16_t>(port)); !added) return added;
     if (port != 0) ++port;
   }
   for (const auto& extension : extensions_) {
@@ -91,7 +89,8 @@ std::expected<void, std::string> LiveOutside::create_credentials(const Plan& pla
   auto directory = supervisor::TemporaryDirectory::create("squall-credentials");
   if (!directory) return std::unexpected(directory.error());
   credentials_directory_ = std::move(*directory);
-  credentials_ = std::make_unique<ClientCredentials>(plan, *plan.security, credentials_directory_->path());
+  credentials_ =
+      std::make_unique<ClientCredentials>(plan, *plan.security, credentials_directory_->path(), options_.address.advertised);
   ports_.secure(*credentials_);
   for (const auto& variable : credentials_->variables({})) variables_.emplace_back(variable);
   return credentials_->write_files(credentials_directory_->path());
@@ -101,7 +100,7 @@ std::expected<void, std::string> LiveOutside::announce(Cluster& run) {
   std::string bootstrap;
   for (std::size_t at = 0; at < ports_.brokers().size(); ++at) {
     if (run.servers[at].absent) continue;
-    bootstrap += fmt::format("{}{}:{}", bootstrap.empty() ? "" : ",", serve_host, ports_.brokers()[at].port);
+    bootstrap += fmt::format("{}{}:{}", bootstrap.empty() ? "" : ",", options_.address.advertised, ports_.brokers()[at].port);
   }
   variables_.insert(variables_.begin(), {"BOOTSTRAP_SERVERS", bootstrap});
   Json ready = Json::object();
@@ -117,6 +116,7 @@ std::expected<void, std::string> LiveOutside::announce(Cluster& run) {
     return std::unexpected(options_.ready_file + " cannot be written");
   }
   print_serve_line("ready", line);
+  if (const std::string warning = options_.address.warning(); !warning.empty()) warn(warning);
   if (!guard_) return {};
   auto command = supervisor::ChildProcess::start({.command = options_.command,
                                                   .output_descriptor = options_.command_output_to_stderr ? STDERR_FILENO : -1,

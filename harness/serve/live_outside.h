@@ -24,6 +24,7 @@ namespace squall::scenarios {
 struct LiveOptions {
   std::vector<std::string> command;  // may be empty
   bool command_output_to_stderr = false;
+  ServeAddress address;
   std::uint16_t first_port = 0;     // 0: free ports
   std::optional<Duration> timeout;  // on the wall clock, from when the cluster is ready
   std::uint64_t memory_limit_bytes = 0;
@@ -85,7 +86,7 @@ class LiveOutside final : public Outside {
   ControlQueue control_;
   std::unique_ptr<supervisor::TemporaryDirectory> credentials_directory_;
   std::unique_ptr<ClientCredentials> credentials_;  // with a [security] table
-  BrokerPorts ports_;
+  BrokerPorts ports_{options_.address};
   ServedCluster* cluster_ = nullptr;
   supervisor::Pacer pacer_;
   std::vector<pollfd> polled_;

@@ -5,6 +5,7 @@ command_sources += files(
   'live_outside.cc',
   'outside_nodes.cc',
   'ports.cc',
+  'serve_address.cc',
   'session.cc',
   'whole_file.cc',
 )

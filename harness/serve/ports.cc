@@ -18,8 +18,8 @@ namespace {
 // A client that leaves this much unread is not read from either.
 constexpr std::size_t unread_responses_max = std::size_t{16} << 20U;
 
-std::string broker_port_error(const BrokerPort& broker, int error) {
-  return fmt::format("{} cannot listen on {}:{}: {}", broker.name, serve_host, broker.port, std::strerror(error));
+std::string broker_port_error(const ServeAddress& address, const BrokerPort& broker, int error) {
+  return fmt::format("{} cannot listen on {}:{}: {}", broker.name, address.listen, broker.port, std::strerror(error));
 }
 
 bool socket_would_block() { return errno == EAGAIN || errno == EINTR; }
@@ -27,11 +27,20 @@ bool socket_would_block() { return errno == EAGAIN || errno == EINTR; }
 }  // namespace
 
 std::expected<void, std::string> BrokerPorts::add(NodeId id, std::string name, std::uint16_t port) {
-  BrokerPort broker{id, std::move(name), port};
-  auto reservation = supervisor::bind_loopback(broker.port, false);
-  if (!reservation) return std::unexpected(broker_port_error(broker, reservation.error()));
-  auto listener = supervisor::bind_loopback(broker.port, true);
-  if (!listener) return std::unexpected(broker_port_error(broker, listener.error()));
+  BrokerPort broker{id, std::move(name), port, address_.advertised};
+  const auto failure = [&](int error) {
+    std::string text = broker_port_error(address_, broker, error);
+    if (error == EADDRNOTAVAIL) {
+      text += "; give --listen an address of this machine, or 0.0.0.0";
+    } else if (port != 0) {
+      text += "; choose another --port, or omit it to use free ports";
+    }
+    return std::unexpected(text);
+  };
+  auto reservation = supervisor::bind_ipv4(address_.listen_ip, broker.port, false);
+  if (!reservation) return failure(reservation.error());
+  auto listener = supervisor::bind_ipv4(address_.listen_ip, broker.port, true);
+  if (!listener) return failure(listener.error());
   ports_.push_back({.reservation = std::move(*reservation), .listener = std::move(*listener)});
   brokers_.push_back(std::move(broker));
   return {};
@@ -45,12 +54,12 @@ std::expected<void, std::string> BrokerPorts::follow(ServedCluster& cluster) {
     if (cluster.refuses_connections(broker)) {
       port.listener.reset();
     } else if (!port.listener) {
-      auto listener = supervisor::bind_loopback(brokers_[broker].port, true);
+      auto listener = supervisor::bind_ipv4(address_.listen_ip, brokers_[broker].port, true);
       const bool was_failing = std::exchange(port.failing, !listener);
       if (listener) {
         port.listener = std::move(*listener);
       } else if (!was_failing) {
-        return std::unexpected(broker_port_error(brokers_[broker], listener.error()));
+        return std::unexpected(broker_port_error(address_, brokers_[broker], listener.error()));
       }
     }
   }

@@ -1,4 +1,4 @@
-// The loopback ports of the brokers, and the TCP connections of outside clients. No call blocks.
+// The ports of the brokers, and the TCP connections of outside clients. No call blocks.
 #pragma once
 
 #include <poll.h>
@@ -10,17 +10,21 @@
 #include <memory>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "harness/features/applications/network/addresses.h"
 #include "harness/features/applications/network/client_credentials.h"
 #include "harness/serve/outside.h"
+#include "harness/serve/serve_address.h"
 #include "runtime/linux/unique_fd.h"
 
 namespace squall::scenarios {
 
 class BrokerPorts {
  public:
+  explicit BrokerPorts(ServeAddress address) : address_{std::move(address)} {}
+
   // Reserves a port for the next broker; brokers are the first nodes of a run. Port 0 chooses a free one.
   [[nodiscard]] std::expected<void, std::string> add(NodeId id, std::string name, std::uint16_t port);
   [[nodiscard]] std::span<const BrokerPort> brokers() const { return brokers_; }
@@ -63,6 +67,7 @@ class BrokerPorts {
   static void queue(Client& client, ByteView bytes);
   static void flush(Client& client);
 
+  ServeAddress address_;
   std::vector<BrokerPort> brokers_;
   std::vector<Port> ports_;
   ClientCredentials* credentials_ = nullptr;

@@ -37,8 +37,13 @@ runtime::UniqueFd connect_locally(int family, const SocketAddress& address) {
 }  // namespace
 
 std::expected<runtime::UniqueFd, int> bind_loopback(std::uint16_t& port, bool listens) {
+  return bind_ipv4(INADDR_LOOPBACK, port, listens);
+}
+
+std::expected<runtime::UniqueFd, int> bind_ipv4(std::uint32_t ip, std::uint16_t& port, bool listens) {
   runtime::UniqueFd socket{::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
   sockaddr_in address = loopback_socket_address(port);
+  address.sin_addr.s_addr = htonl(ip);
   auto* const generic = reinterpret_cast<sockaddr*>(&address);
   socklen_t size = sizeof address;
   const int on = 1;

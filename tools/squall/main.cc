@@ -129,7 +129,7 @@ int take_command(int argc, char** argv, std::string_view subcommand, std::vector
 }
 
 CLI::App* add_serve_command(CLI::App& app, squall::tools::ServeArguments& serve) {
-  CLI::App* command = app.add_subcommand("serve", "serve the simulated cluster to real clients, on loopback ports");
+  CLI::App* command = app.add_subcommand("serve", "serve the simulated cluster to real clients, by default on loopback ports");
   command->footer(
       "squall serve SCENARIO -- COMMAND... runs the command with BOOTSTRAP_SERVERS set, and ends when it exits.\nWithout a "
       "command, it serves until SIGINT or SIGTERM.\n\nExit codes: 0 passed; 1 the command or a check failed, or the run was "
@@ -138,6 +138,17 @@ CLI::App* add_serve_command(CLI::App& app, squall::tools::ServeArguments& serve)
   command->add_option("--seed", serve.run.seed, "the seed (default: the scenario's first)")->check(check_seed);
   command->add_option("--port", serve.first_port, "the first broker's port; the others follow it (default: free ports)")
       ->check(CLI::Range(1, 65535));
+  command->add_option("--control-port", serve.control_port, "the control API's port (default: a free port)")
+      ->check(CLI::Range(1, 65535));
+  command
+      ->add_option("--listen", serve.listen,
+                   "the IPv4 address of the brokers and the unauthenticated control API; 0.0.0.0 for all")
+      ->type_name("ADDRESS")
+      ->capture_default_str();
+  command
+      ->add_option("--advertise", serve.advertise,
+                   "the host that clients connect to (default: that of --listen; 127.0.0.1 for 0.0.0.0)")
+      ->type_name("HOST");
   command->add_option("--timeout", serve.timeout,
                       "stop after this wall-clock time; a running command fails (default: 10m with a command)");
   command->add_option("--memory-limit", serve.memory_limit, "stop and fail when squall uses more memory than this")

@@ -21,6 +21,9 @@ std::expected<scenarios::LiveOptions, std::string> live_options_of(const ServeAr
   scenarios::LiveOptions options;
   options.command = arguments.command;
   options.command_output_to_stderr = arguments.run.json;
+  const auto address = scenarios::ServeAddress::parse(arguments.listen, arguments.advertise);
+  if (!address) return std::unexpected(address.error());
+  options.address = *address;
   options.first_port = arguments.first_port;
   options.ready_file = arguments.ready_file;
   if (!arguments.run.bundle.empty() || !arguments.run.page.empty()) options.recording_bytes_max = recording_bytes_max;
@@ -42,7 +45,10 @@ std::expected<scenarios::LiveOptions, std::string> live_options_of(const ServeAr
 class LiveServe {
  public:
   LiveServe(const ServeArguments& arguments, const scenarios::Scenario& scenario, scenarios::LiveOptions options)
-      : arguments_{arguments}, scenario_{scenario}, outside_{std::move(options), extensions_} {}
+      : arguments_{arguments},
+        scenario_{scenario},
+        extensions_{serve_extensions(options.address, arguments.control_port)},
+        outside_{std::move(options), extensions_} {}
 
   int run() {
     scenarios::RunOptions options;
@@ -89,7 +95,7 @@ class LiveServe {
       .wall_start_ms =
           std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count(),
       .blocks = {}};
-  scenarios::ServeExtensions extensions_ = serve_extensions();
+  scenarios::ServeExtensions extensions_;
   scenarios::LiveOutside outside_;
   scenarios::ServeSession session_{outside_, extensions_};
 };

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/serve/serve_address.h"
 #include "harness/serve/session.h"
 #include "tools/squall/commands/commands.h"
 #include "tools/squall/host/bundle.h"
@@ -15,7 +16,10 @@ namespace squall::tools {
 struct ServeArguments {
   RunArguments run;
   std::vector<std::string> command;
+  std::string listen = "127.0.0.1";
+  std::string advertise;
   std::uint16_t first_port = 0;
+  std::uint16_t control_port = 0;
   std::string timeout;
   std::string memory_limit = "4GiB";
   std::string ready_file;
@@ -31,7 +35,8 @@ struct ServedOutput {
 };
 
 // The parts of the harness that take part in every served run, live or replayed.
-[[nodiscard]] scenarios::ServeExtensions serve_extensions();
+[[nodiscard]] scenarios::ServeExtensions serve_extensions(const scenarios::ServeAddress& address = {},
+                                                          std::uint16_t control_port = 0);
 
 // A served run that takes its input from a recording.
 class ServedReplay {

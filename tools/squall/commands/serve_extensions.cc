@@ -6,10 +6,10 @@
 
 namespace squall::tools {
 
-scenarios::ServeExtensions serve_extensions() {
+scenarios::ServeExtensions serve_extensions(const scenarios::ServeAddress& address, std::uint16_t control_port) {
   scenarios::ServeExtensions extensions;
   auto application = scenarios::make_application_extension();
-  extensions.push_back(scenarios::make_control_extension(*application));
+  extensions.push_back(scenarios::make_control_extension(*application, address, control_port));
   extensions.push_back(std::move(application));
   return extensions;
 }

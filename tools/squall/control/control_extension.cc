@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "tools/squall/control/control_commands.h"
 
@@ -53,13 +54,14 @@ HttpReply route_control_call(ControlChannel& channel, const std::function<Json(C
 
 class ControlExtension final : public ServeExtension {
  public:
-  explicit ControlExtension(ServeExtension& application) : application_{application} {}
+  ControlExtension(ServeExtension& application, ServeAddress address, std::uint16_t port)
+      : application_{application}, address_{std::move(address)}, port_{port} {}
 
   std::expected<std::vector<ServeVariable>, std::string> open(ControlChannel& channel) override {
     server_ = std::make_unique<LoopbackHttpServer>();
     const auto impact = [this](ClusterRun& run) { return impact_so_far_json(run, *impact_, application_); };
-    const auto url =
-        server_->start([impact, &channel](const HttpCall& call) { return route_control_call(channel, impact, call); });
+    const auto url = server_->start(
+        address_, port_, [impact, &channel](const HttpCall& call) { return route_control_call(channel, impact, call); });
     if (!url) return std::unexpected(url.error());
     return std::vector<ServeVariable>{{control_url_variable, *url}};
   }
@@ -77,14 +79,17 @@ class ControlExtension final : public ServeExtension {
 
  private:
   ServeExtension& application_;
+  ServeAddress address_;
+  std::uint16_t port_;
   const ImpactMeter* impact_ = nullptr;
   std::unique_ptr<LoopbackHttpServer> server_;
 };
 
 }  // namespace
 
-std::unique_ptr<ServeExtension> make_control_extension(ServeExtension& application) {
-  return std::make_unique<ControlExtension>(application);
+std::unique_ptr<ServeExtension> make_control_extension(ServeExtension& application, const ServeAddress& address,
+                                                       std::uint16_t port) {
+  return std::make_unique<ControlExtension>(application, address, port);
 }
 
 }  // namespace squall::scenarios

@@ -21,12 +21,12 @@ int ctl_command(const CtlArguments& arguments) {
                             scenarios::control_url_variable),
                 exit_usage);
   }
-  const auto port = scenarios::loopback_port(url);
-  if (!port) {
+  const auto endpoint = scenarios::parse_control_url(url);
+  if (!endpoint) {
     return fail(fmt::format("{} is not the URL of a control API, such as http://127.0.0.1:40000", Json{url}.dump()),
                 exit_usage);
   }
-  const auto reply = scenarios::call_loopback(*port, *call);
+  const auto reply = scenarios::call_control(*endpoint, *call);
   if (!reply) return fail(reply.error(), exit_failed);
   const auto body = Json::parse(reply->body);
   if (body && (*body)["error"].string() && reply->status != 200) {

@@ -1,13 +1,18 @@
 #include "tools/squall/control/loopback_http.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <httplib.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <pthread.h>
+#include <sys/socket.h>
 
 #include <atomic>
 #include <charconv>
 #include <csignal>
 #include <optional>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -17,7 +22,9 @@
 namespace squall::scenarios {
 namespace {
 
-constexpr const char* http_loopback = "127.0.0.1";
+// A client that stalls within a request occupies a thread until the read timeout of 5 s.
+constexpr std::size_t http_thread_count = 32;
+constexpr int http_defer_accept_s = 600;
 constexpr const char* http_json_type = "application/json";
 
 void set_http_reply(httplib::Response& response, const HttpReply& reply) {
@@ -33,10 +40,12 @@ std::optional<HttpReply> unbounded_body_error(const httplib::Request& request) {
 }
 
 // A foreign Host means DNS rebinding. A browser sends JSON to another origin only after a preflight, which this never allows.
-std::optional<HttpReply> web_page_error(const httplib::Request& request, int port) {
+std::optional<HttpReply> web_page_error(const httplib::Request& request, const std::set<std::string>& hosts) {
   const std::string host = ascii_lower(request.get_header_value("Host"));
-  if (host != fmt::format("{}:{}", http_loopback, port) && host != fmt::format("localhost:{}", port)) {
-    return http_error(403, fmt::format("the Host header must be {0}:{1} or localhost:{1}", http_loopback, port));
+  if (!hosts.contains(host.contains(':') ? host : host + ":80")) {
+    return http_error(
+        403, fmt::format("the Host header must be {}; `squall serve --advertise` and `--control-port` set the name and port",
+                         fmt::join(hosts, " or ")));
   }
   const bool from_page = request.has_header("Sec-Fetch-Site") && request.get_header_value("Sec-Fetch-Site") != "none";
   if (from_page || request.has_header("Origin")) {
@@ -56,12 +65,13 @@ HttpReply http_error(int status, std::string_view message) { return {status, Jso
 struct LoopbackHttpServer::State {
   httplib::Server server;
   Handler handler;
-  int port = 0;
+  std::set<std::string> hosts;  // the accepted Host headers
+  int listener = -1;            // owned by `server`
   std::thread thread;
   std::atomic<bool> ended = false;
 
   void respond(const httplib::Request& request, httplib::Response& response) const {
-    const auto rejected = web_page_error(request, port);
+    const auto rejected = web_page_error(request, hosts);
     set_http_reply(response, rejected ? *rejected : handler({request.method, request.path, request.body}));
   }
 
@@ -78,8 +88,15 @@ struct LoopbackHttpServer::State {
   }
 
   void configure() {
-    server.new_task_queue = [] { return std::make_unique<httplib::ThreadPool>(4).release(); };
-    server.set_socket_options([](socket_t) {});  // the default, SO_REUSEPORT, would let another process share the port
+    server.new_task_queue = [] { return std::make_unique<httplib::ThreadPool>(http_thread_count).release(); };
+    // The default, SO_REUSEPORT, would let another process share the port.
+    server.set_socket_options([this](int socket) {
+      listener = socket;
+      const int on = 1;
+      setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+      // The kernel keeps a connection until it sends data, so an idle one occupies no thread.
+      setsockopt(socket, IPPROTO_TCP, TCP_DEFER_ACCEPT, &http_defer_accept_s, sizeof http_defer_accept_s);
+    });
     server.set_tcp_nodelay(true);
     server.set_keep_alive_max_count(1);  // an idle connection would occupy a thread
     server.set_payload_max_length(body_bytes_max);
@@ -104,15 +121,25 @@ LoopbackHttpServer::~LoopbackHttpServer() {
   state_->thread.join();
 }
 
-std::expected<std::string, std::string> LoopbackHttpServer::start(Handler handler) {
+std::expected<std::string, std::string> LoopbackHttpServer::start(const ServeAddress& address, std::uint16_t port,
+                                                                  Handler handler) {
   State& state = *state_;
   state.handler = std::move(handler);
   state.configure();
-  state.port = state.server.bind_to_any_port(http_loopback);
-  if (state.port <= 0) {
+  if (port != 0 && !state.server.bind_to_port(address.listen, port)) {
     return std::unexpected(
-        "the control API cannot listen on 127.0.0.1; check that the loopback interface is up, and `ulimit -n`");
+        fmt::format("the control API cannot listen on {}:{}; choose another --control-port, outside the brokers' ports",
+                    address.listen, port));
   }
+  const int bound = port != 0 ? port : state.server.bind_to_any_port(address.listen);
+  // A second `listen` raises the backlog of 5 that is compiled into the library.
+  if (bound <= 0 || ::listen(state.listener, SOMAXCONN) != 0) {
+    return std::unexpected(
+        fmt::format("the control API cannot listen on {}; check that the interface is up, and `ulimit -n`", address.listen));
+  }
+  for (const char* host : {"127.0.0.1", "localhost", address.advertised.c_str()})
+    state.hosts.insert(fmt::format("{}:{}", host, bound));
+  if (address.listen_ip != INADDR_ANY) state.hosts.insert(fmt::format("{}:{}", address.listen, bound));
   sigset_t all;
   sigset_t before;
   sigfillset(&all);
@@ -122,25 +149,27 @@ std::expected<std::string, std::string> LoopbackHttpServer::start(Handler handle
     state.ended = true;
   }};
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  return fmt::format("http://{}:{}", http_loopback, state.port);
+  return fmt::format("http://{}:{}", address.advertised, bound);
 }
 
-std::optional<int> loopback_port(std::string_view url) {
+std::optional<ControlEndpoint> parse_control_url(std::string_view url) {
+  constexpr std::string_view scheme = "http://";
+  if (!url.starts_with(scheme)) return std::nullopt;
+  url.remove_prefix(scheme.size());
   if (url.ends_with('/')) url.remove_suffix(1);
-  for (const std::string_view prefix : {"http://127.0.0.1:", "http://localhost:"}) {
-    if (!url.starts_with(prefix)) continue;
-    std::uint16_t port = 0;
-    const auto [end, error] = std::from_chars(url.begin() + prefix.size(), url.end(), port);
-    if (error == std::errc{} && end == url.end() && port > 0) return port;
-  }
-  return std::nullopt;
+  const std::string_view host = url.substr(0, url.find(':'));
+  if (host == url || !is_host_or_ipv4(host)) return std::nullopt;
+  std::uint16_t port = 0;
+  const auto [end, error] = std::from_chars(url.begin() + host.size() + 1, url.end(), port);
+  if (error != std::errc{} || end != url.end() || port == 0) return std::nullopt;
+  return ControlEndpoint{std::string{host == "localhost" ? "127.0.0.1" : host}, port};
 }
 
-std::expected<HttpReply, std::string> call_loopback(int port, const HttpCall& call) {
-  const std::string url = fmt::format("http://{}:{}", http_loopback, port);
+std::expected<HttpReply, std::string> call_control(const ControlEndpoint& endpoint, const HttpCall& call) {
+  const std::string url = fmt::format("http://{}:{}", endpoint.host, endpoint.port);
   constexpr std::time_t timeout_s = 30;
   static_cast<void>(std::signal(SIGPIPE, SIG_IGN));
-  httplib::Client client{http_loopback, port};
+  httplib::Client client{endpoint.host, endpoint.port};
   client.set_connection_timeout(timeout_s);
   client.set_read_timeout(timeout_s);
   const httplib::Result result =

@@ -1,13 +1,16 @@
-// JSON over HTTP on 127.0.0.1, for the control API and `squall ctl`. Only loopback_http.cc includes the HTTP library.
+// JSON over HTTP for the control API and `squall ctl`, on loopback by default. Only loopback_http.cc includes the HTTP library.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <expected>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "harness/serve/serve_address.h"
 
 namespace squall::scenarios {
 
@@ -38,17 +41,22 @@ class LoopbackHttpServer {
   LoopbackHttpServer(const LoopbackHttpServer&) = delete;
   LoopbackHttpServer& operator=(const LoopbackHttpServer&) = delete;
 
-  // Listens on a free port and returns the URL. Call it once.
-  [[nodiscard]] std::expected<std::string, std::string> start(Handler handler);
+  // Returns the advertised URL. Port 0 chooses a free one. Call it once.
+  [[nodiscard]] std::expected<std::string, std::string> start(const ServeAddress& address, std::uint16_t port, Handler handler);
 
  private:
   struct State;
   std::unique_ptr<State> state_;
 };
 
-// The port of a URL such as `LoopbackHttpServer::start` returns. Empty for any other, including one on another host.
-[[nodiscard]] std::optional<int> loopback_port(std::string_view url);
+struct ControlEndpoint {
+  std::string host;
+  int port = 0;
+};
+
+// Accepts a URL such as `LoopbackHttpServer::start` returns.
+[[nodiscard]] std::optional<ControlEndpoint> parse_control_url(std::string_view url);
 // Sends one request. The error is one line for the user.
-[[nodiscard]] std::expected<HttpReply, std::string> call_loopback(int port, const HttpCall& call);
+[[nodiscard]] std::expected<HttpReply, std::string> call_control(const ControlEndpoint& endpoint, const HttpCall& call);
 
 }  // namespace squall::scenarios

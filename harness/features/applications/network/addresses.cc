@@ -23,7 +23,7 @@ bool replace_addresses(Part& part, std::span<const BrokerPort> brokers) {
   if constexpr (requires { part.host; }) {
     const auto broker = std::ranges::find(brokers, part.host, &BrokerPort::name);
     if (broker != brokers.end() && part.port == broker_port) {
-      part.host = serve_host;
+      part.host = broker->advertised_host;
       part.port = broker->port;
       changed = true;
     }

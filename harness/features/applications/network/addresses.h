@@ -1,4 +1,4 @@
-// Replaces the brokers' simulated addresses in a response by their loopback ports.
+// Replaces the brokers' simulated addresses in a response by their real ones.
 //
 // This happens outside the simulation, so that port numbers do not affect the trace.
 #pragma once
@@ -7,19 +7,17 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <string_view>
 
 #include "base/bytes.h"
 #include "base/types.h"
 
 namespace squall::scenarios {
 
-inline constexpr std::string_view serve_host = "127.0.0.1";
-
 struct BrokerPort {
   NodeId id{};
   std::string name;  // its simulated host
   std::uint16_t port = 0;
+  std::string advertised_host = "127.0.0.1";
 };
 
 // The frames lack their size. Empty if the response has no address of a broker.

@@ -42,7 +42,8 @@ std::string unsigned_token_of(const std::string& user) {
 
 }  // namespace
 
-ClientCredentials::ClientCredentials(const Plan& plan, SecuritySpec security, std::string directory)
+ClientCredentials::ClientCredentials(const Plan& plan, SecuritySpec security, std::string directory,
+                                     const std::string& advertised_host)
     : security_{std::move(security)}, users_{real_client_users(plan, security_)}, directory_{std::move(directory)} {
   SQUALL_ASSERT(!users_.empty(), "real clients have a user");
   if (!security_.uses_tls()) return;
@@ -50,6 +51,7 @@ ClientCredentials::ClientCredentials(const Plan& plan, SecuritySpec security, st
   for (const ServerPlan& server : plan.servers) {
     if (server.is_broker) hosts.push_back(server.name);
   }
+  if (advertised_host != "127.0.0.1" && std::ranges::count(hosts, advertised_host) == 0) hosts.push_back(advertised_host);
   tls_ = std::make_unique<TlsTerminator>(security_, hosts);
 }
 

@@ -18,8 +18,9 @@ struct Plan;
 
 class ClientCredentials {
  public:
-  // The clients find the files in `directory`.
-  ClientCredentials(const Plan& plan, SecuritySpec security, std::string directory);
+  // The clients find the files in `directory`. The brokers' certificate also covers `advertised_host`.
+  ClientCredentials(const Plan& plan, SecuritySpec security, std::string directory,
+                    const std::string& advertised_host = "127.0.0.1");
   ~ClientCredentials();
   ClientCredentials(const ClientCredentials&) = delete;
   ClientCredentials& operator=(const ClientCredentials&) = delete;

@@ -55,7 +55,10 @@ TestAuthority::TestAuthority() {
 
 TestIdentity TestAuthority::issue_server(const std::vector<std::string>& hosts, bool has_expired) {
   std::string names = "IP:127.0.0.1,IP:::1";
-  for (const std::string& host : hosts) names += ",DNS:" + host;
+  for (const std::string& host : hosts) {
+    const bool is_address = host.contains('.') && host.find_first_not_of("0123456789.") == std::string::npos;
+    names += (is_address ? ",IP:" : ",DNS:") + host;
+  }
   return issue(has_expired ? "Expired Squall broker" : "Squall broker",
                {{NID_ext_key_usage, "serverAuth"}, {NID_subject_alt_name, names}}, has_expired);
 }

@@ -28,7 +28,7 @@ class TestAuthority {
 
   [[nodiscard]] SeededCrypto& crypto() { return crypto_; }
   [[nodiscard]] const TestIdentity& root() const { return root_; }
-  // For 127.0.0.1, ::1 and these host names.
+  // For 127.0.0.1, ::1 and these host names or IPv4 addresses.
   [[nodiscard]] TestIdentity issue_server(const std::vector<std::string>& hosts, bool has_expired);
   [[nodiscard]] TestIdentity issue_client(const std::string& user);
 

@@ -59,6 +59,7 @@ foreach measure : ['rate', 'memory', 'offsets']
 endforeach
 benchmark('incidents', python, args: [files('incidents.py'), '--runs', '1', '--kafka', meson.project_build_root() / 'kafka/4.4.0'],
   suite: 'kafka', timeout: 3600, depends: [squall_broker, squall], env: {'SQUALL_BUILD': meson.project_build_root()})
+benchmark('fixture start', python, args: [files('fixture_start.py'), squall], depends: squall_broker, timeout: 300)
 benchmark('serve', python, args: [files('serve_pace.py'), squall], timeout: 300)
 # Needs tests/tiered/fetch_moto.sh build/moto and tests/tiered/fetch_seaweedfs.sh build/seaweedfs.
 benchmark('tiered storage', python, args: files('tiered.py'), suite: 'clusters', timeout: 600, depends: [squall_broker, kafka_load],

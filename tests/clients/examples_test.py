@@ -45,13 +45,16 @@ class Example(unittest.TestCase):
 
 class Pytest(Example):
     def test_the_example_passes(self):
-        output = self.output_of("pytest", sys.executable, "-m", "pytest", "-p", "no:cacheprovider", f"--basetemp={self.folder}/tests")
-        self.assertIn(" 3 passed", output)
+        output = self.output_of("pytest", "env", f"PYTHONPATH={EXAMPLES.parent}/bindings/python", f"SQUALL_BROKER={BUILD}/tools/squall-broker",
+                                sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-p", "squall_kafka.pytest_plugin",
+                                "-o", f"squall_bundles={self.folder}")
+        self.assertIn(" 4 passed", output)
 
-    def test_a_finding_and_an_idle_fault_fail_the_test_itself(self):
-        copy = shutil.copytree(EXAMPLES / "pytest", pathlib.Path(self.folder) / "copy")
+    def test_a_copy_of_the_released_conftest_still_works_beside_the_plugin(self):
+        copy = shutil.copytree(EXAMPLES.parent / "tests/compatibility/copied_fixture", pathlib.Path(self.folder) / "copy")
         (copy / "test_orders.py").write_text(FLAWED)
-        output = self.output_of(copy, sys.executable, "-m", "pytest", f"--basetemp={self.folder}/tests", code=1)
+        output = self.output_of(copy, "env", f"PYTHONPATH={EXAMPLES.parent}/bindings/python", sys.executable, "-m", "pytest",
+                                "-p", "squall_kafka.pytest_plugin", f"--basetemp={self.folder}/tests", code=1)
         self.assertIn("= 2 failed in", output)
         self.assertRegex(output, r"test_duplicate _+\nFAILED: retry_duplicates")
         self.assertRegex(output, r'test_typo _+\nthe fault .* no outside client used the client.id "ordres"')

@@ -18,7 +18,9 @@ foreach client : [['kcat', 300], ['python_kafka', 120], ['librdkafka', 300], ['k
     suite: client[0] == 'soak' ? ['clients', 'long'] : 'clients',
     depends: client_programs + [squall], is_parallel: client[0] not in needs_quiet_machine)
 endforeach
-foreach name : ['serve', 'serve_command', 'sample_applications', 'traffic_findings']
+test('pytest plugin', python, args: files('pytest_plugin_test.py'), suite: 'clients', env: client_environment, timeout: 600,
+  depends: [squall, squall_broker])
+foreach name : ['serve', 'serve_address', 'serve_command', 'sample_applications', 'traffic_findings']
   test(name, python, args: files(name + '_test.py'), suite: 'clients', env: client_environment, timeout: 300, depends: [squall])
 endforeach
 foreach name : ['control_api', 'request_faults']

@@ -28,7 +28,7 @@ foreach name : ['control_api', 'request_faults']
 endforeach
 foreach name : ['Pytest', 'Junit']
   test(name.to_lower() + ' example', python, args: [files('examples_test.py'), name], suite: 'clients', env: client_environment, timeout: 600,
-    depends: [squall])
+    depends: [squall, squall_broker])
 endforeach
 test('damage sample', python, args: [files('damage_sample_test.py'), '-k', 'one_round'], suite: 'clients', env: client_environment,
   timeout: 300, depends: [squall_broker])

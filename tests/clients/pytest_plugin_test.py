@@ -66,7 +66,7 @@ class Plugin(Case):
         self.assertRegex(texts["test_own_assertion", "failure"], r"(?s)the total is wrong.*\nretry_duplicates: ")
         self.assertRegex(texts["test_typo", "failure"], r'^the fault .* client.id "ordres"')
         self.assertRegex(texts["test_dynamic", "error"], "^inconclusive: ")
-        self.assertIn(str(self.folder / "missing.toml"), texts["test_no_scenario", "error"].splitlines()[0])
+        self.assertIn(f'code 2: there is no scenario file "{self.folder}/missing.toml"', texts["test_no_scenario", "error"].splitlines()[0])
         self.assertEqual(sorted(path.name.split("-")[0] for path in (self.folder / "squall-bundles").iterdir()),
                          ["test_duplicate", "test_dynamic", "test_own_assertion", "test_typo"])
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import json
 import os
 import signal
 import subprocess
@@ -82,7 +84,10 @@ class GuardedProcess:
         self._guard.communicate(b"\n\n")
 
     def _last_output(self) -> str:
-        return "\n".join((self.read("stderr") or self.read("stdout")).splitlines()[-20:])
+        lines = self.read("stderr").splitlines()[-20:]
+        with contextlib.suppress(ValueError, KeyError):  # with --json, the error is on standard output
+            lines.insert(0, json.loads(self.read("stdout"))["error"])
+        return "\n".join(lines)
 
     def _wait_until(self, condition: Callable[[], object], action: str) -> None:
         deadline = time.monotonic() + TIMEOUT_S

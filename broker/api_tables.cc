@@ -1,6 +1,7 @@
 // Which APIs each listener serves, and which subsystems each handler gets.
 #include "broker/broker_node.h"
 #include "broker/handlers/authorization.h"
+#include "broker/handlers/broker_loggers.h"
 #include "broker/handlers/controller/mutation_quota.h"
 #include "broker/handlers/forwarding.h"
 #include "broker/handlers/handler.h"
@@ -60,6 +61,11 @@ void BrokerNode::enforce_quotas() {
 }
 
 void BrokerNode::build_api_tables() {
+  auto* const provider = dynamic_cast<runtime::LoggersProvider*>(&world_);
+  runtime::Loggers& loggers = provider != nullptr ? provider->loggers() : simulated_loggers_;
+  const auto with_local_settings = [&](ApiHandler handler) {
+    return with_logger_updates(with_tls_update_check(std::move(handler), config_, *control_, tls_), config_.node_id, loggers);
+  };
   add_broker_apis();
 
   add_raft_apis(controller_apis_, config_, identity_, member_);
@@ -70,7 +76,7 @@ void BrokerNode::build_api_tables() {
     table->add(api_versions_handler(config_, identity_, *control_));
     add_security_apis(*table);
     table->add(describe_acls_handler(*control_));
-    table->add(describe_configs_handler(config_, *control_, links_));
+    table->add(describe_configs_handler(config_, *control_, links_, loggers));
     if (zookeeper_ == nullptr) table->add(describe_user_scram_credentials_handler(*control_));
     table->add(describe_cluster_handler(config_, identity_, *control_, member_));
   }
@@ -80,7 +86,7 @@ void BrokerNode::build_api_tables() {
   add_voter_changes(forwardable_apis_, config_, identity_, member_);
   forwardable_apis_.add(describe_quorum_handler(member_));
   for (const ApiHandler& handler : forwardable_apis_.handlers()) {
-    controller_apis_.add(with_tls_update_check(handler, config_, *control_, tls_));
+    controller_apis_.add(with_local_settings(handler));
     const bool changes_acls =
         handler.key == protocol::CreateAclsRequest::api_key || handler.key == protocol::DeleteAclsRequest::api_key;
     if (changes_acls && authorizer_ == nullptr) {
@@ -94,8 +100,10 @@ void BrokerNode::build_api_tables() {
     forwarder.handle = [this, handler](RequestContext& context) {
       return forward_to_controller(context, config_, *control_, handler);
     };
-    broker_apis_.add(with_tls_update_check(std::move(forwarder), config_, *control_, tls_));
+    broker_apis_.add(with_local_settings(std::move(forwarder)));
   }
+  // Kafka's brokers forward these, but Squall's need not.
+  for (ApiTable* table : {&broker_apis_, &controller_apis_, &forwardable_apis_}) add_delegation_token_apis(*table);
 
   for (const ApiTable* table : {&broker_apis_, &controller_apis_}) {
     for (const ApiHandler& handler : table->handlers()) metrics_.add_api(world_.metrics(), handler.key);

@@ -240,12 +240,22 @@ void BrokerNode::scrub_and_repair() {
 
 // ---- for the control plane ----
 
+void BrokerNode::apply_listener_limits(const MetadataImage& image) {
+  connection_limiter_.follow_listeners(image);
+  for (Server* server : {broker_server_.get(), controller_server_.get()}) {
+    if (server != nullptr)
+      server->set_listener_limits([&](std::string_view key) { return dynamic_value(key, image, config_); });
+  }
+}
+
 // The partition table applies the topic defaults, and the replication service its throttles.
 void BrokerNode::apply_settings(const MetadataImage& image, const ImageChange& change) {
   setting_warnings_.update(image, change);
   connection_limiter_.follow(image, change.brokers || change.all);
   if (!change.brokers && !change.all) return;
   apply_connection_limits(image, config_);
+  apply_listener_limits(image);
+  storage_.logs().cordon(cordoned_log_dirs(image, config_));
   apply_thread_counts(image, config_);
   if (tiered_ != nullptr) tiered_->configure(image);
   world_.set_thread_limits(thread_limits(config_));
@@ -273,6 +283,7 @@ void BrokerNode::load_partitions(UnassignedLogs unassigned) {
 }
 
 void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
+  if (!config_.is_broker && (change.brokers || change.all)) apply_listener_limits(*image);
   if (authorizer_ != nullptr) authorizer_->follow(*image);
   const std::lock_guard turn{metadata_turn_};
   if (!partitions_.is_loaded()) return;

@@ -27,6 +27,7 @@
 #include "broker/security/sasl/node_sasl.h"
 #include "broker/security/tls/node_tls.h"
 #include "broker/transactions/transaction_service.h"
+#include "runtime/loggers.h"
 #include "runtime/mutex.h"
 #include "runtime/task.h"
 
@@ -86,6 +87,7 @@ class BrokerNode final : private ControlPlaneHost {
   void on_log_moved(const log::Log& log);
   [[nodiscard]] std::int64_t clean_shutdown_epoch() const;
 
+  void apply_listener_limits(const MetadataImage& image);
   void apply_settings(const MetadataImage& image, const ImageChange& change);
   void load_partitions(UnassignedLogs unassigned) override;
   void apply_image(const ImageRef& image, const ImageChange& change) override;
@@ -124,6 +126,7 @@ class BrokerNode final : private ControlPlaneHost {
   std::unique_ptr<RemoteReader> remote_reader_;  // likewise
   MirrorService mirrors_{world_, member_};
 
+  runtime::Loggers simulated_loggers_;  // used if the World has none
   ClientQuotas quotas_{world_, config_};
   ConnectionLimiter connection_limiter_{world_, config_};
 

@@ -70,6 +70,7 @@ struct LogDirInfo {
   bool online = true;
   std::string failure{};                   // what failed and why, if it is not online
   std::vector<std::shared_ptr<Log>> logs;  // by partition
+  bool cordoned = false;
 };
 
 class LogMove;       // log/move/log_move.h
@@ -112,6 +113,8 @@ class LogManager {
                                                            std::string_view only_in = {}, LogFiles files = LogFiles::at_once);
   // The partition's next new log goes into `dir`, one of log.dirs, if that is online. Not kept across restarts.
   void prefer_directory(const TopicPartition& partition, std::string dir);
+  // From now on, a new log goes into one of `dirs` only if no other directory is online, or to replace a damaged log.
+  void cordon(const std::vector<std::string>& dirs);
   // A move of `log` to `dir` that has not begun. Null if `dir` is not another one of log.dirs.
   [[nodiscard]] std::unique_ptr<LogMove> move_log(std::shared_ptr<Log> log, std::string_view dir);
   // The moves that `open` found unfinished. They have begun again.

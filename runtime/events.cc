@@ -36,7 +36,7 @@ constexpr std::array every_fields{
     Fields{EventName::topic_deleted, {"topic"}},
     Fields{EventName::partitions_added, {"topic", "partitions"}},
     Fields{EventName::setting_ignored, {"resource", "name", "key", "reason"}},
-    Fields{EventName::config_changed, {"type", "name"}},
+    Fields{EventName::config_changed, {"type", "name", "value"}},
     Fields{EventName::connection_opened, {"connection", "peer"}},
     Fields{EventName::connection_closed, {"connection", "reason"}},
     Fields{EventName::request_rejected, {"reason", "connection", "peer", "api", "version", "field"}},

@@ -7,6 +7,7 @@
 
 #include "base/quote.h"
 #include "broker/config/config_keys.h"
+#include "broker/config/local_checks.h"
 #include "broker/config/spelling.h"
 #include "broker/config/topic_config.h"
 
@@ -43,6 +44,8 @@ class ConfigAdviser {
   }
 
   void on_logs() {
+    const auto cordon = check_cordoned_dirs(config_.text("cordoned.log.dirs").value_or(""), config_);
+    rejected_by_kafka(cordon.has_value(), "cordoned.log.dirs", cordon.value_or(""));
     for (const std::string_view key : {"log.cleaner.enable", "log.cleaner.threads"}) {
       if (key.ends_with("enable") ? config_.boolean(key) : config_.integer(key) > 0) continue;
       advice_.push_back({key, "the log cleaner is off, so __consumer_offsets and compacted topics grow without limit"});

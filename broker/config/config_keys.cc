@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/name_map.h"
+#include "broker/config/passive_keys.h"
 #include "broker/config/sasl_settings.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/tiered_settings.h"
@@ -124,7 +125,8 @@ constexpr ConfigKey broker_table[] = {
            "Maximum request size, in bytes. A larger request closes its connection."),
     no_effect(
         number("socket.listen.backlog.size", int32, "50", 1, int_max, "Accepted; no effect. The listen backlog is fixed.")),
-    number("max.connections", int32, int_max_text, 0, int_max, "Maximum connections. Further ones are closed immediately."),
+    number("max.connections", int32, int_max_text, 0, int_max,
+           "Maximum connections. Further ones are closed immediately. Above a per-listener limit, they wait."),
     number("max.connections.per.ip", int32, int_max_text, 0, int_max, "Maximum connections from one address."),
     text("max.connections.per.ip.overrides", "",
          "Comma-separated `address:count` that replace `max.connections.per.ip` for single IP addresses."),
@@ -168,6 +170,7 @@ constexpr ConfigKey broker_table[] = {
     // ---- log ----
     words("log.dir", list, "/tmp/kafka-logs", "", "The log directory, if `log.dirs` is not set."),
     words("log.dirs", list, none, "", "Comma-separated log directories; unset: `log.dir`."),
+    words("cordoned.log.dirs", list, "", "", "Entries of `log.dirs` that get no new replicas, or `*` for all (KIP-1066)."),
     text("metadata.log.dir", none, "The directory of the metadata log; unset: the first of `log.dirs`."),
     number("log.segment.bytes", int32, "1073741824", 14, int_max,
            "Size at which a segment is rolled, in bytes. Kafka 4's minimum is 1 MiB."),
@@ -459,6 +462,9 @@ constexpr ConfigKey dynamic_table[] = {
     number("min.insync.replicas", int32, "1", 1, int_max,
            "Default minimum in-sync replicas for acks=all. It can only be set cluster-wide, and overrides `server.properties`. "
            "A new cluster with eligible leader replicas has it set (KIP-966)."),
+    no_effect(number("num.recovery.threads.per.data.dir", int32, "2", 1, int_max,
+                     "Stored; only the value in `server.properties` applies.")),
+    no_effect(number("num.replica.fetchers", int32, "1", 1, int_max, "Stored; only the value in `server.properties` applies.")),
     number("replica.alter.log.dirs.io.max.bytes.per.second", int64, long_max_text, 0, long_max,
            "Bytes per second that a broker copies to move replicas between its log directories (KIP-113)."),
 };
@@ -466,6 +472,7 @@ constexpr ConfigKey dynamic_table[] = {
 // Keys of `broker_table` that are dynamic, besides the topic defaults.
 constexpr std::string_view other_dynamic_keys[] = {"max.connection.creation.rate",
                                                    "background.threads",
+                                                   "cordoned.log.dirs",
                                                    "max.connections",
                                                    "max.connections.per.ip",
                                                    "max.connections.per.ip.overrides",
@@ -482,13 +489,6 @@ constexpr std::string_view other_dynamic_keys[] = {"max.connection.creation.rate
                                                    "remote.log.manager.fetch.max.bytes.per.second",
                                                    "remote.log.reader.threads",
                                                    "transaction.partition.verification.enable"};
-
-constexpr TopicConfigKey group_table[] = {
-    {number("consumer.heartbeat.interval.ms", int32, "5000", 1, int_max, "Heartbeat interval of the consumer protocol, in ms."),
-     {{{"group.consumer.heartbeat.interval.ms"}}}},
-    {number("consumer.session.timeout.ms", int32, "45000", 1, int_max, "Session timeout of the consumer protocol, in ms."),
-     {{{"group.consumer.session.timeout.ms"}}}},
-};
 
 // As in Kafka, only the first synonym of a topic key is dynamic: log.retention.ms, but not log.retention.hours.
 std::vector<ConfigKey> collect_dynamic_keys() {
@@ -519,7 +519,6 @@ std::span<const ConfigKey> broker_config_keys() {
 }
 
 std::span<const TopicConfigKey> topic_config_keys() { return topic_table; }
-std::span<const TopicConfigKey> group_config_keys() { return group_table; }
 
 std::span<const ConfigKey> dynamic_broker_config_keys() {
   static const std::vector<ConfigKey> keys = collect_dynamic_keys();
@@ -527,15 +526,11 @@ std::span<const ConfigKey> dynamic_broker_config_keys() {
 }
 
 const ConfigKey* find_dynamic_broker_config_key(std::string_view name) {
-  if (is_reloadable_tls_key(name)) return find_broker_config_key(name);
+  const bool is_listener_limit = key_after_listener_prefix(name).value_or("").starts_with("max.connection");
+  if (is_reloadable_tls_key(name) || is_listener_limit) return find_broker_config_key(name);
   const std::span<const ConfigKey> keys = dynamic_broker_config_keys();
   const auto found = std::ranges::find(keys, name, &ConfigKey::name);
-  return found == keys.end() ? nullptr : &*found;
-}
-
-const TopicConfigKey* find_group_config_key(std::string_view name) {
-  const auto* found = std::ranges::find(group_table, name, [](const TopicConfigKey& row) { return row.key.name; });
-  return found == std::end(group_table) ? nullptr : found;
+  return found == keys.end() ? find_passive_broker_key(name) : &*found;
 }
 
 bool is_unsupported_topic_key(std::string_view name) {

@@ -6,6 +6,7 @@
 #include "base/format_to.h"
 #include "broker/config/config.h"
 #include "broker/config/config_keys.h"
+#include "broker/config/passive_keys.h"
 #include "broker/config/unsupported_keys.h"
 
 namespace squall::broker {
@@ -83,6 +84,9 @@ std::string config_reference_page() {
     fmt::format_to(out, "| `{}` | {} | {} | {} | {} |\n", key.name, to_string(key.type), default_text(key), valid_text(key),
                    key.doc);
   }
+  page += "\nThese [ignored keys](#ignored-keys) can be stored too, without effect:";
+  for (const ConfigKey& key : passive_broker_keys()) fmt::format_to(out, " `{}`,", key.name);
+  page += " and a listener's `num.network.threads`.\n";
   page +=
       "\n## Topics\n\nSet these with CreateTopics or IncrementalAlterConfigs. A topic without its own value uses the first "
       "of the\n"

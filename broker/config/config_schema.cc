@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/quote.h"
 #include "broker/config/link_settings.h"
+#include "broker/config/passive_keys.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/stored_settings.h"
 #include "broker/config/tiered_settings.h"
@@ -23,6 +26,7 @@ namespace {
 // The broker bounds `consumer.X` by `group.consumer.min.X` and `group.consumer.max.X`.
 ConfigKey bounded_group_key(std::string_view name, const BrokerConfig& config) {
   ConfigKey key = find_group_config_key(name)->key;
+  if (!key.has_effect) return key;
   name.remove_prefix(name.find('.') + 1);
   key.min = config.integer(fmt::format("group.consumer.min.{}", name));
   key.max = config.integer(fmt::format("group.consumer.max.{}", name));
@@ -33,6 +37,11 @@ ConfigKey bounded_group_key(std::string_view name, const BrokerConfig& config) {
 
 std::optional<std::string> BrokerConfigSchema::refuses(ConfigResource resource, const std::vector<std::string>& keys) const {
   if (resource == ConfigResource::topic || resource == ConfigResource::group) return std::nullopt;
+  if (resource == ConfigResource::client_metrics) {
+    const auto unknown = std::ranges::find_if(keys, [&](const std::string& key) { return !knows(resource, key); });
+    if (unknown == keys.end()) return std::nullopt;
+    return fmt::format("Unknown client metrics configuration: {}; use interval.ms, match or metrics", quote(*unknown));
+  }
   if (resource != ConfigResource::broker) {
     return raft::unsupported_resource_message(static_cast<std::int8_t>(resource));
   }
@@ -52,12 +61,15 @@ bool BrokerConfigSchema::knows(ConfigResource resource, std::string_view key) co
   if (resource == raft::link_resource) return is_link_key(key);
   if (resource == ConfigResource::broker) return find_dynamic_broker_config_key(key) != nullptr;
   if (resource == ConfigResource::group) return find_group_config_key(key) != nullptr;
+  if (resource == ConfigResource::client_metrics) return find_client_metrics_key(key) != nullptr;
   return resource == ConfigResource::topic && find_topic_config_key(key) != nullptr;
 }
 
 bool BrokerConfigSchema::is_list(ConfigResource resource, std::string_view key) const {
   if (!knows(resource, key)) return false;
   if (resource == ConfigResource::broker) return find_dynamic_broker_config_key(key)->type == ConfigType::list;
+  if (resource == ConfigResource::group) return find_group_config_key(key)->key.type == ConfigType::list;
+  if (resource == ConfigResource::client_metrics) return find_client_metrics_key(key)->type == ConfigType::list;
   return resource == ConfigResource::topic && find_topic_config_key(key)->key.type == ConfigType::list;
 }
 
@@ -69,8 +81,10 @@ std::optional<std::string> BrokerConfigSchema::check(ConfigResource resource, st
     return fmt::format("A link's {} must equal that in the server.properties of the controllers.", key);
   }
   if (resource == raft::link_resource) return check_link_setting(key, value);
-  const auto wrong = resource == ConfigResource::group ? check_value(bounded_group_key(key, config_), value)
-                                                       : check_value(*find_dynamic_broker_config_key(key), value);
+  const ConfigKey row = resource == ConfigResource::group            ? bounded_group_key(key, config_)
+                        : resource == ConfigResource::client_metrics ? *find_client_metrics_key(key)
+                                                                     : *find_dynamic_broker_config_key(key);
+  const auto wrong = row.has_effect ? check_value(row, value) : check_passive_value(row, value);
   if (!wrong) return std::nullopt;
   return fmt::format("Invalid value {} for configuration {}: {}", quote(value), quote(key), *wrong);
 }
@@ -120,6 +134,8 @@ std::optional<std::string> BrokerConfigSchema::effective(ConfigResource resource
   if (!knows(resource, key)) return std::nullopt;
   if (resource == ConfigResource::topic) return effective_value(*find_topic_config_key(key), own, config_, cluster).value;
   if (resource == ConfigResource::group) return effective_value(*find_group_config_key(key), own, config_).value;
+  if (resource == ConfigResource::client_metrics)
+    return effective_value({*find_client_metrics_key(key), {}}, own, config_).value;
   return dynamic_value(key, own, cluster, config_);
 }
 

@@ -11,7 +11,7 @@ class BrokerConfigSchema final : public raft::ConfigSchema {
   // `config` outlives the schema.
   explicit BrokerConfigSchema(const BrokerConfig& config) : config_{config} {}
 
-  // Topics and groups can be altered, and of brokers what is in `dynamic_broker_config_keys`.
+  // Topics, groups and client metrics subscriptions can be altered, and the dynamic keys of brokers.
   [[nodiscard]] std::optional<std::string> refuses(raft::ConfigResource resource,
                                                    const std::vector<std::string>& keys) const override;
   [[nodiscard]] bool knows(raft::ConfigResource resource, std::string_view key) const override;

@@ -105,9 +105,9 @@ std::optional<std::string_view> key_after_listener_prefix(std::string_view name)
   constexpr std::string_view prefix = "listener.name.";
   if (!name.starts_with(prefix)) return std::nullopt;
   if (name.ends_with(".max.connections")) return "max.connections";
+  if (name.ends_with(".max.connection.creation.rate")) return "max.connection.creation.rate";
   // The search starts after the first character of the listener's name, which may itself be "ssl".
-  for (const std::string_view start :
-       {".ssl.", ".sasl.", ".connections.max.reauth.ms", ".principal.builder.class", ".max.connection.creation.rate"}) {
+  for (const std::string_view start : {".ssl.", ".sasl.", ".connections.max.reauth.ms", ".principal.builder.class"}) {
     const std::size_t at = name.find(start, prefix.size());
     if (at != std::string_view::npos) return name.substr(at + 1);
   }

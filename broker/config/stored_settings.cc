@@ -103,8 +103,7 @@ std::optional<std::string> unsafe_stored_restriction(const ConfigValues& stored,
                               !value.ends_with(".DefaultKafkaPrincipalBuilder")) ||
                              (key == "ssl.trustmanager.algorithm" && verifies_client_certificates(config, listener) &&
                               value != "PKIX" && value != "SunX509");
-      const bool is_closed = name == prefix + "max.connections" && parse_integer(value) == 0 && config.text(name) != value;
-      if (!is_plugin && !is_closed) continue;
+      if (!is_plugin) continue;
       return unsupported_restriction({.value = value, .place = name}, "the dynamic value in the cluster's metadata");
     }
   }
@@ -126,6 +125,26 @@ std::optional<std::string> dynamic_value(std::string_view key, const ConfigValue
     if (at != values->end() && !check_value(*row, at->second)) return at->second;
   }
   return row->default_value ? std::optional<std::string>{*row->default_value} : std::nullopt;
+}
+
+std::optional<std::string> dynamic_value(std::string_view key, const raft::MetadataImage& image, const BrokerConfig& config) {
+  return dynamic_value(key, node_settings(image, config), image.config_of(ConfigResource::broker, ""), config);
+}
+
+std::vector<std::string> written_log_dirs(const BrokerConfig& config) {
+  return parse_list(config.text("log.dirs").value_or(config.text("log.dir").value_or("")));
+}
+
+std::vector<std::string> cordoned_log_dirs(const raft::MetadataImage& image, const BrokerConfig& config) {
+  const auto listed = parse_list(dynamic_value(cordoned_dirs_key, node_settings(image, config), {}, config).value_or(""));
+  if (listed.empty()) return {};
+  if (std::ranges::count(listed, "*") > 0) return config.log_dirs;
+  const std::vector<std::string> written = written_log_dirs(config);
+  std::vector<std::string> dirs;
+  for (std::size_t index = 0; index < std::min(written.size(), config.log_dirs.size()); ++index) {
+    if (std::ranges::count(listed, written[index]) > 0) dirs.push_back(config.log_dirs[index]);
+  }
+  return dirs;
 }
 
 void apply_connection_limits(const raft::MetadataImage& image, BrokerConfig& config) {
@@ -183,8 +202,10 @@ std::optional<std::string> stored_setting_warning(ConfigResource resource, std::
     if (find_topic_config_key(key) == nullptr) return "unknown key";
     return std::nullopt;
   }
-  if (const ConfigKey* const row = find_dynamic_broker_config_key(key)) return check_value(*row, value);
-  if (find_broker_config_key(key) != nullptr) return "only the value in server.properties applies";
+  const ConfigKey* const row = find_dynamic_broker_config_key(key);
+  const ConfigKey* const in_file = find_broker_config_key(key);
+  if (row != nullptr && (row->has_effect || (in_file != nullptr && !in_file->has_effect))) return check_value(*row, value);
+  if (in_file != nullptr) return "only the value in server.properties applies";
   return std::string{reason_to_ignore(key).value_or("unknown key")};
 }
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "broker/config/config.h"
 #include "raft/metadata/metadata_image.h"
@@ -20,6 +21,14 @@ namespace squall::broker {
 // The value in force of a dynamic broker key. Invalid stored values are skipped, as in Kafka.
 [[nodiscard]] std::optional<std::string> dynamic_value(std::string_view key, const ConfigValues& node,
                                                        const ConfigValues& cluster, const BrokerConfig& config);
+[[nodiscard]] std::optional<std::string> dynamic_value(std::string_view key, const raft::MetadataImage& image,
+                                                       const BrokerConfig& config);
+
+inline constexpr std::string_view cordoned_dirs_key = "cordoned.log.dirs";
+// `config.log_dirs` as server.properties spells them.
+[[nodiscard]] std::vector<std::string> written_log_dirs(const BrokerConfig& config);
+// The elements of `config.log_dirs` that get no new replicas (KIP-1066).
+[[nodiscard]] std::vector<std::string> cordoned_log_dirs(const raft::MetadataImage& image, const BrokerConfig& config);
 
 // Updates the fields of `config` that dynamic settings override. `config.given()` stays as it is.
 void apply_connection_limits(const raft::MetadataImage& image, BrokerConfig& config);

@@ -35,6 +35,8 @@ enum class ConfigOrigin : std::int8_t {
   dynamic_default = 3,
   static_broker = 4,
   fallback = 5,
+  logger = 6,
+  client_metrics = 7,
   group = 8
 };
 

@@ -30,11 +30,8 @@ void tell_listeners(const NodeIdentity& identity, protocol::ControllerRegistrati
   }
 }
 
-void tell_features(const raft::MetadataImage& image, protocol::ControllerRegistrationRequest& request) {
-  raft::SupportedFeatures features = raft::supported_features();
-  features.merge(raft::tolerated_features(image));
-  request.features.clear();
-  for (const auto& [name, levels] : features) {
+void tell_features(protocol::ControllerRegistrationRequest& request) {
+  for (const auto& [name, levels] : raft::accepted_features()) {
     auto& feature = request.features.emplace_back();
     feature.name = name;
     feature.min_supported_version = levels.min;
@@ -60,6 +57,7 @@ runtime::FiberId announce_controller(runtime::World& world, const BrokerConfig& 
     request.controller_id = config.node_id.value();
     request.incarnation_id = identity.incarnation;
     tell_listeners(identity, request);
+    tell_features(request);
     constexpr Duration pause = std::chrono::seconds{1};
     Watch stop{world, 1};
     stop.add(status.stop_watchers());
@@ -69,7 +67,6 @@ runtime::FiberId announce_controller(runtime::World& world, const BrokerConfig& 
       const bool due = raft::MetadataVersion::of(*image).has_controller_registration() &&
                        (known == nullptr || known->incarnation != identity.incarnation);
       if (due) {
-        tell_features(*image, request);
         (void)member.client_channel().ask(request, runtime::deadline_in(world, pause));
       }
       (void)stop.wait_until(runtime::deadline_in(world, pause));

@@ -97,6 +97,7 @@ struct BrokerLifecycle::State {
   void look_at_metadata();
   [[nodiscard]] Duration register_once();
   void tell_refusal();
+  [[nodiscard]] std::optional<std::vector<Uuid>> cordoned_dirs() const;
   [[nodiscard]] Duration heartbeat_once();
   void note_heartbeat(const protocol::BrokerHeartbeatResponse& answer);
   [[nodiscard]] Duration back_off() { return std::exchange(backoff, std::min(backoff * 2, backoff_max)); }
@@ -137,9 +138,8 @@ Duration BrokerLifecycle::State::register_once() {
     out.port = listener.port;
     out.security_protocol = listener.security_protocol;
   }
-  raft::SupportedFeatures features = raft::tolerated_features(*surroundings.image());
+  raft::SupportedFeatures features = raft::unserved_features();
   features.insert(options.features.begin(), options.features.end());
-  const bool knows_features = !surroundings.image()->features.empty();
   for (const auto& [name, levels] : features) {
     auto& out = request.features.emplace_back();
     out.name = name;
@@ -157,8 +157,7 @@ Duration BrokerLifecycle::State::register_once() {
   if (ended()) return {};
   last_error = answer ? static_cast<ErrorCode>(answer->error_code) : answer.error();
   if (last_error != ErrorCode::none) {
-    // Until the metadata is loaded, the request lacks the tolerated features, so this rejection is expected.
-    if (answer && (knows_features || last_error != ErrorCode::unsupported_version)) tell_refusal();
+    if (answer) tell_refusal();
     if (first && world.now() >= give_up) {
       const ErrorCode why = told_error != ErrorCode::none ? told_error : last_error;
       fail(fmt::format(
@@ -185,9 +184,21 @@ void BrokerLifecycle::State::tell_refusal() {
              {{"node_id", options.node_id.value()}, {"error", protocol::to_string(last_error)}});
 }
 
+// KIP-1066. A broker that has never cordoned a directory reports nothing, which saves a metadata record.
+std::optional<std::vector<Uuid>> BrokerLifecycle::State::cordoned_dirs() const {
+  const auto image = surroundings.image();
+  if (!caught_up || !options.cordoned_dirs || !raft::MetadataVersion::of(*image).has_cordoned_directories())
+    return std::nullopt;
+  std::vector<Uuid> dirs = options.cordoned_dirs(*image);
+  const raft::BrokerImage* const own = image->brokers.get(options.node_id);
+  if (dirs.empty() && (own == nullptr || !own->cordoned_log_dirs)) return std::nullopt;
+  return dirs;
+}
+
 Duration BrokerLifecycle::State::heartbeat_once() {
   SQUALL_ASSERT(!may_shut_down || wants_shut_down, "a controlled shutdown is granted only on request");
   protocol::BrokerHeartbeatRequest request;
+  request.cordoned_log_dirs = cordoned_dirs();
   request.broker_id = options.node_id.value();
   request.broker_epoch = epoch;
   request.current_metadata_offset = (surroundings.image()->end_offset - 1).value();

@@ -59,6 +59,7 @@ struct LifecycleOptions {
   raft::SupportedFeatures features;
   std::optional<std::string> rack;
   std::vector<Uuid> log_dirs;
+  std::function<std::vector<Uuid>(const raft::MetadataImage&)> cordoned_dirs{};  // may be empty
   bool migrates = false;                                     // in ZooKeeper mode, on its way to the quorum (KIP-866)
   std::int64_t previous_epoch = -1;                          // of a clean shutdown; else -1
   Duration heartbeat_interval = std::chrono::seconds{2};     // broker.heartbeat.interval.ms

@@ -7,6 +7,7 @@
 
 #include "base/saturated_duration.h"
 #include "broker/config/sasl_settings.h"
+#include "broker/config/stored_settings.h"
 #include "broker/control/lifecycle.h"
 #include "broker/control/replica_placements.h"
 #include "broker/control/stored_metadata.h"
@@ -95,7 +96,7 @@ raft::ControllerSettings controller_settings(const ControlPlaneSetup& state) {
   raft::ControllerSettings settings;
   settings.node_id = config.node_id;
   settings.cluster_id = state.identity.cluster_id;
-  settings.features = raft::supported_features();
+  settings.features = raft::accepted_features();
   if (config.is_broker) settings.own_broker = state.identity.incarnation;
   settings.session_timeout = config.milliseconds("broker.session.timeout.ms");
   settings.leader_imbalance_check_interval =
@@ -198,6 +199,20 @@ std::expected<std::shared_ptr<log::Log>, StartError> open_log(const ControlPlane
   return std::move(*opened);
 }
 
+auto cordoned_directory_ids(const BrokerConfig& config, const log::LogManager& logs) {
+  std::map<std::string, Uuid> ids;
+  for (const log::LogDirInfo& dir : logs.dirs()) {
+    if (dir.online) ids[dir.path] = dir.directory_id;
+  }
+  return [&config, ids](const raft::MetadataImage& image) {
+    std::vector<Uuid> cordoned;
+    for (const std::string& path : cordoned_log_dirs(image, config)) {
+      if (ids.contains(path)) cordoned.push_back(ids.at(path));
+    }
+    return cordoned;
+  };
+}
+
 LifecycleOptions lifecycle_options(const ControlPlaneSetup& state) {
   const BrokerConfig& config = state.config;
   log::LogManager& logs = state.storage.logs();
@@ -224,6 +239,7 @@ LifecycleOptions lifecycle_options(const ControlPlaneSetup& state) {
   options.heartbeat_interval = config.milliseconds("broker.heartbeat.interval.ms");
   options.session_timeout = config.milliseconds("broker.session.timeout.ms");
   options.registration_timeout = config.milliseconds("initial.broker.registration.timeout.ms");
+  options.cordoned_dirs = cordoned_directory_ids(config, logs);
   options.migrates = config.uses_znodes();
   // A broker in ZooKeeper mode keeps running while the quorum does not exist yet.
   if (options.migrates) options.registration_timeout = std::chrono::years{1};

@@ -76,7 +76,7 @@ Disposition handle(RequestContext& context, GroupService& groups, TransactionSer
   const Coordinator found = find(context, groups, transactions, request.key, request.key_type);
   context.metrics.error(found.error_code);
   response.error_code = found.error_code;
-  response.error_message = found.error_message;
+  response.error_message = found.error_code == 0 ? "NONE" : found.error_message;  // as in Kafka
   response.node_id = found.node_id;
   response.host = found.host;
   response.port = found.port;

@@ -2,7 +2,7 @@
 #include "broker/control/control_plane.h"
 #include "broker/handlers/handler.h"
 #include "protocol/messages/api_versions.h"
-#include "raft/controller/decision.h"
+#include "raft/controller/feature_support.h"
 #include "raft/metadata/record_version.h"
 
 namespace squall::broker {
@@ -31,7 +31,7 @@ bool is_software_word(std::string_view text) {
 void list_features(const RequestContext& context, const ControlPlane& control, protocol::ApiVersionsResponse& response) {
   // Java's clients from 3.3 to 3.7 throw over a feature that may be at level 0, at every connection (KAFKA-17492).
   constexpr std::int16_t first_with_level_0 = 4;
-  for (const auto& [name, levels] : raft::supported_features()) {
+  for (const auto& [name, levels] : raft::accepted_features()) {
     if (levels.min == 0 && context.version < first_with_level_0) continue;
     response.supported_features.push_back({name, levels.min, levels.max});
   }

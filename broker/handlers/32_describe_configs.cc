@@ -1,11 +1,14 @@
 // DescribeConfigs: what holds for a topic, a group or this broker, where it comes from, and what it means.
 #include <algorithm>
 #include <charconv>
+#include <map>
 
 #include "base/quote.h"
+#include "broker/config/passive_keys.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/stored_settings.h"
 #include "broker/handlers/authorization.h"
+#include "broker/handlers/broker_loggers.h"
 #include "broker/handlers/handler.h"
 #include "broker/link/link_service.h"
 #include "broker/node/metadata_image.h"
@@ -56,12 +59,37 @@ ConfigValues::const_iterator find_valid(const ConfigValues& stored, const Config
   return at == stored.end() || check_value(key, at->second) ? stored.end() : at;
 }
 
+// Kafka 4.4 describes a topic's settings in the order of a Java hash table, and some clients read them by position.
+const std::vector<TopicConfigKey>& topic_keys_in_kafka_order() {
+  // clang-format off
+  static constexpr auto order = std::to_array<std::string_view>({
+      "compression.type", "errors.deadletterqueue.group.enable", "remote.copy.lag.bytes", "remote.log.delete.on.disable",
+      "leader.replication.throttled.replicas", "remote.storage.enable", "min.insync.replicas", "segment.jitter.ms",
+      "remote.log.copy.disable", "local.retention.ms", "cleanup.policy", "flush.ms",
+      "follower.replication.throttled.replicas", "compression.lz4.level", "segment.bytes", "retention.ms",
+      "compression.gzip.level", "remote.copy.lag.ms", "flush.messages", "compression.zstd.level", "max.compaction.lag.ms",
+      "file.delete.delay.ms", "max.message.bytes", "min.compaction.lag.ms", "message.timestamp.type", "local.retention.bytes",
+      "preallocate", "index.interval.bytes", "min.cleanable.dirty.ratio", "unclean.leader.election.enable", "retention.bytes",
+      "delete.retention.ms", "message.timestamp.after.max.ms", "max.decompressed.message.bytes",
+      "message.timestamp.before.max.ms", "segment.ms", "segment.index.bytes",
+  });
+  // clang-format on
+  static const std::vector<TopicConfigKey> keys = [] {
+    std::vector<TopicConfigKey> rows{topic_config_keys().begin(), topic_config_keys().end()};
+    std::ranges::sort(rows, {}, [](const TopicConfigKey& row) {
+      return std::pair{std::ranges::find(order, row.key.name) - order.begin(), row.key.name};
+    });
+    return rows;
+  }();
+  return keys;
+}
+
 void describe_topic(const BrokerConfig& config, const MetadataImage& image, const Resource& resource,
                     const protocol::DescribeConfigsRequest& request, Result& result) {
   const ConfigValues& set = image.config_of(ConfigResource::topic, resource.resource_name);
   const ConfigValues& cluster = image.config_of(ConfigResource::broker, "");
   const ConfigValues& node = node_settings(image, config);
-  for (const TopicConfigKey& row : topic_config_keys()) {
+  for (const TopicConfigKey& row : topic_keys_in_kafka_order()) {
     if (!is_wanted(resource, row.key.name)) continue;
     EffectiveValue value = effective_value(row, set, config, cluster, node);
     Entry& entry = result.configs.emplace_back();
@@ -101,21 +129,32 @@ void describe_broker(const BrokerConfig& config, const Resource& resource, const
   }
 }
 
-// The `listener.name.` keys that are set, in server.properties or dynamically.
-void describe_listener_keys(const BrokerConfig& config, const MetadataImage& image, const Resource& resource,
+// Per-listener keys and passive keys, which are listed only where they are set.
+void describe_optional_keys(const BrokerConfig& config, const MetadataImage& image, const Resource& resource,
                             const protocol::DescribeConfigsRequest& request, Result& result) {
-  ConfigValues dynamic = node_settings(image, config);
-  std::erase_if(dynamic, [](const auto& entry) { return !is_reloadable_tls_key(entry.first); });
-  ConfigValues values = dynamic;
-  values.insert(config.given().begin(), config.given().end());
-  for (const auto& [name, value] : values) {
-    if (!key_after_listener_prefix(name) || !is_wanted(resource, name)) continue;
-    const ConfigOrigin origin = dynamic.contains(name) ? ConfigOrigin::dynamic_broker : ConfigOrigin::static_broker;
-    Entry& entry = result.configs.emplace_back();
-    if (request.include_synonyms) add_synonym(entry, name, value, origin);
-    fill(entry, *find_broker_config_key(name), value, origin, request.include_documentation);
-    entry.name = name;
-    entry.read_only = !is_reloadable_tls_key(name);
+  std::map<std::string_view, Entry> entries;
+  const auto add = [&](const ConfigValues& values, ConfigOrigin origin) {
+    for (const auto& [name, value] : values) {
+      if (!is_wanted(resource, name) || (!key_after_listener_prefix(name) && find_passive_broker_key(name) == nullptr))
+        continue;
+      if (origin == ConfigOrigin::dynamic_default && is_reloadable_tls_key(name)) continue;
+      const ConfigKey* const dynamic = find_dynamic_broker_config_key(name);
+      const ConfigKey* const key = origin == ConfigOrigin::static_broker ? find_broker_config_key(name) : dynamic;
+      if (key == nullptr || check_value(*key, value)) continue;
+      Entry& entry = entries[name];
+      if (request.include_synonyms) add_synonym(entry, name, value, origin);
+      fill(entry, *key, value, origin, request.include_documentation);
+      entry.name = name;
+      entry.read_only = dynamic == nullptr;
+    }
+  };
+  // Lowest precedence first.
+  if (!resource.resource_name.empty()) add(config.given(), ConfigOrigin::static_broker);
+  add(image.config_of(ConfigResource::broker, ""), ConfigOrigin::dynamic_default);
+  if (!resource.resource_name.empty()) add(node_settings(image, config), ConfigOrigin::dynamic_broker);
+  for (auto& [name, entry] : entries) {
+    std::ranges::reverse(entry.synonyms);
+    result.configs.push_back(std::move(entry));
   }
 }
 
@@ -161,12 +200,13 @@ void describe_group(const BrokerConfig& config, const MetadataImage& image, cons
   for (const TopicConfigKey& row : group_config_keys()) {
     if (!is_wanted(resource, row.key.name)) continue;
     const EffectiveValue inherited = effective_value(row, {}, config);
-    const auto own = find_valid(set, row.key);
+    const auto own = row.key.has_effect ? find_valid(set, row.key) : set.find(row.key.name);
     const bool is_set = own != set.end();
+    if (!is_set && !inherited.value) continue;
     Entry& entry = result.configs.emplace_back();
     if (request.include_synonyms) {
       if (is_set) add_synonym(entry, row.key.name, own->second, ConfigOrigin::group);
-      add_synonym(entry, inherited.broker_key, inherited.value, inherited.origin);
+      if (!inherited.broker_key.empty()) add_synonym(entry, inherited.broker_key, inherited.value, inherited.origin);
     }
     fill(entry, row.key, is_set ? own->second : inherited.value, is_set ? ConfigOrigin::group : inherited.origin,
          request.include_documentation);
@@ -176,6 +216,38 @@ void describe_group(const BrokerConfig& config, const MetadataImage& image, cons
 void refuse(Result& result, ErrorCode code, std::string message) {
   result.error_code = wire(code);
   result.error_message = std::move(message);
+}
+
+void describe_subscription(const MetadataImage& image, const Resource& resource,
+                           const protocol::DescribeConfigsRequest& request, Result& result) {
+  if (resource.resource_name.empty())
+    return refuse(result, ErrorCode::invalid_request, "The subscription name must not be empty");
+  const ConfigValues& set = image.config_of(ConfigResource::client_metrics, resource.resource_name);
+  for (const ConfigKey& key : client_metrics_keys()) {
+    if (!is_wanted(resource, key.name)) continue;
+    Entry& entry = result.configs.emplace_back();
+    if (const auto own = set.find(key.name); own != set.end()) {
+      if (request.include_synonyms) add_synonym(entry, key.name, own->second, ConfigOrigin::client_metrics);
+      fill(entry, key, own->second, ConfigOrigin::client_metrics, request.include_documentation);
+    } else {
+      fill(entry, key, std::optional<std::string>{key.default_value}, ConfigOrigin::fallback, request.include_documentation);
+    }
+  }
+}
+
+void describe_loggers(NodeId node, const runtime::Loggers& loggers, const Resource& resource, Result& result) {
+  if (parse_integer(resource.resource_name) != node.value()) {
+    return refuse(
+        result, ErrorCode::invalid_request,
+        "Unexpected node id, expected " + std::to_string(node.value()) + ", but received " + quote(resource.resource_name));
+  }
+  for (const runtime::Loggers::Logger& logger : loggers.all()) {
+    if (!is_wanted(resource, logger.name)) continue;
+    Entry& entry = result.configs.emplace_back();
+    entry.name = logger.name;
+    entry.value = to_string(logger.effective);
+    entry.config_source = static_cast<std::int8_t>(ConfigOrigin::logger);
+  }
 }
 
 void describe(const BrokerConfig& config, const MetadataImage& image, const Resource& resource,
@@ -197,13 +269,13 @@ void describe(const BrokerConfig& config, const MetadataImage& image, const Reso
       }
       // Without a name: the defaults of all brokers.
       if (!resource.resource_name.empty()) describe_broker(config, resource, request, result);
-      if (!resource.resource_name.empty()) describe_listener_keys(config, image, resource, request, result);
+      describe_optional_keys(config, image, resource, request, result);
       describe_dynamic(config, image, resource, request, !resource.resource_name.empty(), result);
       return;
     case ConfigResource::group:
       if (resource.resource_name.empty()) return refuse(result, ErrorCode::invalid_request, "Group name must not be empty");
       return describe_group(config, image, resource, request, result);
-    case ConfigResource::client_metrics: break;
+    case ConfigResource::client_metrics: return describe_subscription(image, resource, request, result);
   }
   refuse(result, ErrorCode::invalid_request, raft::unsupported_resource_message(resource.resource_type));
 }
@@ -225,7 +297,7 @@ void describe_link(const LinkService& links, const MetadataImage& image, const R
 }
 
 Disposition handle(RequestContext& context, const BrokerConfig& config, const MetadataSource& metadata,
-                   const LinkService& links) {
+                   const LinkService& links, const runtime::Loggers& loggers) {
   protocol::DescribeConfigsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::DescribeConfigsResponse response;
@@ -238,6 +310,8 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const Me
         check_config_access(context, AclOperation::describe_configs, resource.resource_type, resource.resource_name);
     if (denial == ErrorCode::none && resource.resource_type == protocol::link_resource_type) {
       describe_link(links, *metadata.image(), resource, result);
+    } else if (denial == ErrorCode::none && resource.resource_type == logger_resource_type) {
+      describe_loggers(config.node_id, loggers, resource, result);
     } else if (denial == ErrorCode::none) {
       describe(config, *metadata.image(), resource, request, result);
     } else {
@@ -251,13 +325,14 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const Me
 }  // namespace
 }  // namespace describe_configs_api
 
-ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSource& metadata, const LinkService& links) {
+ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSource& metadata, const LinkService& links,
+                                    const runtime::Loggers& loggers) {
   return {.key = 32,
           .min = 1,
           .max = 4,
           .advertised_min = 1,
           .access = Access::per_resource(AclOperation::describe_configs, AclResource::topic),
-          .handle = bind_handler(&describe_configs_api::handle, config, metadata, links)};
+          .handle = bind_handler(&describe_configs_api::handle, config, metadata, links, loggers)};
 }
 
 }  // namespace squall::broker

@@ -20,6 +20,7 @@ ErrorCode place(const PartitionLookup& partitions, log::LogManager& logs, Replic
                 const log::LogDirInfo* dir) {
   if (dir == nullptr) return ErrorCode::log_dir_not_found;
   if (!dir->online) return ErrorCode::kafka_storage_error;
+  if (dir->cordoned) return ErrorCode::invalid_replica_assignment;
   const FoundPartition found = find_partition(partitions, TopicNaming::by_name, name.topic, {}, name.partition.value());
   if (found.error == ErrorCode::not_leader_or_follower) {
     // Kafka's reassignment tool repeats the request until the replica exists.

@@ -62,6 +62,7 @@ Disposition handle(RequestContext& context, const NodeStorage& storage, const Re
       result.error_code = wire(ErrorCode::kafka_storage_error);
       continue;
     }
+    result.is_cordoned = dir.cordoned;
     describe(request, dir, result);
     describe_futures(request, mover, result);
   }

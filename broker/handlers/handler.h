@@ -3,6 +3,7 @@
 #pragma once
 
 #include "broker/network/api_table.h"
+#include "runtime/loggers.h"
 
 namespace squall::protocol {
 class Compressor;
@@ -56,7 +57,7 @@ class TransactionVerifier;
                                                    TransactionVerifier& verifier);
 [[nodiscard]] ApiHandler describe_acls_handler(const MetadataSource& metadata);
 [[nodiscard]] ApiHandler describe_configs_handler(const BrokerConfig& config, const MetadataSource& metadata,
-                                                  const LinkService& links);
+                                                  const LinkService& links, const runtime::Loggers& loggers);
 [[nodiscard]] ApiHandler describe_log_dirs_handler(const NodeStorage& storage, const ReplicaMover& mover);
 [[nodiscard]] ApiHandler delete_groups_handler(GroupService& groups);
 [[nodiscard]] ApiHandler offset_delete_handler(GroupService& groups);
@@ -72,5 +73,6 @@ class TransactionVerifier;
 [[nodiscard]] ApiHandler describe_user_scram_credentials_handler(const MetadataSource& metadata);
 [[nodiscard]] ApiHandler list_config_resources_handler(const MetadataSource& metadata);
 void add_security_apis(ApiTable& table);
+void add_delegation_token_apis(ApiTable& table);
 
 }  // namespace squall::broker

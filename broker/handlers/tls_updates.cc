@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/quote.h"
+#include "broker/config/local_checks.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/stored_settings.h"
 #include "broker/handlers/authorization.h"
@@ -44,11 +45,29 @@ struct TlsUpdateCheck {
     return keys;
   }
 
+  template <class Resource>
+  [[nodiscard]] std::optional<std::string> local_problem_of(const RequestContext& context, const Resource& resource) const {
+    constexpr std::int8_t set = 0;
+    constexpr std::int8_t append = 2;
+    for (const auto& one : resource.configs) {
+      std::int8_t operation = set;
+      if constexpr (requires { one.config_operation; }) operation = one.config_operation;
+      if (!one.value || (operation != set && operation != append)) continue;
+      const SettingChange change{resource.resource_name, one.name, *one.value, operation == append,
+                                 context.connection.listener->config.name};
+      const auto problem = check_on_node(change, *control.image(), config);
+      if (problem && may_on_cluster(context, AclOperation::alter_configs, Audit::none))
+        return fmt::format("{}: {}", quote(one.name), *problem);
+    }
+    return std::nullopt;
+  }
+
   // May wait.
   template <class Resource>
   [[nodiscard]] std::optional<std::string> problem_of(const RequestContext& context, const Resource& resource,
                                                       bool validate_only) const {
     if (static_cast<raft::ConfigResource>(resource.resource_type) != raft::ConfigResource::broker) return std::nullopt;
+    if (auto problem = local_problem_of(context, resource)) return problem;
     const bool is_own = resource.resource_name == std::to_string(config.node_id.value());
     const ConfigValues current = is_own ? node_settings(*control.image(), config) : ConfigValues{};
     ConfigValues proposed = current;
@@ -83,7 +102,7 @@ struct TlsUpdateCheck {
         result.resource_type = other.resource_type;
         result.resource_name = other.resource_name;
         result.error_code = wire(protocol::ErrorCode::invalid_request);
-        result.error_message = &other == &resource ? *problem : "Not applied, because the request has invalid TLS settings.";
+        result.error_message = &other == &resource ? *problem : "Not applied, because the request has invalid broker settings.";
         context.metrics.error(result.error_code);
       }
       return context.answer(response);

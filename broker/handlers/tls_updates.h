@@ -1,5 +1,6 @@
 // Dynamic changes of key stores and trust stores. Only the node that uses a store can read it, so that node checks the change
-// before the controller stores it. Kafka's admin client sends the request there.
+// before the controller stores it. Kafka's admin client sends the request there. The checks of broker/config/local_checks.h run
+// at the same point.
 #pragma once
 
 #include "broker/control/control_plane.h"

@@ -269,7 +269,8 @@ constexpr MetricFamily quota_families[] = {
      "kafka.server:type=Produce|Fetch|Request|ControllerMutation throttle-time"},
     {"squall_quota_client_throttle_seconds_total", counter_type, "quota, user, client",
      "The same for up to 200 recently throttled clients. A label is empty if the quota does not distinguish it."},
-    {"squall_quota_delayed_accepts_total", counter_type, "", "Times that a listener waited for max.connection.creation.rate."},
+    {"squall_quota_delayed_accepts_total", counter_type, "",
+     "Times that a listener waited for max.connection.creation.rate or its own max.connections."},
     {"squall_quota_rejected_connections_total", counter_type, "",
      "Connections closed because their address was over its connection_creation_rate."},
 };

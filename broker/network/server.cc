@@ -53,7 +53,16 @@ std::expected<void, std::string> Server::bind() {
   for (const ListenerConfig& listener : kind_ == ListenerKind::broker ? config.listeners : config.controller_listeners) {
     if (auto bound = bind_one(listener); !bound) return bound;
   }
+  set_listener_limits([&](std::string_view key) { return config.text(key); });
   return {};
+}
+
+void Server::set_listener_limits(const std::function<std::optional<std::string>(std::string_view key)>& value_of) {
+  for (Socket& socket : sockets_) {
+    const auto limit = value_of(listener_prefix(setup_.listeners[socket.listener].config.name) + "max.connections");
+    socket.connections_max = parse_integer(limit.value_or("")).value_or(INT32_MAX);
+  }
+  room_.notify_all();
 }
 
 std::expected<void, std::string> Server::bind_one(const ListenerConfig& config) {
@@ -93,6 +102,7 @@ void Server::accept_from(const Socket& socket) {
     auto connection = socket.socket->accept();
     if (connection) {
       setup_.world.charge(runtime::Cost::connection, 1);
+      wait_for_room(socket);
       admit(std::move(*connection), setup_.listeners[socket.listener]);
       if (setup_.rates == nullptr) continue;
       const ListenerState& listener = setup_.listeners[socket.listener];
@@ -103,6 +113,15 @@ void Server::accept_from(const Socket& socket) {
       runtime::sleep_for(setup_.world, pause);  // out of descriptors, or a peer that was gone already: others may do better
     }
   }
+}
+
+// As in Kafka, one accepted connection waits here, and later ones in the listen backlog.
+void Server::wait_for_room(const Socket& socket) {
+  const std::size_t& count = admitted_by_listener_[setup_.listeners[socket.listener].config.name];
+  const auto has_room = [&] { return std::cmp_less(count, socket.connections_max) || gate_.closed(); };
+  if (has_room()) return;
+  setup_.world.metrics().counter("squall_quota_delayed_accepts_total").add();
+  room_.wait(has_room);
 }
 
 // In slices, so that a stop does not wait for it.
@@ -119,11 +138,7 @@ void Server::admit(std::unique_ptr<runtime::Connection> connection, const Listen
   const std::size_t host_limit = connection_limit_of(host, setup_.config);
   const bool host_is_full = (from_host == budget.connections_per_host.end() ? 0 : from_host->second) >= host_limit;
   std::size_t& listener_count = admitted_by_listener_[listener.config.name];
-  const auto own_limit = setup_.config.given().find(listener_prefix(listener.config.name) + "max.connections");
-  const bool listener_is_full = own_limit != setup_.config.given().end() &&
-                                std::cmp_greater_equal(listener_count, setup_.config.integer(own_limit->first));
-  const bool too_many =
-      (admitted_ >= setup_.config.max_connections && !is_protected(listener)) || host_is_full || listener_is_full;
+  const bool too_many = (admitted_ >= setup_.config.max_connections && !is_protected(listener)) || host_is_full;
   auto inside = gate_.enter();
   if (too_many || !inside) {
     setup_.metrics.rejected->add();
@@ -151,6 +166,7 @@ Server::Counted::Counted(Server& its_server, std::size_t& its_listener_count, Li
 Server::Counted::~Counted() {
   --server.admitted_;
   --listener_count;
+  server.room_.notify_all();
   const auto at = budget.connections_per_host.find(host);
   if (--at->second == 0) budget.connections_per_host.erase(at);
   server.setup_.metrics.connections->set(static_cast<std::int64_t>(server.admitted_));
@@ -196,6 +212,7 @@ void Server::begin_stop() {
   if (gate_.closed()) return;
   for (const Socket& socket : sockets_) socket.socket->close();
   gate_.close();
+  room_.notify_all();
   for (const auto* connection : handshakes_) (*connection)->close();
   for (ConnectionServer* connection : connections_) connection->stop_when_idle();
 }

@@ -22,6 +22,7 @@
 #include "broker/network/request_memory.h"
 #include "broker/node/node_status.h"
 #include "broker/node/principal.h"
+#include "runtime/condition.h"
 #include "runtime/gate.h"
 #include "runtime/io.h"
 #include "runtime/semaphore.h"
@@ -63,6 +64,8 @@ class Server {
 
   // May wait. Binds the listeners of its role into `ServerSetup::listeners`; fails with one clear line.
   [[nodiscard]] std::expected<void, std::string> bind();
+  // Reads each bound listener's max.connections through `value_of`. A lower limit closes no connection.
+  void set_listener_limits(const std::function<std::optional<std::string>(std::string_view key)>& value_of);
   // Begins to accept.
   void start();
   // Never waits. Closes the listeners and idle connections. Busy connections close after their response.
@@ -81,6 +84,7 @@ class Server {
   struct Socket {
     std::unique_ptr<runtime::Listener> socket;
     std::size_t listener;  // in ServerSetup::listeners
+    std::int64_t connections_max = INT32_MAX;
   };
 
   // The inter-broker listener of a broker that has other listeners for clients. As in Kafka, max.connections does not apply to
@@ -88,6 +92,7 @@ class Server {
   [[nodiscard]] bool is_protected(const ListenerState& listener) const;
   [[nodiscard]] std::expected<void, std::string> bind_one(const ListenerConfig& config);
   void accept_from(const Socket& socket);
+  void wait_for_room(const Socket& socket);
   void pause_for(Duration time);
   void admit(std::unique_ptr<runtime::Connection> connection, const ListenerState& listener);
   // May wait. Returns nothing if the TLS handshake fails.
@@ -124,6 +129,7 @@ class Server {
   std::list<const std::unique_ptr<runtime::Connection>*> handshakes_;
   std::size_t admitted_ = 0;
   std::map<std::string, std::size_t> admitted_by_listener_;
+  runtime::Condition room_{setup_.world};  // a connection has ended, a limit has changed, or the server stops
   runtime::Gate gate_;
 };
 

@@ -7,6 +7,7 @@
 #include "base/config_text.h"
 #include "base/reached.h"
 #include "broker/config/config_keys.h"
+#include "broker/config/security_keys.h"
 #include "broker/config/stored_settings.h"
 #include "broker/node/node_identity.h"
 #include "broker/quotas/client_quotas.h"
@@ -43,6 +44,15 @@ void ConnectionLimiter::follow(const raft::MetadataImage& image, bool settings_c
   if (!settings_changed) return;
   broker_.rate = creation_rate_from(dynamic_value(creation_rate_key, node_settings(image, config_),
                                                   image.config_of(raft::ConfigResource::broker, ""), config_));
+}
+
+void ConnectionLimiter::follow_listeners(const raft::MetadataImage& image) {
+  for (const auto* listeners : {&config_.listeners, &config_.controller_listeners}) {
+    for (const ListenerConfig& listener : *listeners) {
+      const std::string key = listener_prefix(listener.name).append(creation_rate_key);
+      listeners_[listener.name].rate = creation_rate_from(dynamic_value(key, image, config_));
+    }
+  }
 }
 
 Duration ConnectionLimiter::count_against(Limit& limit) {

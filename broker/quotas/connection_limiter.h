@@ -18,6 +18,8 @@ class ConnectionLimiter final : public ConnectionRates {
 
   // Takes the quotas of addresses, and the dynamic value of max.connection.creation.rate.
   void follow(const raft::MetadataImage& image, bool settings_changed);
+  // Takes the dynamic rates of single listeners.
+  void follow_listeners(const raft::MetadataImage& image);
 
   Duration accept_delay(const ListenerState& listener, bool is_protected) override;
   std::optional<Duration> reject_after(std::string_view host) override;

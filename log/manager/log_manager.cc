@@ -274,10 +274,12 @@ std::expected<std::shared_ptr<Log>, LogError> ManagerState::create_log(const Top
   for (const auto& dir : dirs) {
     if (age == PartitionAge::known && !dir->online()) return std::unexpected(LogError::storage_error);
     if (!only_in.empty() && dir->path() != only_in) continue;
-    const auto size_of = [](const LogDir& one) { return one.size() + one.in_the_making; };
-    if (dir->online() && (place == nullptr || size_of(*dir) < size_of(*place))) place = dir;
+    const auto rank = [&](const LogDir& one) {
+      return std::pair{cordoned_dirs.contains(one.path()), one.size() + one.in_the_making};
+    };
+    if (dir->online() && (place == nullptr || rank(*dir) < rank(*place))) place = dir;
   }
-  if (const auto preferred = preferred_dirs.extract(partition)) {
+  if (const auto preferred = preferred_dirs.extract(partition); preferred && !cordoned_dirs.contains(preferred.mapped())) {
     for (const auto& dir : dirs) {
       if (only_in.empty() && dir->online() && dir->path() == preferred.mapped()) place = dir;
     }
@@ -415,6 +417,8 @@ void LogManager::store_damage() {
   for (const auto& dir : state_->dirs) (void)dir->store_damage(Shortage::keeps_old);
 }
 
+void LogManager::cordon(const std::vector<std::string>& dirs) { state_->cordoned_dirs = {dirs.begin(), dirs.end()}; }
+
 void LogManager::prefer_directory(const TopicPartition& partition, std::string dir) {
   state_->preferred_dirs[partition] = std::move(dir);
 }
@@ -434,6 +438,7 @@ std::vector<LogDirInfo> LogManager::dirs() const {
     state_->logs.for_each([&](const std::string&, PartitionIndex, const std::shared_ptr<Log>& log) {
       if (log->state().dir == dir) info.logs.push_back(log);
     });
+    info.cordoned = state_->cordoned_dirs.contains(info.path);
     all.push_back(std::move(info));
   }
   return all;

@@ -60,6 +60,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   PartitionMap<std::string, std::shared_ptr<Log>> logs;
   std::set<TopicPartition> skipped;  // because of `only_topic`
   std::map<TopicPartition, std::string> preferred_dirs;
+  std::set<std::string> cordoned_dirs;
   std::vector<std::unique_ptr<LogMove>> interrupted_moves;
   std::string cluster_id;
   bool was_clean = false;

@@ -82,7 +82,9 @@ Verdict new_value(const Target& target, const Alteration& change, std::string& v
                                                           protocol::string_bytes_max)};
   }
   if (auto wrong = target.context.schema.check(target.resource, change.name, value)) {
-    return Refusal{ErrorCode::invalid_config, *wrong};
+    // Kafka has another code for a subscription's interval that is out of range.
+    const bool is_interval = change.name == "interval.ms" && config_text::parse_integer(value);
+    return Refusal{is_interval ? ErrorCode::invalid_request : ErrorCode::invalid_config, *wrong};
   }
   return std::nullopt;
 }
@@ -212,6 +214,9 @@ Verdict check_resource(const DecisionContext& context, const Alterations& resour
   if (type == ConfigResource::group && resource.resource_name.empty()) {
     return Refusal{ErrorCode::invalid_request, "Default group resources are not allowed."};
   }
+  if (type == ConfigResource::client_metrics && resource.resource_name.empty()) {
+    return Refusal{ErrorCode::invalid_request, "The subscription name must not be empty."};
+  }
   if (type == ConfigResource::broker) return check_broker_resource(context.image, resource.resource_name);
   if (type == ConfigResource::topic && !context.image.topics.contains(resource.resource_name)) {
     return Refusal{ErrorCode::unknown_topic_or_partition,
@@ -265,10 +270,7 @@ void bump_all_partition_epochs(const MetadataImage& image, Records& records) {
 
 std::string unsupported_resource_message(std::int8_t resource_type) {
   constexpr std::int8_t broker_logger = 8;
-  if (resource_type == broker_logger) return "Squall does not implement broker loggers (KIP-412); it has one event log";
-  if (static_cast<ConfigResource>(resource_type) == ConfigResource::client_metrics) {
-    return "Squall does not implement client metrics (KIP-714)";
-  }
+  if (resource_type == broker_logger) return "Send IncrementalAlterConfigs to the node whose loggers are to change";
   return fmt::format("Unsupported resource type {}", resource_type);
 }
 

@@ -17,7 +17,7 @@ namespace squall::raft {
 // otherwise shrink its ISR and keep committing, while the controller puts the removed replica in the ELR.
 void bump_all_partition_epochs(const MetadataImage& image, Records& records);
 
-// The error message for a resource type that has no settings here. It names a feature that Squall lacks.
+// The error message for a resource type that has no settings here.
 [[nodiscard]] std::string unsupported_resource_message(std::int8_t resource_type);
 
 struct ProducerIdBlock {

@@ -19,6 +19,27 @@ std::int16_t tolerated_level_max(std::string_view feature) {
 
 }  // namespace
 
+SupportedFeatures unserved_features() {
+  SupportedFeatures features;
+  for (const char* name : {"share.version", "streams.version"}) features[name] = {.min = 0, .max = tolerated_level_max(name)};
+  return features;
+}
+
+SupportedFeatures accepted_features() {
+  SupportedFeatures features = supported_features();
+  features.merge(unserved_features());
+  return features;
+}
+
+std::int16_t metadata_version_needed(std::string_view feature, std::int16_t level) {
+  constexpr std::int16_t kafka_4_1 = 26;
+  constexpr std::int16_t kafka_4_2 = 28;
+  constexpr std::int16_t kafka_4_4 = 31;
+  if (level <= 0 || tolerated_level_max(feature) == 0) return 0;
+  if (feature == "streams.version") return kafka_4_2;
+  return level == 1 ? kafka_4_1 : kafka_4_4;
+}
+
 SupportedFeatures tolerated_features(const MetadataImage& image) {
   SupportedFeatures tolerated;
   for (const auto& [name, level] : image.features) {

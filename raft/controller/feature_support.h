@@ -1,8 +1,8 @@
 // Feature levels in a cluster that Apache Kafka has formatted or run.
 //
-// Kafka enables transactions, share groups and streams groups by default. Squall implements none of them, but their levels only
-// select client APIs and records of internal topics, which Squall does not offer and stores unchanged. So a node tolerates
-// those levels where they are already finalized, and never agrees to raise them.
+// Kafka enables share groups and streams groups by default, and with `kafka-features upgrade --release-version`. Squall
+// implements neither, but their levels only select client APIs, which Squall does not advertise, and records of internal
+// topics, which it stores unchanged. So a node tolerates those levels.
 #pragma once
 
 #include <optional>
@@ -12,8 +12,14 @@
 
 namespace squall::raft {
 
-// The finalized features of `image` that are tolerated, each with the range from 0 to its level. A node registers these
-// together with `supported_features()`.
+// Those features, with the levels of Kafka 4.4.
+[[nodiscard]] SupportedFeatures unserved_features();
+// `supported_features()` and `unserved_features()`: the levels with which a node can run.
+[[nodiscard]] SupportedFeatures accepted_features();
+// The metadata.version of the first Kafka release that has this level of an unserved feature, or else 0.
+[[nodiscard]] std::int16_t metadata_version_needed(std::string_view feature, std::int16_t level);
+
+// The unserved features that `image` has finalized, each with the range from 0 to its level.
 [[nodiscard]] SupportedFeatures tolerated_features(const MetadataImage& image);
 
 // A message for the operator if a finalized level of `image` is neither supported nor tolerated.

@@ -7,6 +7,7 @@
 
 #include "base/quote.h"
 #include "raft/controller/configs.h"
+#include "raft/controller/feature_support.h"
 #include "raft/metadata/record_version.h"
 
 namespace squall::raft {
@@ -98,6 +99,12 @@ Verdict check_update(const DecisionContext& context, const Update& update, Metad
   // A broker that goes back to ZooKeeper mode would not know the level, but its clients would keep using it.
   if (update.feature == transaction_version_feature && update.max_version_level > 0 && context.settings.migrates) {
     return invalid(fmt::format("{} cannot be updated until the migration from ZooKeeper is complete.", update.feature));
+  }
+  // A level without effect must not lock out a Kafka release that could otherwise open the cluster.
+  const std::int16_t needed = metadata_version_needed(update.feature, update.max_version_level);
+  if (update.max_version_level > context.image.feature(update.feature) && version.level < needed) {
+    return invalid(
+        fmt::format("{} {} requires metadata.version {} or later.", update.feature, update.max_version_level, needed));
   }
   if (elr_too_early) return invalid(fmt::format("{} requires metadata.version 23 or later.", elr_version_feature));
   return std::nullopt;

@@ -26,6 +26,10 @@ Verdict check_assignment(const MetadataImage& image, const Assignment& brokers) 
       return refuse(
           fmt::format("The manual partition assignment includes broker {}, but no such broker is registered.", broker));
     }
+    if (is_fully_cordoned(*image.brokers.get(NodeId{broker}))) {
+      return refuse(
+          fmt::format("The manual partition assignment includes broker {}, whose log directories are all cordoned.", broker));
+    }
     if (!seen.insert(broker).second) {
       return refuse(fmt::format("The manual partition assignment includes the broker {} more than once.", broker));
     }
@@ -114,7 +118,7 @@ Verdict grow(const DecisionContext& context, const NewPartitions& wanted, Record
     return Refusal{ErrorCode::invalid_replication_factor, "Not enough brokers are registered."};
   }
   if (!wanted.assignments && placer.all_fenced()) {
-    return Refusal{ErrorCode::invalid_replication_factor, "All brokers are currently fenced."};
+    return Refusal{ErrorCode::invalid_replication_factor, "All brokers are currently fenced or cordoned."};
   }
   const std::size_t before = topic->partitions.size();
   const std::size_t added = static_cast<std::size_t>(wanted.count) - before;

@@ -16,13 +16,12 @@ void shuffle(std::vector<Element>& elements, Random& random) {
   }
 }
 
-// KIP-1066. Only Apache Kafka's brokers report cordoned directories.
+}  // namespace
+
 bool is_fully_cordoned(const BrokerImage& broker) {
   const auto is_cordoned = [&](Uuid directory) { return std::ranges::count(*broker.cordoned_log_dirs, directory) > 0; };
   return broker.cordoned_log_dirs && !broker.log_dirs.empty() && std::ranges::all_of(broker.log_dirs, is_cordoned);
 }
-
-}  // namespace
 
 ReplicaPlacer::ReplicaPlacer(const MetadataImage& image, Random& random) : random_{random.next()} {
   std::map<std::optional<std::string>, Rack> racks;

@@ -16,6 +16,9 @@
 
 namespace squall::raft {
 
+// Whether the broker accepts no new replica in any directory (KIP-1066).
+[[nodiscard]] bool is_fully_cordoned(const BrokerImage& broker);
+
 class ReplicaPlacer {
  public:
   // Brokers in controlled shutdown are not used.

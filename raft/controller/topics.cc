@@ -87,8 +87,9 @@ Layout automatic_layout(const DecisionContext& context, const protocol::CreateTo
                               factor, factor, placer.brokers()));
   }
   if (placer.all_fenced()) {
-    return refuse(ErrorCode::invalid_replication_factor,
-                  fmt::format("Unable to replicate the partition {} time(s): All brokers are currently fenced.", factor));
+    return refuse(
+        ErrorCode::invalid_replication_factor,
+        fmt::format("Unable to replicate the partition {} time(s): All brokers are currently fenced or cordoned.", factor));
   }
   Layout layout;
   for (std::int32_t i = 0; i < count; ++i) layout.assignments.push_back(placer.place(static_cast<std::size_t>(factor)));

@@ -66,6 +66,34 @@ void append_text(std::string& line, std::string_view text) {
   line += '"';
 }
 
+LoggerLevel as_logger_level(EventLevel level) {
+  switch (level) {
+    case EventLevel::debug: return LoggerLevel::debug;
+    case EventLevel::info: return LoggerLevel::info;
+    case EventLevel::warn: return LoggerLevel::warn;
+    case EventLevel::off: break;
+  }
+  return LoggerLevel::off;
+}
+
+// The warnings that a logger at ERROR still writes: data is lost or unavailable.
+bool is_error_event(EventName name) {
+  switch (name) {
+    case EventName::log_dir_failed:
+    case EventName::log_quarantined:
+    case EventName::log_damaged:
+    case EventName::records_lost:
+    case EventName::disk_full:
+    case EventName::remote_data_damaged:
+    case EventName::remote_storage_failed:
+    case EventName::remote_read_failed:
+    case EventName::mirror_failed:
+    case EventName::link_failed:
+    case EventName::controller_missing: return true;
+    default: return false;
+  }
+}
+
 }  // namespace
 
 std::string_view to_string(EventLevel level) {
@@ -134,7 +162,11 @@ EventLevel level_of(EventName name) {
 }
 
 EventLog::EventLog(int fd, EventLevel least)
-    : terminal_{opened_anew(fd)}, fd_{terminal_ ? terminal_.get() : fd}, least_{least} {}
+    : terminal_{opened_anew(fd)}, fd_{terminal_ ? terminal_.get() : fd}, loggers_{as_logger_level(least)} {}
+
+bool EventLog::wants(EventName name) const {
+  return (is_error_event(name) ? LoggerLevel::error : as_logger_level(level_of(name))) >= loggers_.threshold_of(name);
+}
 
 void EventLog::add(WallTime time, EventName name, EventFields fields) {
   if (!wants(name)) return;

@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "runtime/event_fields.h"
 #include "runtime/linux/unique_fd.h"
+#include "runtime/loggers.h"
 
 namespace squall::runtime {
 
@@ -22,7 +23,7 @@ enum class EventLevel : std::uint8_t { debug, info, warn, off };
 
 class EventLog {
  public:
-  // Writes events of `least` and above to `fd`, which stays the caller's.
+  // Writes to `fd`, which stays the caller's. `least` is the initial level of the root logger.
   EventLog(int fd, EventLevel least);
   ~EventLog() { flush(last_patience); }
   EventLog(const EventLog&) = delete;
@@ -31,14 +32,15 @@ class EventLog {
   void add(WallTime time, EventName name, EventFields fields);
   // Waits for the reader for at most `patience` at a time.
   void flush(std::chrono::milliseconds patience = {});
-  [[nodiscard]] bool wants(EventName name) const { return level_of(name) >= least_; }
+  [[nodiscard]] bool wants(EventName name) const;
+  [[nodiscard]] Loggers& loggers() { return loggers_; }
 
  private:
   static constexpr std::chrono::milliseconds last_patience{1'000};
 
   UniqueFd terminal_;  // if `fd_` is one
   int fd_;
-  EventLevel least_;
+  Loggers loggers_;
   std::string lines_;
   std::int64_t lost_ = 0;  // since the last line that had room
 };

@@ -33,7 +33,7 @@ struct LinuxOptions {
   std::size_t cores = 0;           // that the pools may use; 0: those that the process may run on
 };
 
-class LinuxWorld : public World, public RemoteFilesProvider {
+class LinuxWorld : public World, public RemoteFilesProvider, public LoggersProvider {
  public:
   explicit LinuxWorld(LinuxOptions options = {});
   ~LinuxWorld() override;
@@ -76,6 +76,7 @@ class LinuxWorld : public World, public RemoteFilesProvider {
   std::expected<HttpResponse, std::string> http(const HttpRequest& request) override;
 
   void emit(EventName name, EventFields fields) override;
+  [[nodiscard]] Loggers& loggers() override { return events_.loggers(); }
   Metrics& metrics() override { return core_.metrics; }
   void charge(Cost, std::uint64_t) override {}
   void run_job(Job& job, Duration estimate) override;

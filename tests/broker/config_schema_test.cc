@@ -37,7 +37,9 @@ TEST(BrokerConfigs, RatesOfThrottledReplicationAndTheMinimumOfReplicasAreSetWhil
             "Cannot update these configs dynamically: num.partitions,log.dirs");
   for (const ConfigKey& key : dynamic_broker_config_keys()) {
     EXPECT_TRUE(schema.knows(ConfigResource::broker, key.name)) << key.name;
-    EXPECT_EQ(schema.is_list(ConfigResource::broker, key.name), key.name == "log.cleanup.policy") << key.name;
+    EXPECT_EQ(schema.is_list(ConfigResource::broker, key.name),
+              key.name == "log.cleanup.policy" || key.name == "cordoned.log.dirs")
+        << key.name;
     if (!key.name.ends_with(".throttled.rate")) continue;
     EXPECT_EQ(check_value(key, *key.default_value), std::nullopt) << key.name;
     EXPECT_FALSE(schema.knows(ConfigResource::topic, key.name)) << key.name;

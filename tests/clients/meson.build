@@ -13,7 +13,7 @@ client_environment.set('AWS_EC2_METADATA_DISABLED', 'true')
 needs_quiet_machine = ['cluster', 'cluster_bad_input', 'groups', 'java', 'mirror', 'soak', 'storage_faults', 'zookeeper_mode']
 foreach client : [['kcat', 300], ['python_kafka', 120], ['librdkafka', 300], ['kafkajs', 120], ['java', 300], ['groups', 300], ['consumer_protocol', 200], ['bad_input', 300], ['broken_files', 300], ['kafka_files', 120], ['zookeeper', 300],
     ['zookeeper_mode', 400], ['cluster', 600], ['cluster_bad_input', 300], ['soak', 300], ['storage_faults', 300], ['producer_history', 30], ['wire', 200], ['log_directories', 120], ['resource_limits', 900], ['control_requests', 300],
-    ['transactions', 200], ['compaction', 200], ['cleaned_replicas', 300], ['metrics', 300], ['quotas', 60], ['mirror', 300]]
+    ['transactions', 200], ['compaction', 200], ['cleaned_replicas', 300], ['metrics', 300], ['quotas', 60], ['admin', 200], ['mirror', 300]]
   test(client[0] == 'cluster' ? 'real cluster' : client[0], python, args: files(client[0] + '_test.py'), env: client_environment, timeout: client[1],
     suite: client[0] == 'soak' ? ['clients', 'long'] : 'clients',
     depends: client_programs + [squall], is_parallel: client[0] not in needs_quiet_machine)

@@ -223,17 +223,6 @@ class Administration(WireTest):
         self.assertTrue((second / "orders-0").is_dir())
         self.assertNotIn("log-moved", node.output())
 
-    def test_loggers_and_client_metrics_are_named_as_missing_features(self):
-        self.start()
-        for resource_type, feature in ((8, "broker loggers"), (16, "client metrics")):
-            resource = {"resource_type": resource_type, "resource_name": "1"}
-            changes = [{**resource, "configs": [{"name": "key", "value": "value"}]}]
-            for result in (self.call("DescribeConfigs", 4, resources=[resource])["results"][0],
-                           self.call("IncrementalAlterConfigs", 1, resources=changes)["responses"][0],
-                           self.call("AlterConfigs", 2, resources=changes)["responses"][0]):
-                self.assertEqual(result["error_code"], INVALID_REQUEST)
-                self.assertIn(f"Squall does not implement {feature}", result["error_message"])
-
     def test_a_dynamic_expiration_of_producer_ids_applies_at_once(self):
         self.start(producer_id_expiration_check_interval_ms=10)
         self.create("orders")

@@ -57,6 +57,7 @@ constexpr auto exemptions = std::to_array<Exemption>({
      "*/security.inter.broker.protocol, */sasl.enabled.mechanisms, */sasl.mechanism.*, */sasl.jaas.config, "
      "*/squall.metrics.host",
      "the simulator derives it from the scenario's tables"},
+    {"*/cordoned.log.dirs", "names directories that the simulator chooses, and `*` would prevent the creation of topics"},
     {"*.class.name, */principal.builder.class, */sasl.*.class", "names a Java class, and only Kafka's own is accepted"},
     {"*/ssl.*, */squall.ssl.kernel.enable*", "configures OpenSSL or the kernel, and the simulator has a model of TLS"},
     {"*/sasl.login.*, */sasl.oauthbearer.*, */java.security.*", "needs a token endpoint, other claims or a JAAS file"},

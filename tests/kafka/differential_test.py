@@ -14,7 +14,7 @@ from wire_codec import kafka_messages
 
 # Patterns for the request's label and for the field's path. docs/reference/protocol.md gives the reasons.
 KNOWN_DIFFERENCES = {
-    "missing features": [("^ApiVersions", "api_keys$|supported_features$"), ("^CreateTopics", "configs$"),
+    "missing features": [("^ApiVersions", "api_keys$"), ("^CreateTopics", "configs$"),
                          ("^Produce.*=transactional$", "error_code")],
     "stricter batch checks": [("^Produce.*=(unordered offsets|LogAppendTime)$", "")],
     "accepted in more versions": [(r"^Metadata v1[01],.*topic_id=", ""), (r"^Metadata v1\d,.*name=None", ""),

@@ -1,6 +1,7 @@
 # Tests that run Apache Kafka next to Squall. Only `tools/test --kafka` and `--full` download Kafka and run them.
 kafka_tests = [
   'acl',
+  'admin',
   'cleaner',
   'differential',
   'directory',

@@ -32,6 +32,7 @@ WORDS = {
     "throttled.replicas": ["", "*", "0:1, 1:2", "0", "a:1"],
     "ip.overrides": ["", "127.0.0.1:5,10.0.0.1:0", "127.0.0.1", "127.0.0.1:x"],
     "process.roles": ["", "controller,broker", "broker", "Broker,controller"],
+    "cordoned.log.dirs": ["", "*", "/tmp/kafka-logs", "/other", "*,/tmp/kafka-logs"],
     "broker.rack": ["", "east"],
 }
 ENV_PROVIDER = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
@@ -70,7 +71,7 @@ ENVIRONMENT = {"PATH": "/usr/bin:/bin", "SQUALL_TEST_COUNT": "3"}
 # ---- the allowed differences ----
 
 OWN_DEFAULTS = {"node.id", "broker.id", "process.roles", "controller.listener.names", "listener.security.protocol.map"}
-NOT_DYNAMIC = {"listeners", "listener.security.protocol.map", "num.replica.fetchers", "num.recovery.threads.per.data.dir"}
+NOT_DYNAMIC = {"listeners", "listener.security.protocol.map"}
 # Kafka describes these as dynamic, although it too rejects a change without a listener prefix.
 PER_LISTENER = re.compile(r"ssl\.|sasl\.|principal\.builder")
 # Squall rejects, with this message, what Kafka accepts.

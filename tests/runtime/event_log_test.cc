@@ -81,5 +81,15 @@ TEST_F(EventLogTest, LeavesOutWhatIsBelowItsLevel) {
   EXPECT_EQ(written(), "");
 }
 
+TEST_F(EventLogTest, TheNearestLoggerWithALevelDecides) {
+  EventLog log{in_.get(), EventLevel::info};
+  log.loggers().set("kafka.log.LogCleaner", LoggerLevel::trace);
+  log.loggers().set("kafka", LoggerLevel::error);
+  EXPECT_TRUE(log.wants(EventName::segment_swap));
+  EXPECT_FALSE(log.wants(EventName::log_truncated));
+  EXPECT_TRUE(log.wants(EventName::records_lost));
+  EXPECT_TRUE(log.wants(EventName::leader_elected));
+}
+
 }  // namespace
 }  // namespace squall::runtime

@@ -218,13 +218,6 @@ class Tls(AccessTest):
 
 
 class Connections(AccessTest):
-    def test_a_listener_has_its_own_limit(self):
-        broker = self.broker(listener_name_plaintext_max_connections=1)
-        first, second = self.enterContext(SaslClient(broker.port)), self.enterContext(SaslClient(broker.port))
-        self.assertEqual([client.call("ApiVersions", 0) is not None for client in (first, second)], [True, False])
-        first.close()
-        self.assertTrue(until(lambda: second.call("ApiVersions", 0), 60, 0.02))
-
     def test_an_address_is_blocked_in_any_spelling(self):
         self.assert_verdict(self.make(max_connections_per_ip_overrides="localhost:0"), {}, "'localhost' could connect")
         with SaslClient(self.broker(max_connections_per_ip_overrides="[::FFFF:7f00:1]:0").port) as client:

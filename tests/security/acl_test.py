@@ -48,6 +48,7 @@ class MatrixTest(OneNode):
                      if not any(row.since <= version <= row.until for row in acl_matrix.rows_of(api, listener))]
         self.assertCountEqual(uncovered, [
             "broker SaslHandshake v0", "controller SaslHandshake v0",  # needs no permission, and is followed by unframed tokens
+            *(f"controller DescribeDelegationToken v{version}" for version in (1, 2, 3)),  # Kafka advertises it but fails
             "controller DescribeCluster v0",  # cannot ask for controllers
             "controller DescribeUserScramCredentials v0"])  # Kafka advertises it but fails; it is compared with the broker's below
 

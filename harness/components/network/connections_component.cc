@@ -251,7 +251,8 @@ class Driver : public ListeningNode {
     if (peer == nullptr || peer->is_ending || now() >= peer->closes.first) {
       const std::size_t listener = operation.index("client", 3);
       const bool is_rejected = is_full(listener, true);
-      if (is_rejected != is_full(listener, false)) return run.result("skipped");
+      // A full listener makes a connection wait, which this model does not predict.
+      if (is_rejected != is_full(listener, false) || (is_rejected && listener == 1)) return run.result("skipped");
       peers_.push_back(
           {.socket = connect(listener),
            .listener = listener,

@@ -1,0 +1,70 @@
+// The dynamic settings of a group, in the order in which Kafka describes them. Those without effect have the ranges of Kafka's
+// default broker settings; see passive_keys.h.
+#include <algorithm>
+
+#include "broker/config/config_keys.h"
+
+namespace squall::broker {
+namespace group_keys {
+namespace {
+
+using Default = std::optional<std::string_view>;
+
+constexpr TopicConfigKey timer(std::string_view name, std::string_view broker_key, Default fallback, std::string_view doc) {
+  return {{name, ConfigType::int32, fallback, 1, INT32_MAX, {}, doc}, {{{broker_key}}}};
+}
+constexpr TopicConfigKey stored_number(std::string_view name, Default fallback, std::int64_t min, std::int64_t max) {
+  return {
+      no_effect({name, max > INT32_MAX ? ConfigType::int64 : ConfigType::int32, fallback, min, max, {}, "Stored; no effect."}),
+      {}};
+}
+constexpr TopicConfigKey stored(std::string_view name, ConfigType type, Default fallback, std::string_view choices = {}) {
+  return {no_effect({.name = name, .type = type, .default_value = fallback, .choices = choices, .doc = "Stored; no effect."}),
+          {}};
+}
+
+constexpr std::array table{
+    timer("consumer.session.timeout.ms", "group.consumer.session.timeout.ms", "45000",
+          "Session timeout of the consumer protocol, in ms."),
+    stored("streams.assignor.name", ConfigType::string, "sticky", "sticky"),
+    stored_number("consumer.assignment.interval.ms", "1000", 0, 15'000),
+    stored("errors.deadletterqueue.copy.record.enable", ConfigType::boolean, "false"),
+    stored("share.auto.offset.reset", ConfigType::string, "latest"),
+    stored("streams.rack.aware.assignment.tags", ConfigType::list, ""),
+    stored("share.renew.acknowledge.enable", ConfigType::boolean, "true"),
+    stored_number("streams.initial.rebalance.delay.ms", "3000", 0, INT32_MAX),
+    stored_number("share.session.timeout.ms", "45000", 45'000, 60'000),
+    stored_number("streams.assignment.interval.ms", "1000", 0, 15'000),
+    stored_number("share.heartbeat.interval.ms", "5000", 5'000, 15'000),
+    stored_number("streams.heartbeat.interval.ms", "5000", 5'000, 15'000),
+    stored_number("share.delivery.count.limit", "5", 2, 10),
+    stored("errors.deadletterqueue.topic.name", ConfigType::string, ""),
+    timer("consumer.heartbeat.interval.ms", "group.consumer.heartbeat.interval.ms", "5000",
+          "Heartbeat interval of the consumer protocol, in ms."),
+    stored_number("share.record.lock.duration.ms", "30000", 15'000, 60'000),
+    stored_number("share.assignment.interval.ms", "1000", 0, 15'000),
+    stored("share.isolation.level", ConfigType::string, "read_uncommitted", "read_committed,read_uncommitted"),
+    stored_number("streams.session.timeout.ms", "45000", 45'000, 60'000),
+    stored_number("share.partition.max.record.locks", "2000", 100, 4'000),
+    stored_number("streams.num.standby.replicas", "0", 0, 2),
+    // Kafka's internal keys, which are described only where they are set.
+    stored("consumer.assignor.offload.enable", ConfigType::boolean, std::nullopt),
+    stored("share.assignor.offload.enable", ConfigType::boolean, std::nullopt),
+    stored("streams.assignor.offload.enable", ConfigType::boolean, std::nullopt),
+    stored_number("streams.acceptable.recovery.lag", std::nullopt, 0, INT64_MAX),
+    stored_number("streams.num.warmup.replicas", std::nullopt, 0, 20),
+    stored_number("streams.task.offset.interval.ms", std::nullopt, 15'000, INT32_MAX),
+};
+
+}  // namespace
+}  // namespace group_keys
+
+std::span<const TopicConfigKey> group_config_keys() { return group_keys::table; }
+
+const TopicConfigKey* find_group_config_key(std::string_view name) {
+  const auto keys = group_config_keys();
+  const auto found = std::ranges::find(keys, name, [](const TopicConfigKey& row) { return row.key.name; });
+  return found == keys.end() ? nullptr : &*found;
+}
+
+}  // namespace squall::broker

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs the tests of examples/pytest and examples/junit against `squall serve`. examples_test.py Pytest|Junit"""
+"""Runs the tests of examples/pytest against `squall serve`."""
 
 import os
 import pathlib
@@ -9,10 +9,9 @@ import sys
 import tempfile
 import unittest
 
-from harness import BUILD, needs_download
+from harness import BUILD
 
 EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "examples"
-JARS = BUILD / "java" / "junit"
 FLAWED = """
 from confluent_kafka import Producer
 
@@ -60,16 +59,5 @@ class Pytest(Example):
         self.assertRegex(output, r'test_typo _+\nthe fault .* no outside client used the client.id "ordres"')
 
 
-class Junit(Example):
-    def test_the_example_passes(self):
-        sources = sorted((EXAMPLES / "junit" / "src").rglob("*.java"))
-        self.output_of("junit", "javac", "-J-XX:TieredStopAtLevel=1", "-cp", f"{JARS}/*", "-d", self.folder, *sources)
-        output = self.output_of("junit", "java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", f"{self.folder}:{JARS}/*",
-                                "org.junit.platform.console.ConsoleLauncher", "execute", "--select-class=example.OrdersTest")
-        self.assertIn(" 3 tests successful", output)
-
-
 if __name__ == "__main__":
-    if sys.argv[1:] != ["Pytest"]:
-        needs_download("java", (JARS / "complete").exists() and shutil.which("javac"))
     unittest.main()

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# fetch_frameworks.sh DIRECTORY: fetches the libraries of the Spring and Kafka Streams examples through Maven.
+# fetch_frameworks.sh DIRECTORY: fetches the libraries of the Spring and Kafka Streams examples through Maven, and those of examples/go.
 set -eu
 for example in spring streams; do
   pom=$(dirname "$0")/../../examples/applications/$example/pom.xml
@@ -15,3 +15,7 @@ for example in spring streams; do
   fi
   cp "$pom" "$there/complete"
 done
+bash "$(dirname "$0")/fetch_maven_example.sh" "$1/maven" spring-boot
+vendor=$(realpath "$1")/go-vendor
+cd "$(dirname "$0")/../../examples/go"
+go mod vendor -o "$vendor" || exit 1

@@ -24,24 +24,8 @@ POM
     exit 1
   fi
 }
-# The dependencies of examples/junit, and JUnit's own launcher, so that the tests need no Maven plugin.
-fetch_junit() {
-  local there=$directory/junit pom launcher=org.junit.platform:junit-platform-console-standalone:1.11.4
-  pom=$(dirname "$0")/../../examples/junit/pom.xml
-  if cmp -s "$pom" "$there/complete"; then return; fi
-  mkdir -p "$there"
-  rm -f "$there"/*.jar
-  cp "$pom" "$there/pom.xml"
-  if mvn -B -q -U -f "$there/pom.xml" dependency:copy-dependencies dependency:copy -Dartifact=$launcher -DoutputDirectory="$there" >"$there/mvn.log" 2>&1; then
-    cp "$pom" "$there/complete"
-  else
-    tail -n 20 "$there/mvn.log" >&2
-    echo "Maven could not download the dependencies of examples/junit" >&2
-    exit 1
-  fi
-}
 mkdir -p "$1"
 directory=$(cd "$1" && pwd)
 fetch kafka-clients 3.7.1
 fetch kafka-tools 4.1.0
-fetch_junit
+bash "$(dirname "$0")/fetch_maven_example.sh" "$directory/maven" junit

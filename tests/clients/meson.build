@@ -26,9 +26,15 @@ endforeach
 foreach name : ['control_api', 'request_faults']
   test(name, python, args: files(name + '_test.py'), suite: 'clients', env: client_environment, timeout: 300, depends: [squall])
 endforeach
-foreach name : ['Pytest', 'Junit']
-  test(name.to_lower() + ' example', python, args: [files('examples_test.py'), name], suite: 'clients', env: client_environment, timeout: 600,
-    depends: [squall, squall_broker])
+test('pytest example', python, args: files('examples_test.py'), suite: 'clients', env: client_environment, timeout: 600,
+  depends: [squall, squall_broker])
+foreach example : [['junit example', ['Plain', '-k', 'test_only_'], []], ['junit packaging', 'Plain', ['long']], ['spring boot example', 'Spring', ['long']]]
+  test(example[0], python, args: [files('junit_test.py'), example[1]], suite: ['clients'] + example[2], env: client_environment,
+    timeout: 900, depends: [squall, squall_broker, launcher] + man_pages)
+endforeach
+foreach name, suites : {'Node': ['clients'], 'Go': ['clients', 'long']}
+  test(name.to_lower() + ' example', python, args: [files('go_node_examples_test.py'), name], suite: suites, env: client_environment,
+    timeout: 900, depends: [squall])
 endforeach
 test('damage sample', python, args: [files('damage_sample_test.py'), '-k', 'one_round'], suite: 'clients', env: client_environment,
   timeout: 300, depends: [squall_broker])

@@ -10,7 +10,8 @@ endforeach
 install_subdir(source_root / 'tools/schedulers', install_dir: data_dir)
 install_subdir(source_root / 'tools/monitoring', install_dir: data_dir, exclude_directories: ['__pycache__'])
 install_subdir(source_root / 'examples', install_dir: get_option('datadir') / 'doc/squall',
-  exclude_directories: ['applications/spring/target', 'applications/streams/target', 'junit/target', 'pytest/__pycache__', 'pytest/.pytest_cache'])
+  exclude_directories: ['applications/spring/target', 'applications/streams/target', 'junit/target', 'spring-boot/target', 'node/node_modules',
+    'pytest/__pycache__', 'pytest/.pytest_cache'])
 install_subdir(source_root / 'docs', install_dir: get_option('datadir') / 'doc/squall')
 install_data(source_root / 'README.md', install_dir: get_option('datadir') / 'doc/squall')
 

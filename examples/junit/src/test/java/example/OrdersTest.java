@@ -19,11 +19,12 @@ import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
+import squall.junit.SquallCluster;
 
 @Timeout(120)
 class OrdersTest {
   @RegisterExtension
-  final SquallCluster kafka = new SquallCluster("src/test/resources/cluster.toml");
+  final SquallCluster kafka = SquallCluster.builder().topic("orders").build();
 
   /** Stands for your application. */
   static final class OrderService implements AutoCloseable {
@@ -49,9 +50,9 @@ class OrdersTest {
   void ordersSurviveARestartOfTheLeader() throws Exception {
     try (var service = new OrderService(kafka.bootstrapServers())) {
       service.place("1");
-      var oldLeader = kafka.state().at("/partitions/0/leader");
+      int oldLeader = kafka.leader("orders", 0);
       var fault = kafka.inject("restart", Map.of("node", "leader(orders/0)", "for", "10m"));
-      while (kafka.state().at("/partitions/0/leader").equals(oldLeader)) Thread.sleep(50);
+      while (kafka.leader("orders", 0) == oldLeader) Thread.sleep(50);
       service.place("2");
       kafka.heal(fault.get("name").asText());
     }

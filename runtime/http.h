@@ -14,7 +14,7 @@ namespace squall::runtime {
 
 using HttpHeaders = std::vector<std::pair<std::string, std::string>>;
 
-// Redirects are not followed, and proxy settings in the environment are ignored.
+// Proxy settings in the environment are ignored.
 struct HttpRequest {
   std::string method = "GET";
   std::string url{};
@@ -29,6 +29,8 @@ struct HttpRequest {
   // Saves a copy: a World may store the body of a 2xx response here if all of it fits, and then sets `body_bytes_in_place`.
   // The content is undefined after any other result.
   MutableBytes response_buffer{};
+  std::string proxy{};             // a URL, which may contain a password; if empty, the connection is direct
+  bool follows_redirects = false;  // never from HTTPS to HTTP; only for a request without secrets
 };
 
 struct HttpResponse {

@@ -10,6 +10,8 @@
 #include <memory>
 #include <optional>
 
+#include "runtime/linux/tls/trust_roots.h"
+
 namespace squall::doctor {
 namespace {
 
@@ -40,9 +42,19 @@ std::string describe_http_error(httplib::Error error, const HttpLimits& limits) 
   }
 }
 
+std::unique_ptr<httplib::ClientImpl> create_https_client(const HttpUrl& url) {
+  auto client = std::make_unique<httplib::SSLClient>(url.host, url.port);
+  const runtime::TrustRoots roots = runtime::find_trust_roots();
+  client->set_ca_cert_path(roots.file, roots.directory);
+  // The library ignores the directory if it has a file.
+  if (client->is_valid() && !roots.directory.empty())
+    (void)SSL_CTX_load_verify_dir(client->ssl_context(), roots.directory.c_str());
+  return client;
+}
+
 std::unique_ptr<httplib::ClientImpl> create_http_client(const HttpUrl& url, const HttpLimits& limits) {
-  std::unique_ptr<httplib::ClientImpl> client = url.tls ? std::make_unique<httplib::SSLClient>(url.host, url.port)
-                                                        : std::make_unique<httplib::ClientImpl>(url.host, url.port);
+  std::unique_ptr<httplib::ClientImpl> client =
+      url.tls ? create_https_client(url) : std::make_unique<httplib::ClientImpl>(url.host, url.port);
   client->set_connection_timeout(limits.timeout);
   client->set_read_timeout(limits.timeout);
   client->set_write_timeout(limits.timeout);

@@ -6,7 +6,9 @@
 #include <netinet/tcp.h>
 #include <pthread.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <atomic>
@@ -19,6 +21,7 @@
 
 #include "base/config_text.h"
 #include "runtime/deadline.h"
+#include "runtime/linux/tls/trust_roots.h"
 
 namespace squall::runtime {
 namespace {
@@ -61,6 +64,7 @@ struct CurlLibrary {
   }
 
   bool is_loaded = false;
+  TrustRoots roots = find_trust_roots();
   decltype(&curl_easy_init) easy_init = nullptr;
   decltype(&curl_easy_setopt) easy_setopt = nullptr;
   decltype(&curl_easy_getinfo) easy_getinfo = nullptr;
@@ -96,14 +100,14 @@ class CurlTransfer {
         started_at_{now},
         advanced_at_{now} {
     set(CURLOPT_URL, request.url.c_str());
-    set(CURLOPT_PROTOCOLS_STR, "http,https");
-    set(CURLOPT_PROXY, "");
+    set_route();
+    set(CURLOPT_USERAGENT, "Squall");  // web application firewalls reject a request without one
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));  // parallel transfers get a connection each
     set(CURLOPT_TCP_KEEPALIVE, 1L);
     if (request.response_buffer.size() > transfer_buffer_bytes) set(CURLOPT_BUFFERSIZE, transfer_buffer_bytes);
     set(CURLOPT_UPLOAD_BUFFERSIZE, upload_step_bytes);
-    set(CURLOPT_QUICK_EXIT, 1L);  // cleanup must not wait for a name lookup
+    (void)try_set(CURLOPT_QUICK_EXIT, 1L);  // from libcurl 7.87, cleanup does not wait for a name lookup
     set(CURLOPT_CONNECTTIMEOUT_MS, to_ms(request.connect_timeout));
     if (request.timeout != Duration::max()) set(CURLOPT_TIMEOUT_MS, to_ms(request.timeout));
     set(CURLOPT_SOCKOPTFUNCTION, &on_socket);
@@ -129,6 +133,7 @@ class CurlTransfer {
     if (is_ready_) (void)curl_.multi_remove_handle(multi_, easy_);
     curl_.easy_cleanup(easy_);
     curl_.slist_free_all(headers_);
+    if (trust_file_ >= 0) ::close(trust_file_);
   }
   CurlTransfer(const CurlTransfer&) = delete;
   CurlTransfer& operator=(const CurlTransfer&) = delete;
@@ -154,15 +159,20 @@ class CurlTransfer {
 
   std::expected<HttpResponse, std::string> take_result(CURLcode code) {
     if (received_bytes_ > request_.response_bytes_max) return std::unexpected("the response is too large");
-    if (code != CURLE_OK) return std::unexpected(curl_.easy_strerror(code));
+    if (code != CURLE_OK) return std::unexpected(describe(code));
     response_.status = status();
     return std::move(response_);
   }
 
  private:
   template <class Value>
+  [[nodiscard]] bool try_set(CURLoption option, Value value) {
+    return is_ready_ && curl_.easy_setopt(easy_, option, value) == CURLE_OK;
+  }
+
+  template <class Value>
   void set(CURLoption option, Value value) {
-    is_ready_ = is_ready_ && curl_.easy_setopt(easy_, option, value) == CURLE_OK;
+    is_ready_ = try_set(option, value);
   }
 
   void set_method() {
@@ -174,14 +184,48 @@ class CurlTransfer {
     set(CURLOPT_CUSTOMREQUEST, request_.method.c_str());
   }
 
+  void set_route() {
+    // CURLOPT_PROTOCOLS and CURLOPT_REDIR_PROTOCOLS are deprecated, but their successors need libcurl 7.85.
+    constexpr auto protocol_mask = static_cast<CURLoption>(181);
+    constexpr auto redirect_protocol_mask = static_cast<CURLoption>(182);
+    constexpr long both = CURLPROTO_HTTP | CURLPROTO_HTTPS;
+    if (!try_set(CURLOPT_PROTOCOLS_STR, "http,https")) set(protocol_mask, both);
+    set(CURLOPT_PROXY, request_.proxy.c_str());
+    set(CURLOPT_NOPROXY, "");
+    set(CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
+    if (!request_.follows_redirects) return;
+    set(CURLOPT_FOLLOWLOCATION, 1L);
+    set(CURLOPT_MAXREDIRS, 20L);
+    if (request_.url.starts_with("https:") && !try_set(CURLOPT_REDIR_PROTOCOLS_STR, "https")) {
+      set(redirect_protocol_mask, long{CURLPROTO_HTTPS});
+    }
+  }
+
   void set_trust() {
+    const auto path = [](const std::string& text) { return text.empty() ? nullptr : text.c_str(); };
+    const bool uses_system = request_.trusted_certificates.empty();
     if (!request_.verify_host_name) set(CURLOPT_SSL_VERIFYHOST, 0L);
-    if (request_.trusted_certificates.empty()) return;
+    (void)try_set(CURLOPT_PROXY_CAINFO, path(curl_.roots.file));
+    (void)try_set(CURLOPT_PROXY_CAPATH, path(curl_.roots.directory));
+    set(CURLOPT_CAINFO, uses_system ? path(curl_.roots.file) : nullptr);
+    (void)try_set(CURLOPT_CAPATH, uses_system ? path(curl_.roots.directory) : nullptr);  // not every TLS backend has one
+    if (uses_system) return;
     std::string pem = request_.trusted_certificates;
     curl_blob blob{.data = pem.data(), .len = pem.size(), .flags = CURL_BLOB_COPY};
-    set(CURLOPT_CAINFO_BLOB, &blob);
-    set(CURLOPT_CAINFO, static_cast<const char*>(nullptr));
-    set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+    if (try_set(CURLOPT_CAINFO_BLOB, &blob)) return;
+    // Before 7.77, libcurl reads only files. It matches connections by the path, which may later name other certificates.
+    trust_file_ = memfd_create("certificates", MFD_CLOEXEC);
+    is_ready_ = is_ready_ && trust_file_ >= 0 && std::cmp_equal(::write(trust_file_, pem.data(), pem.size()), pem.size());
+    set(CURLOPT_CAINFO, ("/proc/self/fd/" + std::to_string(trust_file_)).c_str());
+    set(CURLOPT_FORBID_REUSE, 1L);
+  }
+
+  [[nodiscard]] std::string describe(CURLcode code) const {
+    long tunnel_status = 0;
+    (void)curl_.easy_getinfo(easy_, CURLINFO_HTTP_CONNECTCODE, &tunnel_status);
+    if (tunnel_status >= 300) return "the proxy returned HTTP status " + std::to_string(tunnel_status);
+    if (code == CURLE_UNSUPPORTED_PROTOCOL && status() / 100 == 3) return "the server redirects to a URL without HTTPS";
+    return std::string{curl_.easy_strerror(code)} + (request_.proxy.empty() ? "" : " (through a proxy)");
   }
 
   [[nodiscard]] std::int32_t status() const {
@@ -226,6 +270,7 @@ class CurlTransfer {
     if (!transfer.has_room_for(bytes)) return 0;
     const std::string_view line{data, bytes};
     const std::size_t colon = line.find(':');
+    if (line.starts_with("HTTP/")) transfer.response_.headers.clear();  // those of a redirect
     if (line.starts_with("HTTP/") || colon == std::string_view::npos) return bytes;
     std::string name{line.substr(0, colon)};
     for (char& letter : name) letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
@@ -238,6 +283,7 @@ class CurlTransfer {
   CURL* easy_;
   CURLM* multi_;
   curl_slist* headers_ = nullptr;
+  int trust_file_ = -1;
   bool is_ready_;
   std::size_t received_bytes_ = 0;
   HttpResponse response_;
@@ -272,7 +318,7 @@ HttpClient::~HttpClient() {
 
 std::expected<void, std::string> HttpClient::start_thread() {
   if (!core_.offload.run([] { return curl_library().is_loaded; })) {
-    return std::unexpected("libcurl.so.4 cannot be loaded; install the package libcurl4");
+    return std::unexpected("libcurl.so.4 cannot be loaded; install the package libcurl4, version 7.68 or later");
   }
   if (thread_.joinable()) return {};  // another fiber was faster
   if (multi_ == nullptr) multi_ = curl_library().multi_init();

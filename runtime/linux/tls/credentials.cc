@@ -11,6 +11,7 @@
 #include "runtime/linux/tls/connection.h"
 #include "runtime/linux/tls/session.h"
 #include "runtime/linux/tls/stores.h"
+#include "runtime/linux/tls/trust_roots.h"
 
 namespace squall::runtime {
 namespace {
@@ -173,7 +174,11 @@ std::expected<OpenSslContext, std::string> create_openssl_context(const TlsSetti
     if (!lists) return std::unexpected{fmt::format("{} is {}", file->origin, lists.error())};
     created.revocation_lists = *std::move(lists);
   }
-  if (!settings.trust_store) (void)SSL_CTX_set_default_verify_paths(context);
+  if (!settings.trust_store) {
+    const TrustRoots roots = find_trust_roots();
+    if (!roots.file.empty()) (void)SSL_CTX_load_verify_file(context, roots.file.c_str());
+    if (!roots.directory.empty()) (void)SSL_CTX_load_verify_dir(context, roots.directory.c_str());
+  }
   ERR_clear_error();
   return created;
 }

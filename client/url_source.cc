@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <utility>
 
@@ -41,6 +42,27 @@ std::expected<std::string, std::string> read_url_file(runtime::World& world, con
   return std::string{as_text(bytes).substr(0, *count)};
 }
 
+// An option of a login module has spaces in place of line breaks, or nothing. libcurl needs the lines.
+std::string with_restored_pem_lines(std::string_view text) {
+  constexpr std::string_view begin = "-----BEGIN ";
+  constexpr std::string_view dashes = "-----";
+  constexpr std::size_t line_length = 64;
+  std::string pem;
+  for (std::size_t at = text.find(begin); at != std::string_view::npos; at = text.find(begin)) {
+    text.remove_prefix(at + begin.size());
+    const std::string_view label = text.substr(0, text.find(dashes));
+    text.remove_prefix(std::min(text.size(), label.size() + dashes.size()));
+    std::string body{text.substr(0, text.find(dashes))};
+    if (label.ends_with("PRIVATE KEY")) body.clear();
+    std::erase_if(body, [](char one) { return std::string_view{" \t\r\n"}.contains(one); });
+    if (body.empty()) continue;
+    pem += fmt::format("-----BEGIN {}-----\n", label);
+    for (std::size_t done = 0; done < body.size(); done += line_length) pem.append(body, done, line_length).append("\n");
+    pem += fmt::format("-----END {}-----\n", label);
+  }
+  return pem;
+}
+
 std::expected<void, std::string> add_url_trust(runtime::World& world, const UrlSource& source, runtime::HttpRequest& request) {
   const auto settings = read_tls_settings(world, [&](std::string_view key) {
     const auto found = source.options.find(key);
@@ -54,9 +76,9 @@ std::expected<void, std::string> add_url_trust(runtime::World& world, const UrlS
   if (!settings->trust_store) return {};
   const runtime::TlsStore& store = *settings->trust_store;
   auto pem = store.content.contains("-----BEGIN ")
-                 ? std::optional{store.content}
+                 ? std::optional{with_restored_pem_lines(store.content)}
                  : protocol::sasl::pkcs12_certificates(as_bytes(store.content), store.password.value_or(""));
-  if (!pem) return std::unexpected(store.origin + " has no certificates, or ssl.truststore.password is wrong");
+  if (!pem || pem->empty()) return std::unexpected(store.origin + " has no certificates, or ssl.truststore.password is wrong");
   request.trusted_certificates = *std::move(pem);
   return {};
 }
@@ -75,6 +97,7 @@ std::expected<std::string, std::string> read_url(runtime::World& world, const Ur
     if (const auto added = add_url_trust(world, source, request); !added) return std::unexpected(added.error());
   }
   request.url = source.url;
+  request.follows_redirects = request.method == "GET";  // a token request carries the client's secret
   request.connect_timeout = source.connect_timeout;
   request.timeout = source.connect_timeout + source.read_timeout;
   request.headers.emplace_back("Accept", "application/json");

@@ -96,7 +96,7 @@ def key_set(keys):
 
 
 class IdentityProvider:
-    """Serves `keys` at /keys, and at /token issues tokens of the first key to the clients in `secrets`."""
+    """Serves `keys` at /keys, and at /token issues tokens of the first key to the clients in `secrets`. /moved?URL redirects."""
 
     def __init__(self, keys, identity=None):
         self.keys, self.secrets, self.requests, self.is_down = keys, {}, [], False
@@ -117,7 +117,13 @@ class IdentityProvider:
                 self.wfile.write(body.encode())
 
             def do_GET(self):
-                self.reply(200, key_set(provider.keys))
+                if not self.path.startswith("/moved?"):
+                    return self.reply(200 if self.headers["User-Agent"] else 403, key_set(provider.keys))
+                self.send_response(302)
+                self.send_header("Location", self.path.partition("?")[2])
+                self.send_header("Content-Length", "5")
+                self.end_headers()
+                return self.wfile.write(b"moved")
 
             def do_POST(self):
                 form = self.rfile.read(int(self.headers["Content-Length"])).decode()

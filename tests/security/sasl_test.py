@@ -228,6 +228,30 @@ class SingleNode(BrokerTest):
         provider.is_down, provider.keys = False, [old]
         self.assertTrue(until(lambda: not self.accepts(broker, new.token(email="a@b")), 60, 0.02))
 
+    def test_inline_certificates_and_redirects_work_but_not_from_https_to_http(self):
+        ca, key = Identity(self.directory), SigningKey("key")
+        secure, plain = (self.enterContext(IdentityProvider([key], identity)) for identity in (ca.issue("CN=provider"), None))
+        pem = " ".join((Identity(self.directory, "CN=other").trust_store.read_text() + ca.trust_store.read_text()).split())
+
+        def redirected_to(target):
+            return self.secured("OAUTHBEARER", {
+                **validator_properties("SASL_PLAINTEXT", f"{secure.url}/moved?{target}"), "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": 0,
+                "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config":
+                    f'{BEARER_MODULE} ssl.truststore.type="PEM" ssl.truststore.certificates="{pem}";'})
+
+        downgraded = redirected_to(plain.url + "/keys")
+        downgraded.launch()
+        self.assertEqual((downgraded.wait(), plain.requests), (2, []))
+        self.assertIn("redirects to a URL without HTTPS", downgraded.output())
+        self.assertTrue(self.accepts(redirected_to("/keys").start(), key.token()))
+
+    def test_a_key_may_use_standard_base64_and_a_scope_may_be_empty(self):
+        path, key = self.directory / "keys.json", SigningKey("key", "RSA")
+        modulus = key.jwk()["n"].replace("-", "+").replace("_", "/") + "=="
+        path.write_text(json.dumps({"keys": [{**key.jwk(), "n": modulus}]}))
+        broker = self.secured("OAUTHBEARER", validator_properties("SASL_PLAINTEXT", path.as_uri())).start()
+        self.assertTrue(self.accepts(broker, key.token(scope="")))
+
     def test_a_changed_key_file_is_read_again(self):
         path, old, new = self.directory / "signing keys.json", SigningKey("key"), SigningKey("key")
         path.write_text(key_set([old]))

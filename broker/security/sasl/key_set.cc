@@ -51,7 +51,10 @@ constexpr std::array algorithms{
 ByteBuffer member_bytes(JsonView key, std::string_view name) {
   constexpr std::size_t text_bytes_max = 4096;
   const std::string_view text = key[name].string().value_or("");
-  return text.size() > text_bytes_max ? ByteBuffer{} : protocol::sasl::from_base64url(text).value_or(ByteBuffer{});
+  if (text.size() > text_bytes_max) return {};
+  // RFC 7518 requires base64url, but Kafka also accepts the standard alphabet.
+  const bool is_standard = text.find_first_of("+/") != std::string_view::npos;
+  return (is_standard ? protocol::sasl::from_base64(text) : protocol::sasl::from_base64url(text)).value_or(ByteBuffer{});
 }
 
 Number number_of(ByteView bytes) { return Number{BN_bin2bn(bytes.data(), static_cast<int>(bytes.size()), nullptr)}; }

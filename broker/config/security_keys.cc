@@ -67,8 +67,9 @@ constexpr std::array tls_key_table{
               .max = INT32_MAX,
               .choices = {},
               .doc = "Interval between checks for changed key store and trust store files, in ms. 0 disables them."},
-    tls_key("squall.ssl.kernel.enable", ConfigType::boolean, "true",
-            "Lets the kernel encrypt responses where it can (kTLS), so that fetches use `sendfile`."),
+    tls_key("squall.ssl.kernel.enable", ConfigType::boolean, "false",
+            "Lets the kernel encrypt responses where it can (kTLS), so that fetches use `sendfile`. "
+            "A client that requests a key update is then disconnected."),
 };
 
 // clang-format off

@@ -403,6 +403,10 @@ constexpr MetricFamily tiered_upload_families[] = {
      "Partitions that are offline until this broker knows whether the object store has later records."},
     {"squall_broker_remote_segments_adopted_total", counter_type, "",
      "Segments recorded again from their objects, because `__remote_log_metadata` had lost them."},
+    {"squall_broker_remote_credential_refreshes_total", counter_type, "", "Successful requests for an IAM role's credentials."},
+    {"squall_broker_remote_credential_errors_total", counter_type, "", "Failed refreshes of an IAM role's credentials."},
+    {"squall_broker_remote_credential_expiry_timestamp_seconds", gauge_type, "",
+     "Expiry of the IAM role's latest credentials. Absent until there are some."},
 };
 
 constexpr MetricFamily maintenance_families[] = {

@@ -20,7 +20,7 @@
 
 namespace squall::tests {
 
-class MemoryWorld final : public runtime::World {
+class MemoryWorld : public runtime::World {
  public:
   explicit MemoryWorld(MemoryDisk& disk, std::uint64_t seed = 1);
   ~MemoryWorld() override;

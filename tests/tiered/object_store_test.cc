@@ -81,6 +81,11 @@ TEST(StoreSettings, AnErrorNamesTheSettingAndNoSecret) {
                           {"storage.s3.endpoint.url", "https://user:hunter2@host"},
                           {"storage.aws.secret.access.key", "hunter2"},
                           {"storage.s3.max.attempts", "0"},
+                          {"storage.s3.proxy.url", "ftp://user:hunter2@host:1"},
+                          {"storage.s3.sse.algorithm", "kms"},
+                          {"storage.s3.sse.kms.key.id", "alias/without-algorithm"},
+                          {"storage.s3.sse.bucket.key.enabled", "true"},
+                          {"storage.s3.storage.class", "GLACIER"},
                           {"key.prefix", "a/../b"}};
   for (const auto& [key, value] : wrong) {
     const auto settings = parse_store_settings({.properties = {{key, value}}});

@@ -103,6 +103,14 @@ class Moto(StoreContract, DriverTest):
         self.expect(f"upload k {self.file(MULTIPART[:PART + 1])}")
         self.assertTrue(self.stored("k") == MULTIPART[:PART + 1])
 
+    def test_encryption_and_storage_class_headers_are_signed_and_applied(self):
+        self.properties |= {"storage.s3.sse.algorithm": "aws:kms", "storage.s3.sse.kms.key.id": "alias/kafka"}
+        self.properties["storage.s3.storage.class"] = "STANDARD_IA"
+        for size in (1, PART + 1):
+            self.expect(f"upload k{size} {self.file(MULTIPART[:size])}")
+            self.assertTrue(self.stored(f"k{size}") == MULTIPART[:size])
+        self.assertEqual(self.s3.request("GET", prefix=self._testMethodName)[1].count(b">STANDARD_IA<"), 2)
+
     def test_wrong_credentials_are_denied(self):
         commands = (f"upload k {self.file(MULTIPART[:PART])}", f"get k 1 {self.output}", "list", "remove k")
         for name, code in (("secret.access.key", "SignatureDoesNotMatch"), ("access.key.id", "InvalidAccessKeyId")):
@@ -124,6 +132,7 @@ class Moto(StoreContract, DriverTest):
 if USES_SEAWEEDFS:
     class SeaweedFs(Moto):
         kind = "seaweedfs"
+        test_encryption_and_storage_class_headers_are_signed_and_applied = None  # it has no KMS here
 
 
 if __name__ == "__main__":

@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "base/config_text.h"
 #include "base/quote.h"
+#include "broker/tiered/store/role_requests.h"
 #include "broker/tiered/store/store_io.h"
 #include "runtime/world.h"
 
@@ -44,6 +46,36 @@ std::expected<AwsCredentials, std::string> parse_aws_credentials(std::string_vie
 }
 
 StoreResult<AwsCredentials> AwsCredentialsProvider::get() {
+  // The file is still read while a role is in use, because another program may write it after the start.
+  if (!role_ || world_.now() >= expires_at_) {
+    auto local = get_local();
+    if (local || settings_.s3.role.source == AwsRoleSource::none) {
+      (void)std::exchange(role_, nullptr);  // its destructor may wait
+      return local;
+    }
+  }
+  if (!role_) role_ = std::make_shared<RoleCredentials>(world_, settings_);
+  return std::shared_ptr { role_ } -> get();
+}
+
+void AwsCredentialsProvider::renew(const AwsCredentials& denied) {
+  expires_at_ = {};
+  if (role_) std::shared_ptr {
+      role_
+    } -> renew(denied);
+}
+
+std::optional<std::string> AwsCredentialsProvider::check() {
+  const AwsRoleSettings& role = settings_.s3.role;
+  const auto local = get_local();
+  if (local) return std::nullopt;
+  if (role.source == AwsRoleSource::none) return local.error().message;
+  if (const auto token = read_aws_role_token(world_, role); !token) return "no credentials: " + token.error();
+  if (role.source != AwsRoleSource::instance) return std::nullopt;
+  return local.error().message + ", unless this is an EC2 instance with a role, which is not checked";
+}
+
+StoreResult<AwsCredentials> AwsCredentialsProvider::get_local() {
   const S3Settings& s3 = settings_.s3;
   if (!s3.credentials.access_key_id.empty()) return s3.credentials;
   if (cached_ && world_.now() < expires_at_) return *cached_;

@@ -2,6 +2,9 @@ broker_sources += files(
   'aws_credentials.cc',
   'directory_store.cc',
   'object_store.cc',
+  'role_credentials.cc',
+  'role_requests.cc',
+  'role_settings.cc',
   's3_client.cc',
   's3_errors.cc',
   's3_files.cc',
@@ -12,4 +15,5 @@ broker_sources += files(
   'sigv4.cc',
   'store_io.cc',
   'store_settings.cc',
+  'store_urls.cc',
 )

@@ -34,6 +34,16 @@ std::string_view without_aws_secrets(std::string_view text, const AwsCredentials
 
 }  // namespace
 
+S3Fields s3_new_object_headers(const S3Settings& s3) {
+  S3Fields headers{{"content-type", s3_object_type},
+                   {s3_encryption_header, s3.encryption},
+                   {"x-amz-server-side-encryption-aws-kms-key-id", s3.kms_key},
+                   {"x-amz-server-side-encryption-bucket-key-enabled", s3.bucket_key_enabled},
+                   {"x-amz-storage-class", s3.storage_class}};
+  std::erase_if(headers, [](const auto& header) { return header.second.empty(); });
+  return headers;
+}
+
 std::string_view S3Response::header(std::string_view name) const {
   const auto found = std::ranges::find(http.headers, name, &runtime::HttpHeaders::value_type::first);
   return found == http.headers.end() ? std::string_view{} : found->second;
@@ -66,9 +76,10 @@ StoreResult<S3Response> S3Client::send(S3Request& request) {
     StoreError& error = response.error().error;
     bool can_succeed = response.error().is_transient;
     if (error.kind == StoreErrorKind::denied) {
-      credentials_.invalidate();
+      credentials_.renew(*credentials);
       const auto renewed = credentials_.get();
       can_succeed = renewed && *renewed != *credentials;
+      if (const std::string why = credentials_.refresh_failure(); !why.empty()) error.message += "; the refresh failed: " + why;
     }
     if (!can_succeed || attempts >= attempts_max) {
       if (error.kind == StoreErrorKind::unavailable && request.method != "GET") error.kind = StoreErrorKind::unknown_outcome;
@@ -158,13 +169,14 @@ runtime::HttpRequest S3Client::signed_request(const S3Request& request, const Aw
           .timeout = request.method == "PUT" || request.object_bytes_max > 0 ? Duration::max() : s3_document_time_max,
           .response_bytes_max = request.object_bytes_max + s3_document_bytes_max,
           .trusted_certificates = certificates_,
-          .response_buffer = request.response_buffer};
+          .response_buffer = request.response_buffer,
+          .proxy = s3.proxy};
 }
 
 // Like the credentials, the file is read once a minute, and a failure keeps its earlier content.
 StoreResult<void> S3Client::load_certificates() {
   if (!certificates_.empty() && world_.now() < certificates_expire_at_) return {};
-  const auto text = read_s3_ca_file(world_, settings_);
+  const auto text = read_s3_ca_file(world_, settings_, settings_.s3.endpoint);
   if (text) certificates_ = *text;
   certificates_expire_at_ = world_.now() + std::chrono::minutes{1};
   if (text || !certificates_.empty()) return {};

@@ -20,7 +20,11 @@
 namespace squall::broker {
 
 inline constexpr const char* s3_crc_header = "x-amz-checksum-crc32c";
+inline constexpr const char* s3_encryption_header = "x-amz-server-side-encryption";
 inline constexpr const char* s3_object_type = "application/octet-stream";
+
+// The headers of PutObject and CreateMultipartUpload. S3 rejects those for encryption on a part or a read.
+[[nodiscard]] S3Fields s3_new_object_headers(const S3Settings& s3);
 
 // Every request must be safe to repeat.
 struct S3Request {

@@ -50,6 +50,9 @@ S3Failure classify_s3_error(const S3ErrorResponse& response, const StoreSettings
   if (is({"RequestTimeTooSkewed"})) return failure(Kind::denied, "correct this machine's clock");
   if (is({"InvalidObjectState"})) return failure(Kind::rejected, "restore the object from its archive storage class");
   if (is({"ExpiredToken", "InvalidToken", "TokenRefreshRequired"})) return failure(Kind::denied, "renew the session token");
+  if (status == 407) return failure(Kind::denied, check("put the proxy's user and password in", "proxy.url"));
+  if (status == 403 && is({"AccessDenied"}) && settings.s3.encryption.starts_with("aws:kms"))
+    return failure(Kind::denied, "check the credentials and their permissions on the bucket and the KMS key");
   if (status == 401 || status == 403) return failure(Kind::denied, "check the credentials and their permissions on the bucket");
   if (status == 416) return failure(Kind::corrupt, "the object is corrupt: it ends before the requested range");
   if (status == 429 || response.code.starts_with("SlowDown") || response.code.contains("Throttl") ||
@@ -64,6 +67,11 @@ S3Failure classify_s3_error(const S3ErrorResponse& response, const StoreSettings
     small.needs_larger_parts = true;
     return small;
   }
+  if (is({"InvalidStorageClass"})) return failure(Kind::rejected, check("correct", "storage.class"));
+  const bool is_about_encryption =
+      response.code.starts_with("KMS") || response.message.contains("KMS") || response.message.contains("ncryption");
+  if (is_about_encryption && (status == 400 || status == 501))
+    return failure(Kind::rejected, check("check the KMS key and", "sse.*"));
   if (status == 501 || is({"InvalidArgument", "InvalidRequest", "NotImplemented"}))
     return failure(Kind::rejected, check("if the store lacks CRC32C checksums, use md5 for", "checksum.algorithm"));
   if (status >= 500 || status == 408 ||

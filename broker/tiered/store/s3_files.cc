@@ -8,9 +8,9 @@
 
 namespace squall::broker {
 
-StoreResult<std::string> read_s3_ca_file(runtime::World& world, const StoreSettings& settings) {
+StoreResult<std::string> read_s3_ca_file(runtime::World& world, const StoreSettings& settings, std::string_view url) {
   const std::string& path = settings.s3.ca_file;
-  if (path.empty() || !settings.s3.endpoint.starts_with("https:")) return std::string{};
+  if (path.empty() || !url.starts_with("https:")) return std::string{};
   const auto text = read_store_setting_file(world, path);
   if (text && text->contains("-----BEGIN ")) return *text;
   return std::unexpected(
@@ -22,8 +22,8 @@ StoreResult<std::string> read_s3_ca_file(runtime::World& world, const StoreSetti
 std::vector<std::string> check_s3_files(runtime::World& world, const StoreSettings& settings) {
   std::vector<std::string> problems;
   if (settings.backend != StoreBackend::s3) return problems;
-  if (const auto found = AwsCredentialsProvider{world, settings}.get(); !found) problems.push_back(found.error().message);
-  if (const auto read = read_s3_ca_file(world, settings); !read) problems.push_back(read.error().message);
+  if (const auto problem = AwsCredentialsProvider{world, settings}.check()) problems.push_back(*problem);
+  if (const auto read = read_s3_ca_file(world, settings, settings.s3.endpoint); !read) problems.push_back(read.error().message);
   if (settings.s3.part_bytes < s3_part_bytes_min) {
     problems.push_back(
         fmt::format("{}storage.s3.multipart.upload.part.size: most stores reject parts below {} bytes; the broker changes to "

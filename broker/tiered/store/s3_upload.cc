@@ -99,7 +99,7 @@ class S3Upload {
     S3Request request{.method = "POST",
                       .key = key_,
                       .query = {{"uploads", ""}},
-                      .headers = {{"content-type", s3_object_type}},
+                      .headers = s3_new_object_headers(client_.settings().s3),
                       .result_element = "InitiateMultipartUploadResult"};
     if (checksum_ == S3Checksum::crc32c) request.headers["x-amz-checksum-algorithm"] = "CRC32C";
     auto created = client_.send(request);

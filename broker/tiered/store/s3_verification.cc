@@ -43,7 +43,7 @@ std::optional<S3Md5> s3_md5_of(runtime::World& world, ByteView bytes) {
 
 // The ETag, if it can be an MD5 of the content. With KMS encryption it only looks like one.
 std::optional<S3Md5> s3_md5_in_etag(const S3Response& response) {
-  if (response.header("x-amz-server-side-encryption").starts_with("aws:kms")) return std::nullopt;
+  if (response.header(s3_encryption_header).starts_with("aws:kms")) return std::nullopt;
   std::string etag{response.header("etag")};
   std::erase(etag, '"');
   S3Md5 digest{};
@@ -82,6 +82,7 @@ StoreResult<void> put_s3_part(S3Client& client, S3Request& request, S3Checksum c
   SQUALL_ASSERT(request.body.size() == part.bytes, "the request carries the part");
   // The signed checksum covers the body, so the much slower SHA-256 of it is omitted.
   request.headers = {{"content-type", s3_object_type}, {"x-amz-content-sha256", "UNSIGNED-PAYLOAD"}};
+  if (!request.query.contains("uploadId")) request.headers.merge(s3_new_object_headers(client.settings().s3));
   StoreResult<S3Response> response =
       std::unexpected(StoreError{.kind = StoreErrorKind::rejected, .message = "OpenSSL offers no MD5 here; use crc32c"});
   if (checksum == S3Checksum::crc32c) {
@@ -99,6 +100,13 @@ StoreResult<void> put_s3_part(S3Client& client, S3Request& request, S3Checksum c
     response = client.send(request);
   }
   if (!response) return std::unexpected(std::move(response.error()));
+  if (request.headers.contains(s3_encryption_header) &&
+      response->header(s3_encryption_header) != client.settings().s3.encryption) {
+    return std::unexpected(StoreError{
+        .kind = StoreErrorKind::rejected,
+        .message = fmt::format("the store did not confirm the encryption; enable it there, or remove {}storage.s3.sse.*",
+                               client.settings().property_prefix)});
+  }
 
   part.etag = response->header("etag");
   const bool has_echo = !part.sent_crc.empty() && response->header(s3_crc_header) == part.sent_crc;

@@ -10,35 +10,20 @@
 
 #include "base/config_text.h"
 #include "base/quote.h"
+#include "broker/tiered/store/role_settings.h"
 #include "broker/tiered/store/store_io.h"
+#include "broker/tiered/store/store_urls.h"
 
 namespace squall::broker {
 namespace {
 
-constexpr std::string_view store_name_characters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
-
-bool is_store_name(std::string_view text, std::string_view also_allowed = {}) {
-  return !text.empty() &&
-         std::ranges::all_of(text, [&](char one) { return store_name_characters.contains(one) || also_allowed.contains(one); });
-}
-
-// Returns `scheme://host[:port]` without a default port, which an HTTP client would omit from the signed Host header.
-std::optional<std::string> normalized_s3_endpoint(std::string_view url) {
-  const bool is_tls = url.starts_with("https://");
-  if (!is_tls && !url.starts_with("http://")) return std::nullopt;
-  const std::string_view scheme = is_tls ? "https://" : "http://";
-  std::string_view host = url.substr(scheme.size());
-  if (host.ends_with('/')) host.remove_suffix(1);
-  std::string port;
-  if (const std::size_t colon = host.rfind(':'); colon != std::string_view::npos && !host.ends_with(']')) {
-    const std::int64_t number = config_text::parse_integer(host.substr(colon + 1)).value_or(0);
-    if (number < 1 || number > 65535) return std::nullopt;
-    if (number != (is_tls ? 443 : 80)) port = fmt::format(":{}", number);
-    host = host.substr(0, colon);
-  }
-  const bool is_ipv6 = host.starts_with('[') && host.ends_with(']');
-  if (is_ipv6 ? !is_store_name(host.substr(1, host.size() - 2), ":") : !is_store_name(host)) return std::nullopt;
-  return fmt::format("{}{}{}", scheme, host, port);
+bool is_store_proxy_url(std::string url) {
+  const std::size_t scheme_end = url.find("://");
+  const std::size_t user_end = url.rfind('@');
+  if (scheme_end == std::string::npos || !is_visible_ascii(url)) return false;
+  if (user_end != std::string::npos && user_end > scheme_end) url.erase(scheme_end + 3, user_end - scheme_end - 2);
+  const auto parsed = StoreUrl::parse(url);
+  return parsed && parsed->path.size() <= 1;
 }
 
 // Consumes the properties one by one, and keeps the first error.
@@ -64,6 +49,9 @@ class StoreSettingsParser {
     settings.s3.bucket = bucket.value;
     take_address(settings.s3);
     take_credentials(settings.s3);
+    take_proxies(settings.s3);
+    take_encryption(settings.s3);
+    take_storage_class(settings.s3);
     take_tuning(settings.s3);
     // A misspelled name is the likely cause of any other error.
     if (!unread_.empty()) {
@@ -143,12 +131,13 @@ class StoreSettingsParser {
       s3.region = region.value;
     }
     const Setting endpoint = take("storage.s3.endpoint.url", {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
-    s3.endpoint = fmt::format("https://s3.{}.amazonaws.com{}", s3.region, s3.region.starts_with("cn-") ? ".cn" : "");
+    s3.endpoint = aws_service_endpoint("s3", s3.region);
     if (endpoint) {
-      const auto url = normalized_s3_endpoint(endpoint.value);
+      const auto url = StoreUrl::parse(endpoint.value);
       // The value is not repeated, because a URL can contain a password.
-      if (!url) fail(endpoint, "must be https://HOST[:PORT] or http://HOST[:PORT], without a user or a path");
-      s3.endpoint = url.value_or("");
+      if (!url || url->path.size() > 1)
+        fail(endpoint, "must be https://HOST[:PORT] or http://HOST[:PORT], without a user or a path");
+      s3.endpoint = url ? url->origin() : "";
     }
     // AWS's wildcard certificate does not cover a bucket name with a dot.
     s3.path_style = endpoint || s3.bucket.contains('.');
@@ -174,16 +163,69 @@ class StoreSettingsParser {
     if (id && !secret) fail(secret, fmt::format("is required with {}", id.name));
     if (!id && (secret || token)) fail(id, fmt::format("is required with {}", secret ? secret.name : token.name));
     for (const Setting* part : {&id, &token}) {
-      if (!std::ranges::all_of(part->value, [](char one) { return one > ' ' && one <= '~'; })) {
-        fail(*part, "must be printable ASCII without spaces");
-      }
+      if (!is_visible_ascii(part->value)) fail(*part, "must be printable ASCII without spaces");
     }
     s3.credentials = {.access_key_id = id.value, .secret_access_key = secret.value, .session_token = token.value};
+    if (uses_s3_ && !id && !file && !profile) s3.role = select_aws_role(source_.environment, s3.region);
+    s3.role.token_file = absolute(s3.role.token_file);
+    if (s3.role.source == AwsRoleSource::web_identity) return;  // it precedes the file
     if (!file) file = variable("AWS_SHARED_CREDENTIALS_FILE");
     if (const Setting home = variable("HOME"); !file && home) file.value = home.value + "/.aws/credentials";
     s3.credentials_file = absolute(file.value);
     if (!profile) profile = variable("AWS_PROFILE");
     if (profile) s3.profile = profile.value;
+    // The machine's role must not replace an identity that the user has named.
+    if (s3.profile != "default") s3.role = {};
+  }
+
+  void take_proxies(S3Settings& s3) {
+    const Setting proxy = take("storage.s3.proxy.url");
+    const Setting excluded = take("storage.s3.proxy.excluded.hosts", {"no_proxy", "NO_PROXY"});
+    if (proxy.value == "none") return;
+    if (proxy && !is_store_proxy_url(proxy.value)) fail(proxy, "must be http[s]://[USER:PASSWORD@]HOST:PORT, or none");
+    const auto proxy_for = [&](const std::optional<StoreUrl>& url) -> std::string {
+      if (!url || url->is_in(excluded.value)) return {};
+      if (proxy) return proxy.value;
+      if (url->is_loopback() || url->is_in("localhost")) return {};
+      for (const char* name : {url->is_tls ? "https_proxy" : "http_proxy", url->is_tls ? "HTTPS_PROXY" : "HTTP_PROXY"}) {
+        if (const Setting found = variable(name)) return found.value;
+      }
+      return {};
+    };
+    auto store = StoreUrl::parse(s3.endpoint);
+    if (store && !s3.path_style) store->host.insert(0, s3.bucket + ".");
+    s3.proxy = proxy_for(store);
+    if (s3.role.source == AwsRoleSource::web_identity) s3.role.sts_proxy = proxy_for(StoreUrl::parse(s3.role.url));
+  }
+
+  void take_encryption(S3Settings& s3) {
+    const Setting algorithm = take("storage.s3.sse.algorithm");
+    const Setting key = take("storage.s3.sse.kms.key.id");
+    const Setting bucket_key = take("storage.s3.sse.bucket.key.enabled");
+    const bool uses_kms = algorithm.value == "aws:kms" || algorithm.value == "aws:kms:dsse";
+    if (algorithm && !uses_kms && algorithm.value != "AES256") reject(algorithm, "AES256, aws:kms or aws:kms:dsse");
+    if (!is_visible_ascii(key.value)) reject(key, "the id, alias or ARN of a KMS key");
+    if (key && !uses_kms) fail(key, fmt::format("needs {}=aws:kms", algorithm.name));
+    s3.encryption = algorithm.value;
+    s3.kms_key = key.value;
+    if (!bucket_key) return;
+    const auto enabled = config_text::parse_boolean(bucket_key.value);
+    if (!enabled) reject(bucket_key, "true or false");
+    if (algorithm.value != "aws:kms") fail(bucket_key, fmt::format("needs {}=aws:kms", algorithm.name));
+    s3.bucket_key_enabled = enabled.value_or(false) ? "true" : "false";
+  }
+
+  // Other servers have their own classes, so an unknown name is left to the server.
+  void take_storage_class(S3Settings& s3) {
+    const Setting name = take("storage.s3.storage.class");
+    if (name.value.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-") != std::string::npos) {
+      reject(name, "a storage class in upper case, such as STANDARD_IA");
+    }
+    if (name.value == "GLACIER" || name.value == "DEEP_ARCHIVE") {
+      fail(name,
+           fmt::format("objects in {} cannot be read until they are restored; use GLACIER_IR or STANDARD_IA", name.value));
+    }
+    s3.storage_class = name.value;
   }
 
   void take_tuning(S3Settings& s3) {

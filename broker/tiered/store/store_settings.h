@@ -20,6 +20,23 @@ struct AwsCredentials {
   bool operator==(const AwsCredentials&) const = default;
 };
 
+enum class AwsRoleSource : std::uint8_t { none, web_identity, container, instance };
+
+struct AwsRoleSettings {
+  AwsRoleSource source = AwsRoleSource::none;
+  std::string url{};
+  std::string token_file{};  // read for each request, because it is rotated
+  std::string token{};       // if there is no file
+  std::string arn{};
+  std::string session_name{};
+  std::string sts_proxy{};
+  Duration timeout{};  // to connect, and again to respond
+  std::int64_t attempts = 3;
+  // An invalid variable fails the role's use and not the start, because it may be meant for another program.
+  std::string problem{};
+  bool operator==(const AwsRoleSettings&) const = default;
+};
+
 enum class S3Checksum : std::uint8_t { crc32c, md5 };
 
 // Amazon's minimum for all parts but the last. Some other servers have none.
@@ -30,9 +47,16 @@ struct S3Settings {
   std::string region = "us-east-1";
   std::string endpoint{};  // `scheme://host[:port]`, without the scheme's default port
   bool path_style = false;
-  AwsCredentials credentials{};    // if empty, they come from the file
+  AwsCredentials credentials{};    // if empty, they come from the file, or else the role
   std::string credentials_file{};  // read again when it may have changed
   std::string profile = "default";
+  AwsRoleSettings role{};
+  std::string proxy{};  // for the endpoint; may contain a password
+  // The headers of a new object. Each is omitted if it is empty.
+  std::string encryption{};
+  std::string kms_key{};
+  std::string bucket_key_enabled{};
+  std::string storage_class{};
   std::string ca_file{};  // PEM; if empty, the system's certificate authorities
   S3Checksum checksum = S3Checksum::crc32c;
   std::size_t part_bytes = std::size_t{8} << 20;

@@ -69,7 +69,10 @@ void exec_in_child(const ChildOptions& options, const ExecArguments& arguments) 
   pthread_sigmask(SIG_SETMASK, &none, nullptr);
   if (options.guard == 0) {
     (void)std::signal(SIGHUP, SIG_DFL);
-    (void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
+    if (close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC) != 0) {  // before Linux 5.11
+      const int limit = std::min(getdtablesize(), 1 << 16);
+      for (int fd = STDERR_FILENO + 1; fd < limit; ++fd) (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+    }
   }
   execve(arguments.program, arguments.command.data(), arguments.environment.data());
 }

@@ -1,4 +1,4 @@
-"""`meson install` and the .deb work with the checkout hidden: install_test.py BUILD PREFIX VERSION"""
+"""`meson install`, the .deb and the archive work with the checkout hidden: install_test.py BUILD PREFIX VERSION"""
 
 import json
 import os
@@ -47,7 +47,7 @@ def free_base_port():
 
 
 class Installation:
-    """The tests of both kinds of installation. A subclass's install() fills cls.root and returns the prefix."""
+    """The tests of every kind of installation. A subclass's install() fills cls.root and returns the prefix."""
 
     @classmethod
     def setUpClass(cls):
@@ -113,6 +113,17 @@ class Installation:
         self.assertTrue((self.prefix / "bin/squall-broker").samefile(layout["program"]))
         self.assertEqual(list(self.root.rglob("__pycache__")), [])
 
+    def test_manual_pages_render_and_have_the_options_of_commands(self):
+        for program, command in (("squall", "sweep"), ("squall-broker", "format"), ("squall-cluster", "start")):
+            (page,) = self.prefix.glob(f"share/man/man1/{program}.1*")
+            rendered = subprocess.run(["groff", "-man", "-ww", "-Tascii", "-P-cbou"], input=output_of("zcat", "-f", page),
+                                      capture_output=True, text=True, check=True)
+            self.assertEqual(rendered.stderr, "")
+            for option in re.findall(r"--[a-z-]+", self.installed(program, command, "--help")):
+                self.assertIn(option, rendered.stdout)
+
+
+class SystemInstallation(Installation):
     def test_unit_names_a_broker_that_serves_with_the_example_configuration(self):
         (unit,) = self.root.rglob("lib/systemd/system/squall-broker.service")
         program = re.search(r'^ExecStart="?/(.*?)"? --config /etc/squall/server.properties$', unit.read_text(), re.M)[1]
@@ -125,17 +136,28 @@ class Installation:
         self.assertEqual(harness.consume(broker, "greetings"), [b"hello"])
         self.assertEqual(broker.stop(), 0)
 
-    def test_manual_pages_render_and_have_the_options_of_commands(self):
-        for program, command in (("squall", "sweep"), ("squall-broker", "format"), ("squall-cluster", "start")):
-            (page,) = self.prefix.glob(f"share/man/man1/{program}.1*")
-            rendered = subprocess.run(["groff", "-man", "-ww", "-Tascii", "-P-cbou"], input=output_of("zcat", "-f", page),
-                                      capture_output=True, text=True, check=True)
-            self.assertEqual(rendered.stderr, "")
-            for option in re.findall(r"--[a-z-]+", self.installed(program, command, "--help")):
-                self.assertIn(option, rendered.stdout)
+
+class PortableArchive(Installation, unittest.TestCase):
+    @classmethod
+    def install(cls):
+        archive = output_of(TOP / "tools/packaging/build-archive", "--from", BUILD, "--out", cls.root).splitlines()[-1]
+        output_of("tar", "xf", archive, "-C", cls.root)
+        return Path(archive.removesuffix(".tar.gz"))
+
+    def test_a_real_target_starts_the_broker_through_its_launcher(self):
+        (self.home / "s.toml").write_text('title = "t"\ntopic = [{ name = "a" }]\nworkload = [{ produce = "a" }]\nrun = { duration = "1s" }\n')
+        self.assertEqual(self.squall("run", "s.toml", "--target", "squall")["verdict"], "held")
+
+    def test_a_sweep_identifies_the_build_by_the_program_and_not_by_its_loader(self):
+        sweep = ["sweep", "broker/gc_pause", "--seeds", "1..1", "--results", "r.db"]
+        self.squall(*sweep)
+        with (self.prefix / "libexec/squall").open("ab") as program:
+            program.write(b"another build")
+        self.squall(*sweep)
+        self.assertIn("2 runs", self.installed("squall", "report", "r.db"))
 
 
-class MesonInstall(Installation, unittest.TestCase):
+class MesonInstall(SystemInstallation, unittest.TestCase):
     @classmethod
     def install(cls):
         log = BUILD / "meson-logs/install-log.txt"  # `ninja uninstall` needs the log of the user's own installation
@@ -145,7 +167,7 @@ class MesonInstall(Installation, unittest.TestCase):
         return cls.root / PREFIX.lstrip("/")
 
 
-class DebianPackage(Installation, unittest.TestCase):
+class DebianPackage(SystemInstallation, unittest.TestCase):
     @classmethod
     def install(cls):
         cls.package = output_of(TOP / "tools/packaging/build-deb", "--from", BUILD, "--out", cls.root).splitlines()[-1]

@@ -2,11 +2,11 @@
 #include <fmt/format.h>
 
 #include <filesystem>
-#include <system_error>
 #include <utility>
 
 #include "base/assert.h"
 #include "harness/targets/process/launcher.h"
+#include "runtime/linux/installation.h"
 #include "supervisor/real/child_process.h"
 
 namespace squall::scenarios {
@@ -63,9 +63,8 @@ class SquallLauncher final : public Launcher {
 }  // namespace
 
 FoundLauncher find_squall_launcher() {
-  std::error_code error;
-  const std::string program = (std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / "squall-broker").string();
-  if (!error && supervisor::find_executable(program)) return std::make_shared<const SquallLauncher>(program);
+  const std::string program = runtime::installed_command("squall-broker").string();
+  if (supervisor::find_executable(program)) return std::make_shared<const SquallLauncher>(program);
   return std::unexpected(
       fmt::format("{} is missing or not executable; build or install squall-broker in the same directory as squall", program));
 }

@@ -37,7 +37,7 @@ def add(layer: tarfile.TarFile, name: str, content: bytes = b"", **attributes: A
 
 
 def add_directories(layer: tarfile.TarFile) -> None:
-    for name in ("bin", "dev", "etc", "opt", "proc", "sys", "usr", "var", "var/lib"):
+    for name in ("bin", "dev", "etc", "opt", "proc", "run", "sys", "usr", "var", "var/lib"):
         add(layer, name, type=tarfile.DIRTYPE, mode=0o755)
     add(layer, "tmp", type=tarfile.DIRTYPE, mode=0o1777)
     add(layer, "usr/bin", type=tarfile.SYMTYPE, linkname="../bin")

@@ -1,5 +1,6 @@
-// bin/NAME of the portable archive. It is linked statically, and replaces itself with the archive's own dynamic loader, which runs
-// libexec/NAME on the archive's libraries. It sets no variable, so the programs that Squall starts keep the host's libraries.
+// bin/NAME of the portable archive. It is linked statically, and replaces itself with the archive's own dynamic loader, which
+// runs libexec/NAME on the archive's libraries. It sets no variable, so the programs that Squall starts keep the host's
+// libraries.
 #include <unistd.h>
 
 #include <cstdio>
@@ -29,9 +30,10 @@ int main(int count, char** arguments) {
   const std::string bin = self.substr(0, self.rfind('/'));
   const std::string root = bin.substr(0, bin.rfind('/'));
 
-  // The loader has the program's name, which `top` and `pgrep` show. It expands $ORIGIN itself, so the path may contain a colon.
-  std::vector<std::string> words{root + "/lib" + name, "--library-path", "$ORIGIN/../lib", "--argv0", arguments[0],
-                                 root + "/libexec" + name};
+  // The loader has the program's name, which `top` and `pgrep` show. It expands $ORIGIN itself, so the path may contain a
+  // colon.
+  std::vector<std::string> words{root + "/lib" + name, "--library-path",        "$ORIGIN/../lib", "--argv0",
+                                 arguments[0],         root + "/libexec" + name};
   std::vector<char*> command;
   command.reserve(words.size() + static_cast<std::size_t>(count));
   for (std::string& word : words) command.push_back(word.data());
@@ -39,6 +41,7 @@ int main(int count, char** arguments) {
   execv(command[0], command.data());
 
   std::perror(words[0].c_str());
-  (void)std::fputs("Keep the unpacked archive together, with its file modes. To put a program elsewhere, use a symbolic link.\n", stderr);
+  (void)std::fputs(
+      "Keep the unpacked archive together, with its file modes. To put a program elsewhere, use a symbolic link.\n", stderr);
   return cannot_run;
 }

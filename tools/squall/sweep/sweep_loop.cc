@@ -26,6 +26,7 @@
 #include "harness/serve/whole_file.h"
 #include "reports/database/database.h"
 #include "reports/sweep/sweep_report.h"
+#include "runtime/linux/installation.h"
 #include "sim/trace.h"
 #include "tools/squall/commands/commands.h"
 #include "tools/squall/host/child_runs.h"
@@ -82,7 +83,7 @@ std::expected<std::optional<Seconds>, std::string> parse_budget(std::string_view
 
 // Tells the runs of one build from another's.
 std::string program_digest() {
-  std::ifstream file{"/proc/self/exe", std::ios::binary | std::ios::ate};
+  std::ifstream file{runtime::program_file(), std::ios::binary | std::ios::ate};
   std::string bytes(static_cast<std::size_t>(std::max<std::streamoff>(0, file.tellg())), '\0');
   file.seekg(0).read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
   return fmt::format("{:08x}", crc32c(as_bytes(bytes)));

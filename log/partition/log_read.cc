@@ -270,13 +270,23 @@ std::expected<std::vector<AbortedTransaction>, LogError> collect_aborted(LogStat
   return aborted;
 }
 
+// A truncation is counted when it starts, and shortens the files some waits later. This value changes then.
+std::uint64_t bytes_during_truncation(const LogState& log) {
+  if (!log.truncating) return 0;
+  std::uint64_t bytes = 0;
+  for (const auto& segment : log.segments) bytes += segment->size();
+  return bytes;
+}
+
 // A search that overlaps a swap or a truncation can skip segments or use the wrong index, so it starts again.
 template <class Search>
 auto between_swaps(const LogState& log, Search search) {
   while (true) {
     const std::uint64_t swaps = log.swaps;
     const std::uint64_t truncations = log.truncations;
+    const std::uint64_t bytes = bytes_during_truncation(log);
     auto result = search();
+    if (bytes != bytes_during_truncation(log)) continue;
     if (swaps == log.swaps && truncations == log.truncations) return result;
     if (swaps != log.swaps) reached<"cleaner: segments are swapped during a read">();
   }

@@ -15,6 +15,8 @@ class ControlPlane : public MetadataSource {
  public:
   // ---- state ----
   [[nodiscard]] virtual bool is_active_controller() const = 0;
+  // In ZooKeeper mode, a new controller may send leaderships before the topic changes that this broker has missed.
+  [[nodiscard]] virtual bool awaits_full_metadata() const { return false; }
   // The epoch of this broker's registration with a KRaft controller; -1 if it has none.
   [[nodiscard]] virtual std::int64_t broker_epoch() const = 0;
   // In ZooKeeper mode, the epoch by which the current controller knows this broker; otherwise -1.

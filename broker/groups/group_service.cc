@@ -65,7 +65,7 @@ GroupService::GroupService(runtime::World& world, const BrokerConfig& config, co
       config_{config},
       control_{control},
       group_config_{group_config(config)},
-      topics_{applied},
+      topics_{applied, control},
       random_{world.fork_random("group-members")},
       topic_{world, config, control, {offsets_topic_name, "offsets.topic.replication.factor", &describe_offsets_topic}},
       shards_{world, status, offsets_topic_name, "group-coordinator", [this, &compressor](const PartitionRef& partition) {

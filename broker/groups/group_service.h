@@ -52,6 +52,7 @@ class GroupService {
   [[nodiscard]] std::shared_ptr<GroupShard> shard(std::int32_t partition) const { return shards_.find(partition); }
   // The published metadata, by which handlers resolve topic ids and features.
   [[nodiscard]] const ImageRef& image() const { return control_.image(); }
+  [[nodiscard]] const GroupTopics& topics() const { return topics_; }
   // The groups of all shards. COORDINATOR_LOAD_IN_PROGRESS if one is not loaded.
   [[nodiscard]] std::expected<std::vector<ListedGroup>, protocol::ErrorCode> list() const;
   // Visits the groups of the loaded shards. Never waits.

@@ -18,6 +18,12 @@ bool writes_records(const GroupRequest& request) {
          !std::holds_alternative<const FetchGroupOffsets*>(request) && !std::holds_alternative<const DescribeGroup*>(request);
 }
 
+bool fetches_or_commits_offsets(const GroupRequest& request) {
+  return std::holds_alternative<const FetchGroupOffsets*>(request) ||
+         std::holds_alternative<const protocol::OffsetCommitRequest*>(request) ||
+         std::holds_alternative<const TransactionalCommit*>(request);
+}
+
 }  // namespace
 
 GroupShard::GroupShard(runtime::World& world, PartitionRef partition, protocol::Compressor& compressor, Duration commit_timeout,
@@ -56,8 +62,7 @@ void GroupShard::apply_record(const protocol::RecordBatchView& batch, ByteView k
   if (!value) return;
   const auto* const offset_key = std::get_if<protocol::OffsetCommitKey>(&*key);
   auto* const offset = std::get_if<protocol::OffsetCommitValue>(&*value);
-  if (offset != nullptr && load_be<std::int16_t>(value_bytes->data()) == copied_offset_version)
-    offset->leader_epoch = copied_offset_epoch;
+  if (offset != nullptr && is_copied_offset(*value_bytes)) offset->leader_epoch = copied_offset_epoch;
   if (batch.is_transactional() && offset_key != nullptr && offset != nullptr) {
     coordinator_->replay_pending(batch.producer_id(), *offset_key, *offset);
   } else {
@@ -70,13 +75,26 @@ void GroupShard::end_load() {
   GroupEffects effects = coordinator_->loaded(at);
   SQUALL_ASSERT(coordinator_->position() == loaded_position + effects.records.size(), "the loaded log counts as one record");
   carry_out(GroupStep::Loaded{}, at, std::move(effects));
-  // Topics may have been deleted while the partition had no leader. The metadata that made this broker the leader includes
-  // every topic for which an earlier leader accepted offsets.
+  has_compared_topics_ = false;
+  find_deleted_topics();
+  world().emit(runtime::EventName::coordinator_loaded, {{"partition", log::directory_name(partition().name())},
+                                                        {"groups", static_cast<std::int64_t>(coordinator_->size())}});
+}
+
+// Topics may have been deleted while the partition had no leader. Unless it is stale, the metadata that made this broker the
+// leader includes every topic for which an earlier leader accepted offsets.
+void GroupShard::find_deleted_topics() {
+  if (topics_.may_be_stale() || std::exchange(has_compared_topics_, true)) return;
   for (const std::string& topic : coordinator_->committed_topics()) {
     if (!topics_.find(topic)) deleted_topics_.insert(topic);
   }
-  world().emit(runtime::EventName::coordinator_loaded, {{"partition", log::directory_name(partition().name())},
-                                                        {"groups", static_cast<std::int64_t>(coordinator_->size())}});
+}
+
+void GroupShard::delete_offsets_of_deleted_topics(const GroupMoment& at) {
+  find_deleted_topics();
+  if (deleted_topics_.empty() || topics_.may_be_stale()) return;
+  const std::set<std::string> deleted = std::exchange(deleted_topics_, {});
+  carry_out(GroupStep::TopicsDeleted{&deleted}, at, coordinator_->topics_deleted(deleted, topics_));
 }
 
 void GroupShard::destroy_state_machine() {
@@ -92,18 +110,23 @@ void GroupShard::run_timers(bool resumed) {
   const GroupMoment at = moment();
   if (observer_) observer_->timers_checked(at);
   if (resumed) coordinator_->resume(at);
-  if (!deleted_topics_.empty()) {
-    const std::set<std::string> deleted = std::exchange(deleted_topics_, {});
-    carry_out(GroupStep::TopicsDeleted{&deleted}, at, coordinator_->topics_deleted(deleted));
-  }
+  delete_offsets_of_deleted_topics(at);
   if (coordinator_->next_deadline() <= at.now) carry_out(GroupStep::Tick{}, at, coordinator_->tick(at));
 }
 
 GroupOutcome GroupShard::ask(const GroupAsker& asker, const GroupRequest& request) {
+  // A stored topic id may be newer than the metadata. A fetch would omit that offset, and a commit would give it the old id.
+  if (topics_.may_be_stale() && is_loaded() && fetches_or_commits_offsets(request)) {
+    const auto group = std::visit([](const auto* one) -> std::string_view { return one->group_id; }, request);
+    if (!deleted_topics_.empty() || coordinator_->has_offset_of_deleted_topic(group, topics_))
+      return std::unexpected(protocol::ErrorCode::coordinator_load_in_progress);
+  }
   CoordinatorRequestId admitted = 0;
   GroupOutcome outcome = serve(writes_records(request), [&](CoordinatorRequestId id) {
     admitted = id;
     GroupMoment at = moment();
+    // Offsets without a topic id depend on this order, and the timers may be delayed.
+    if (writes_records(request)) delete_offsets_of_deleted_topics(at);
     at.topic_filter = asker.topic_filter;
     const GroupCall call{.at = at,
                          .request = id,

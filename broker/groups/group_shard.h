@@ -57,6 +57,8 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   [[nodiscard]] GroupMoment moment() const;
   void carry_out(const GroupStep::Input& input, const GroupMoment& at, GroupEffects effects);
   void emit(const GroupNews& news) const;
+  void find_deleted_topics();
+  void delete_offsets_of_deleted_topics(const GroupMoment& at);
 
   void apply_record(const protocol::RecordBatchView& batch, ByteView key_bytes, protocol::NullableBytes value_bytes);
 
@@ -66,6 +68,7 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   std::unique_ptr<GroupCoordinator> coordinator_;  // null until the load begins
   std::set<std::string> deleted_topics_;           // whose offsets are still to be forgotten
   std::unique_ptr<GroupShardObserver> observer_;   // null in production
+  bool has_compared_topics_ = false;               // the loaded offsets with the metadata
 };
 
 }  // namespace squall::broker

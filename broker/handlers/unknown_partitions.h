@@ -34,10 +34,14 @@ void reject_unreadable_topics(const RequestContext& context, Request& request, R
 }
 
 // Moves the unknown partitions from `request` to `response`, with their error. Topics are looked up by name.
+// A commit gets the id of the topic that it was validated against, which may be deleted before the coordinator stores it.
 template <class Request, class Response>
 void reject_unknown_partitions(const MetadataImage& image, Request& request, Response& response) {
   for (auto& topic : request.topics) {
     const MetadataImage::Topic known = image.find(topic.name);
+    if constexpr (requires { topic.topic_id; }) {
+      if (known != nullptr) topic.topic_id = known->id;
+    }
     typename decltype(response.topics)::value_type rejected;
     std::erase_if(topic.partitions, [&](const auto& partition) {
       if (known != nullptr && known->partition(partition.partition_index) != nullptr) return false;

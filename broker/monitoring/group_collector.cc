@@ -68,6 +68,7 @@ void collect_groups(const MonitoredNode& node, LagMonitor& lag, runtime::MetricP
     for (const auto& [topic, partitions] : group.offsets) {
       const runtime::Labels of_topic = labels.with("topic", topic);
       for (const auto& [index, committed] : partitions) {
+        if (committed.is_of_deleted_topic(node.groups.topics(), topic)) continue;
         if (committed.offset < 0 || ++offsets > exported_offsets_max) continue;
         const runtime::Labels of_partition = of_topic.with("partition", index);
         committed_offsets.add(of_partition, committed.offset);

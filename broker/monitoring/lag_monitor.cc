@@ -39,6 +39,7 @@ void LagMonitor::update(Instant now) {
     for (const auto& [topic, partitions] : group.offsets) {
       WatchedTopic& watched = topics_[topic];
       for (const auto& [index, committed] : partitions) {
+        if (committed.is_of_deleted_topic(node_.groups.topics(), topic)) continue;
         if (++offsets <= exported_offsets_max) watch(topic, index, watched[index], now);
       }
     }

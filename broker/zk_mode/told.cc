@@ -63,6 +63,7 @@ ErrorCode ZnodePlane::admit(const Request& request) {
   if (is_news && connection_ && connected_to_.value() != request.controller_id) connection_->close();
   controller_epoch_ = zookeeper::ControllerEpoch{request.controller_epoch};
   led_by_quorum_ = request.is_kraft_controller;
+  if (is_news) awaits_full_metadata_ = true;
   if (auto held = is_news && !led_by_quorum_ && request.controller_id == setup_.config.node_id.value() ? life() : nullptr) {
     setup_.world.spawn("rollback-check", [this, held = std::move(held), epoch = request.controller_epoch] {
       report_undrained_rollback(setup_.world, session_, epoch);
@@ -116,6 +117,7 @@ void ZnodePlane::publish(raft::Records records, bool complete) {
     }
     image_ = update.image;
   }
+  if (complete) awaits_full_metadata_ = false;
   if (!loaded_ && complete && image_->brokers.contains(setup_.config.node_id)) {
     publish_broker_configs(end_of_time);  // no write may be accepted under a weaker static min.insync.replicas
     PlacementRecord placements = read_placement_znode(setup_.world, session_, setup_.config.node_id);

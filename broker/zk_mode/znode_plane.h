@@ -66,6 +66,7 @@ class ZnodePlane {
   [[nodiscard]] bool is_active_controller() const { return driver_.core().is_active(); }
   // The controller is one of a quorum, to which the cluster migrates (KIP-866): it is asked as brokers of the quorum do.
   [[nodiscard]] bool is_led_by_quorum() const { return led_by_quorum_; }
+  [[nodiscard]] bool awaits_full_metadata() const { return awaits_full_metadata_; }
   [[nodiscard]] std::int64_t broker_epoch() const { return session_.broker_epoch().value(); }
   // The epoch in which this broker is the controller; nothing if it is not.
   [[nodiscard]] std::optional<zookeeper::ControllerEpoch> controls_in() const { return driver_.core().epoch(); }
@@ -155,6 +156,7 @@ class ZnodePlane {
   bool configs_changed_ = false;                     // there may be notes that were not read
   zookeeper::ControllerEpoch controller_epoch_{-1};  // the newest that was heard of
   bool led_by_quorum_ = false;                       // as of that epoch
+  bool awaits_full_metadata_ = false;                // from the controller of that epoch
   std::int64_t control_connection_ = 0;              // the connection id of the last accepted request
   Image image_;
   Random random_;

@@ -108,6 +108,8 @@ std::optional<ControlPlaneStanding> ZooKeeperPlane::standing() const {
 
 bool ZooKeeperPlane::is_active_controller() const { return znodes_->is_active_controller(); }
 
+bool ZooKeeperPlane::awaits_full_metadata() const { return znodes_->awaits_full_metadata(); }
+
 bool ZooKeeperPlane::confirms_leadership(const Partition& partition, LeaderEpoch epoch, Instant since) {
   if (!partition.leads_in(epoch)) return false;
   const Instant deadline = setup_.world.now() + setup_.config.milliseconds("controller.quorum.request.timeout.ms");

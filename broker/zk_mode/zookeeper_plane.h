@@ -40,6 +40,7 @@ class ZooKeeperPlane final : public ManagedControlPlane {
   [[nodiscard]] bool has_image() const override { return znodes_ != nullptr; }
   [[nodiscard]] std::optional<ControlPlaneStanding> standing() const override;
   [[nodiscard]] bool is_active_controller() const override;
+  [[nodiscard]] bool awaits_full_metadata() const override;
   [[nodiscard]] std::int64_t broker_epoch() const override { return member_.broker_epoch(); }
   [[nodiscard]] std::int64_t zookeeper_broker_epoch() const override;
   [[nodiscard]] std::int16_t kraft_version() const override { return 0; }

@@ -5,10 +5,15 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/bytes.h"
+
 namespace squall::broker {
 
-// A copy is stored in this version of OffsetCommitValue, which has no leader epoch and which nothing else writes.
-inline constexpr std::int16_t copied_offset_version = 2;
+// Adds the empty tagged field 0x5351, which Kafka skips. `value` is an encoded OffsetCommitValue with a topic id.
+void mark_copied_offset(ByteBuffer& value);
+// `value` is a valid, encoded OffsetCommitValue. Earlier builds marked a copy by version 2, which has no topic id.
+[[nodiscard]] bool is_copied_offset(ByteView value);
+
 // The leader epoch of a copy inside the broker. Neither the log nor a client gets it.
 inline constexpr std::int32_t copied_offset_epoch = INT32_MIN + 1;
 

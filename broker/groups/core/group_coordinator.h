@@ -33,6 +33,13 @@ struct CommittedOffset {
   std::int64_t expires_ms = -1;  // only if the client said so, as old ones could
   // In a KIP-848 group, the epoch of the commit. It is not stored: after loading it is the group's epoch at that time.
   std::int32_t member_epoch = 0;
+  Uuid topic_id{};  // zero in records before version 4
+
+  // Both are false without a topic id. `topic` is the name under which the offset is stored.
+  [[nodiscard]] bool is_of_current_topic(const GroupTopics& topics, std::string_view topic) const;
+  [[nodiscard]] bool is_of_deleted_topic(const GroupTopics& topics, std::string_view topic) const {
+    return !topic_id.is_zero() && !is_of_current_topic(topics, topic);
+  }
 };
 using GroupOffsets = std::map<std::string, std::map<std::int32_t, CommittedOffset>, std::less<>>;
 
@@ -69,7 +76,8 @@ struct GroupActivity {
   std::uint64_t rewinds = 0;
   std::uint64_t rewound_records = 0;
 
-  void note_commit(const GroupOffsets& offsets, std::string_view topic, std::int32_t partition, std::int64_t offset);
+  void note_commit(const GroupOffsets& offsets, std::string_view topic, std::int32_t partition, std::int64_t offset,
+                   Uuid topic_id);
 };
 
 class GroupCoordinator {
@@ -92,7 +100,7 @@ class GroupCoordinator {
   GroupEffects step(const GroupCall& call, const protocol::HeartbeatRequest& request);
   // As from version 3 on, with a list of members.
   GroupEffects step(const GroupCall& call, const protocol::LeaveGroupRequest& request);
-  // Topics by name; that they exist is the shell's to know.
+  // The shell has validated the topics, and has set both their names and their ids.
   GroupEffects step(const GroupCall& call, const protocol::OffsetCommitRequest& request);
   GroupEffects step(const GroupCall& call, const FetchGroupOffsets& request);
   GroupEffects step(const GroupCall& call, const protocol::OffsetDeleteRequest& request);
@@ -110,8 +118,8 @@ class GroupCoordinator {
   GroupEffects tick(const GroupMoment& at);
   // Members were refused for a while, and could not say that they were there: they have their whole time again.
   void resume(const GroupMoment& at);
-  // A topic of one of these names that comes later is another one: what was committed is forgotten.
-  GroupEffects topics_deleted(const std::set<std::string>& topics);
+  // Deletes the offsets of `topics`, except those that were committed for a re-created topic in `current`.
+  GroupEffects topics_deleted(const std::set<std::string>& topics, const GroupTopics& current);
   // Topics were made, or have more partitions: groups hear of it with the next heartbeat of a member.
   void topics_changed();
 
@@ -120,6 +128,7 @@ class GroupCoordinator {
   [[nodiscard]] std::vector<ListedGroup> list() const;  // by id
   [[nodiscard]] std::size_t size() const { return groups_.size(); }
   [[nodiscard]] std::set<std::string> committed_topics() const;
+  [[nodiscard]] bool has_offset_of_deleted_topic(std::string_view group, const GroupTopics& topics) const;
   [[nodiscard]] GroupPosition position() const { return position_; }
   void check_invariants() const;
 
@@ -159,6 +168,7 @@ class GroupCoordinator {
   static constexpr std::int16_t group_metadata_version = 3;
   static constexpr std::int16_t offset_version = 3;
   static constexpr std::int16_t offset_with_expiry_version = 1;
+  static constexpr std::int16_t offset_with_topic_id_version = 4;  // Kafka reads it since KIP-915
 
   // ---- what all steps use ----
   Group& group_named(const std::string& id);
@@ -180,6 +190,7 @@ class GroupCoordinator {
 
   // ---- join.cc ----
   [[nodiscard]] protocol::ErrorCode check_join(const protocol::JoinGroupRequest& request) const;
+  [[nodiscard]] bool can_store_empty_group(const protocol::JoinGroupRequest& request);
   [[nodiscard]] bool has_room(const ClassicGroup& group, std::string_view member) const;
   void refuse_join(GroupRequestId request, std::string_view member, protocol::ErrorCode error);
   void join_new(const GroupCall& call, const protocol::JoinGroupRequest& request, Group& group);
@@ -251,17 +262,22 @@ class GroupCoordinator {
                                                  const Group* group) const;
   [[nodiscard]] static bool is_valid_in_earlier_epoch(const GroupTopics& topics, const Group& group,
                                                       const protocol::OffsetCommitRequest& request);
+  // As `write`, in the record version that `value` needs.
+  bool write_offset(const protocol::OffsetCommitKey& key, protocol::OffsetCommitValue value, bool is_from_link);
+  // A tombstone would delete both the committed and the pending offsets of the partition.
+  [[nodiscard]] static bool has_current_offset(const Group& group, const PendingOffsets::key_type& key,
+                                               const GroupTopics& topics);
   void forget_offset(std::string_view group, std::string_view topic, std::int32_t partition);
 
   // ---- transactional_offsets.cc ----
   [[nodiscard]] static protocol::ErrorCode check_transactional_commit(const GroupCall& call, const TransactionalCommit& request,
                                                                       const Group* group);
   [[nodiscard]] protocol::ErrorCode write_pending(const GroupCall& call, const TransactionalCommit& request,
-                                                  const std::string& topic,
+                                                  const std::string& topic, Uuid topic_id,
                                                   const protocol::OffsetCommitRequest::OffsetCommitRequestPartition& partition);
   static void complete_pending(Group& group, ProducerId producer, bool commit);
-  // Writes tombstones for the group's pending offsets: those of `topics`, or all if it is null.
-  void forget_pending(Group& group, const std::set<std::string>* topics);
+  // Writes tombstones for the group's pending offsets: all if `topics` is null, and otherwise as `topics_deleted`.
+  void forget_pending(Group& group, const std::set<std::string>* topics, const GroupTopics* current = nullptr);
 
   // ---- expiry.cc ----
   void expire(const GroupMoment& at, Group& group);

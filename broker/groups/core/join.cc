@@ -29,6 +29,10 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const JoinGroupReques
     refuse_join(call.request, request.member_id, wrong);
     return take();
   }
+  if (!can_store_empty_group(request)) {
+    refuse_join(call.request, request.member_id, ErrorCode::unknown_server_error);
+    return take();
+  }
   if (const ErrorCode taken = claim_for_classic(request); taken != ErrorCode::none) {
     refuse_join(call.request, {}, taken);
     return take();
@@ -74,6 +78,15 @@ ErrorCode GroupCoordinator::check_join(const JoinGroupRequest& request) const {
   const Duration session = std::chrono::milliseconds{request.session_timeout_ms};
   const bool allowed = session >= config_.min_session_timeout && session <= config_.max_session_timeout;
   return allowed ? ErrorCode::none : ErrorCode::invalid_session_timeout;
+}
+
+// The last member may leave by a timeout, when no request can get the error.
+bool GroupCoordinator::can_store_empty_group(const JoinGroupRequest& request) {
+  protocol::GroupMetadataValue empty = record_of({}, 0);
+  empty.protocol_type = request.protocol_type;
+  if (!encode(protocol::GroupMetadataKey{request.group_id}, group_metadata_version, empty)) return false;
+  effects_.records.pop_back();
+  return true;
 }
 
 // While members join again, the first ones fill the group: so it shrinks if group.max.size was made smaller.

@@ -1,4 +1,6 @@
 // What groups have committed: OffsetCommit, OffsetFetch, OffsetDelete.
+#include <algorithm>
+
 #include "base/assert.h"
 #include "base/reached.h"
 #include "broker/groups/core/copied_offsets.h"
@@ -26,7 +28,35 @@ void hide_unstable_offsets(const PendingOffsets& pending, protocol::OffsetFetchR
   }
 }
 
+// Tombstones may be delayed, lost in a failover, or never written if no coordinator saw the deletion.
+bool is_offset_served(const CommittedOffset& committed, const GroupTopics& topics, std::string_view topic) {
+  if (!committed.is_of_deleted_topic(topics, topic)) return true;
+  reached<"groups: a fetched offset belongs to a deleted topic">();
+  return false;
+}
+
 }  // namespace
+
+bool CommittedOffset::is_of_current_topic(const GroupTopics& topics, std::string_view topic) const {
+  const auto current = topics.find(topic);
+  return current && current->id == topic_id;
+}
+
+bool GroupCoordinator::write_offset(const OffsetCommitKey& key, protocol::OffsetCommitValue value, bool is_from_link) {
+  if (value.expire_timestamp != -1) {
+    value.topic_id = {};  // no record version has both fields
+    return write(key, offset_with_expiry_version, value);
+  }
+  if (value.topic_id.is_zero()) return write(key, offset_version, value);
+  if (!encode(key, offset_with_topic_id_version, value)) return false;
+  if (auto& bytes = effects_.records.back().value; bytes && is_from_link && value.leader_epoch == -1) {
+    mark_copied_offset(*bytes);
+    value.leader_epoch = copied_offset_epoch;
+  }
+  replay_offset(key, &value);
+  note_written(key);
+  return true;
+}
 
 // KIP-1251: a commit may cross the heartbeat response with the member's next epoch. It is valid for partitions that the member
 // has owned since its epoch. Unlike in Kafka, it never overwrites the commit of a later epoch.
@@ -126,12 +156,9 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const protocol::Offse
         value.metadata = metadata;
         value.commit_timestamp = call.at.wall_ms;
         if (request.retention_time_ms >= 0) value.expire_timestamp = call.at.wall_ms + request.retention_time_ms;
-        std::int16_t version = request.retention_time_ms >= 0 ? offset_with_expiry_version : offset_version;
-        if (version == offset_version && value.leader_epoch == -1 && is_link_coordinator(call.client_id)) {
-          version = copied_offset_version;
-          value.leader_epoch = copied_offset_epoch;
-        }
-        if (!write(OffsetCommitKey{request.group_id, topic.name, partition.partition_index}, version, value)) {
+        value.topic_id = topic.topic_id;
+        if (!write_offset({request.group_id, topic.name, partition.partition_index}, std::move(value),
+                          is_link_coordinator(call.client_id))) {
           error = ErrorCode::invalid_commit_offset_size;
         } else if (group != nullptr && group->consumer) {
           group->offsets[topic.name][partition.partition_index].member_epoch = request.generation_id_or_member_epoch;
@@ -171,7 +198,10 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const FetchGroupOffse
     for (const auto& [topic, partitions] : known) {
       auto& answers = response.topics.emplace_back();
       answers.name = topic;
-      for (const auto& [index, committed] : partitions) tell(index, &committed, answers.partitions);
+      for (const auto& [index, committed] : partitions) {
+        if (is_offset_served(committed, *call.at.topics, topic)) tell(index, &committed, answers.partitions);
+      }
+      if (answers.partitions.empty()) response.topics.pop_back();
     }
   } else {
     for (const auto& topic : *request.topics) {
@@ -180,7 +210,8 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const FetchGroupOffse
       answers.topic_id = topic.topic_id;
       const auto at = known.find(topic.name);
       for (const std::int32_t index : topic.partition_indexes) {
-        const bool there = at != known.end() && at->second.contains(index);
+        const bool there = at != known.end() && at->second.contains(index) &&
+                           is_offset_served(at->second.at(index), *call.at.topics, topic.name);
         tell(index, there ? &at->second.at(index) : nullptr, answers.partitions);
       }
     }
@@ -234,13 +265,33 @@ std::set<std::string> GroupCoordinator::committed_topics() const {
   return topics;
 }
 
+bool GroupCoordinator::has_offset_of_deleted_topic(std::string_view group, const GroupTopics& topics) const {
+  const auto found = groups_.find(group);
+  if (found == groups_.end()) return false;
+  for (const auto& [topic, partitions] : found->second.offsets) {
+    for (const auto& [index, committed] : partitions) {
+      if (committed.is_of_deleted_topic(topics, topic)) return true;
+    }
+  }
+  return false;
+}
+
+bool GroupCoordinator::has_current_offset(const Group& group, const PendingOffsets::key_type& key, const GroupTopics& topics) {
+  const auto is_current = [&](const CommittedOffset& offset) { return offset.is_of_current_topic(topics, key.first); };
+  const auto pending = group.pending_offsets.find(key);
+  if (pending != group.pending_offsets.end() && std::ranges::any_of(pending->second, is_current, &PendingOffset::value))
+    return true;
+  const auto topic = group.offsets.find(key.first);
+  return topic != group.offsets.end() && topic->second.contains(key.second) && is_current(topic->second.at(key.second));
+}
+
 void GroupCoordinator::topics_changed() {
   for (auto& [id, group] : groups_) {
     if (group.consumer) group.consumer->topics_may_have_changed = true;
   }
 }
 
-GroupEffects GroupCoordinator::topics_deleted(const std::set<std::string>& topics) {
+GroupEffects GroupCoordinator::topics_deleted(const std::set<std::string>& topics, const GroupTopics& current) {
   std::vector<std::string> ids;
   for (const auto& [id, group] : groups_) {
     for (const std::string& topic : topics) {
@@ -254,13 +305,15 @@ GroupEffects GroupCoordinator::topics_deleted(const std::set<std::string>& topic
     const GroupOffsets offsets = find(id)->offsets;
     for (const auto& [topic, partitions] : offsets) {
       if (!topics.contains(topic)) continue;
-      for (const auto& [index, committed] : partitions) forget_offset(id, topic, index);
+      for (const auto& [index, committed] : partitions) {
+        if (!has_current_offset(*find(id), {topic, index}, current)) forget_offset(id, topic, index);
+      }
     }
     forget_if_idle(id);
   }
   for (const auto& [producer, affected] : open_transactions_) {
     for (const std::string& id : affected) {
-      if (Group* const group = find(id)) forget_pending(*group, &topics);
+      if (Group* const group = find(id)) forget_pending(*group, &topics, &current);
       forget_if_idle(id);
     }
   }

@@ -85,7 +85,16 @@ void GroupCoordinator::complete_join(const GroupMoment& at, Group& group) {
     ++classic.generation;
     classic.protocol.reset();
     classic.leader.reset();
-    (void)write(protocol::GroupMetadataKey{group.id}, group_metadata_version, record_of(classic, at.wall_ms));
+    if (write(protocol::GroupMetadataKey{group.id}, group_metadata_version, record_of(classic, at.wall_ms))) return;
+    // The limit was lowered after the members joined. The next coordinator loads them, and their sessions expire again.
+    classic.assigned = true;
+    classic.state_since_ms = at.wall_ms;
+    effects_.news.push_back({.after = group.written,
+                             .stable = false,
+                             .group = group.id,
+                             .generation = classic.generation - 1,
+                             .members = 0,
+                             .reason = "record-too-large"});
     return;
   }
   ++classic.generation;

@@ -73,11 +73,13 @@ void GroupCoordinator::replay_group(const std::string& id, const protocol::Group
 }
 
 void GroupActivity::note_commit(const GroupOffsets& offsets, std::string_view topic, std::int32_t partition,
-                                std::int64_t offset) {
+                                std::int64_t offset, Uuid topic_id) {
   const auto partitions = offsets.find(topic);
   if (partitions == offsets.end()) return;
   const auto before = partitions->second.find(partition);
   if (before == partitions->second.end() || offset < 0 || offset >= before->second.offset) return;
+  const Uuid id_before = before->second.topic_id;
+  if (!id_before.is_zero() && !topic_id.is_zero() && id_before != topic_id) return;
   ++rewinds;
   rewound_records += static_cast<std::uint64_t>(before->second.offset - offset);
 }
@@ -85,13 +87,14 @@ void GroupActivity::note_commit(const GroupOffsets& offsets, std::string_view to
 void GroupCoordinator::replay_offset(const protocol::OffsetCommitKey& key, const protocol::OffsetCommitValue* value) {
   if (value != nullptr) {
     Group& held = group_named(key.group);
-    held.activity.note_commit(held.offsets, key.topic, key.partition, value->offset);
+    held.activity.note_commit(held.offsets, key.topic, key.partition, value->offset, value->topic_id);
     held.offsets[key.topic][key.partition] = {.offset = value->offset,
                                               .leader_epoch = value->leader_epoch,
                                               .metadata = value->metadata,
                                               .committed_ms = value->commit_timestamp,
                                               .expires_ms = value->expire_timestamp,
-                                              .member_epoch = held.consumer ? held.consumer->epoch : 0};
+                                              .member_epoch = held.consumer ? held.consumer->epoch : 0,
+                                              .topic_id = value->topic_id};
     if (held.pending_offsets.empty()) return;
     if (const auto pending = held.pending_offsets.find({key.topic, key.partition}); pending != held.pending_offsets.end()) {
       reached<"groups: a plain commit supersedes a pending offset">();

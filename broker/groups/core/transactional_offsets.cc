@@ -58,7 +58,8 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const TransactionalCo
     results.name = topic.name;
     results.topic_id = topic.topic_id;
     for (const auto& partition : topic.partitions) {
-      const ErrorCode error = fenced != ErrorCode::none ? fenced : write_pending(call, request, topic.name, partition);
+      const ErrorCode error =
+          fenced != ErrorCode::none ? fenced : write_pending(call, request, topic.name, topic.topic_id, partition);
       results.partitions.push_back({partition.partition_index, to_wire(error)});
     }
   }
@@ -69,15 +70,18 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const TransactionalCo
 }
 
 ErrorCode GroupCoordinator::write_pending(const GroupCall& call, const TransactionalCommit& request, const std::string& topic,
+                                          Uuid topic_id,
                                           const protocol::OffsetCommitRequest::OffsetCommitRequestPartition& partition) {
   protocol::OffsetCommitValue value;
   value.offset = partition.committed_offset;
   value.leader_epoch = visible_leader_epoch(partition.committed_leader_epoch);
   value.metadata = partition.committed_metadata.value_or("");
   value.commit_timestamp = call.at.wall_ms;
+  value.topic_id = topic_id;
   if (value.metadata.size() > config_.offset_metadata_max_bytes) return ErrorCode::offset_metadata_too_large;
   const protocol::OffsetCommitKey key{request.group_id, topic, partition.partition_index};
-  if (!encode(key, offset_version, value)) return ErrorCode::invalid_commit_offset_size;
+  if (!encode(key, topic_id.is_zero() ? offset_version : offset_with_topic_id_version, value))
+    return ErrorCode::invalid_commit_offset_size;
   replay_pending(request.producer_id, key, value);
   note_written(key);
   if (Group& group = *find(request.group_id); group.consumer) {
@@ -97,7 +101,8 @@ void GroupCoordinator::replay_pending(ProducerId producer, const protocol::Offse
                                .metadata = value.metadata,
                                .committed_ms = value.commit_timestamp,
                                .expires_ms = value.expire_timestamp,
-                               .member_epoch = group.consumer ? group.consumer->epoch : 0},
+                               .member_epoch = group.consumer ? group.consumer->epoch : 0,
+                               .topic_id = value.topic_id},
                      .superseded = false});
   open_transactions_[producer].insert(key.group);
 }
@@ -132,7 +137,7 @@ void GroupCoordinator::complete_pending(Group& group, ProducerId producer, bool 
     const auto own = std::ranges::find(commits, producer, &PendingOffset::producer_id);
     if (own == commits.end()) continue;
     if (commit && !own->superseded) {
-      group.activity.note_commit(group.offsets, key.first, key.second, own->value.offset);
+      group.activity.note_commit(group.offsets, key.first, key.second, own->value.offset, own->value.topic_id);
       group.offsets[key.first][key.second] = std::move(own->value);
       std::for_each(commits.begin(), own, [](PendingOffset& earlier) { earlier.superseded = true; });
     }
@@ -143,10 +148,10 @@ void GroupCoordinator::complete_pending(Group& group, ProducerId producer, bool 
   std::erase_if(group.pending_offsets, [](const auto& entry) { return entry.second.empty(); });
 }
 
-void GroupCoordinator::forget_pending(Group& group, const std::set<std::string>* topics) {
+void GroupCoordinator::forget_pending(Group& group, const std::set<std::string>* topics, const GroupTopics* current) {
   std::vector<PendingOffsets::key_type> keys;
   for (const auto& [key, commits] : group.pending_offsets) {
-    if (topics == nullptr || topics->contains(key.first)) keys.push_back(key);
+    if (topics == nullptr || (topics->contains(key.first) && !has_current_offset(group, key, *current))) keys.push_back(key);
   }
   if (!keys.empty()) reached<"groups: a pending offset is deleted">();
   for (const auto& [topic, partition] : keys) forget_offset(group.id, topic, partition);

@@ -61,6 +61,8 @@ class GroupTopics {
   [[nodiscard]] virtual std::optional<Duration> group_setting(std::string_view /*group*/, std::string_view /*key*/) const {
     return std::nullopt;
   }
+  // Whether an earlier coordinator may have known topics that are missing here.
+  [[nodiscard]] virtual bool may_be_stale() const { return false; }
 
  protected:
   ~GroupTopics() = default;

@@ -51,6 +51,7 @@ class Broker final : public broker::ControlPlane {
   }
 
   [[nodiscard]] const broker::ImageRef& image() const override { return published; }
+  [[nodiscard]] bool awaits_full_metadata() const override { return has_stale_topics; }
 
   runtime::World& world;
   broker::BrokerConfig config;
@@ -74,6 +75,7 @@ class Broker final : public broker::ControlPlane {
   broker::ApiTable apis;
   broker::NodeIdentity identity;
   std::int64_t last_connection = 0;
+  bool has_stale_topics = false;
   broker::Server server{
       {world, config, metrics, status, identity.listeners, last_connection}, broker::ListenerKind::broker, apis};
 

@@ -114,6 +114,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
     if (name == "transaction") return begin(producers_.at(operation.index("producer", producers_.size())), operation);
     if (name == "settle") return settle();
     if (name == "delete_input") return delete_input(operation);
+    if (name == "stale_input") return load_with_stale_input(operation);
     if (name == "run") {
       retry_.wake_all();
       for (std::int64_t left = operation.number("rounds"); left > 0; --left) replicate(operation.number("us") * 1us);
@@ -231,20 +232,46 @@ class Driver : public std::enable_shared_from_this<Driver> {
     settle();
     disturb(offsets_, operation.word("how"));
     if (operation.flag("heal_first")) heal(offsets_);
-    // Offsets have no topic id, so only a broker that leads at the time can notice a re-creation.
-    if (!operation.flag("in_one_image") || offsets_.state.leader != offsets_.home)
+    if (!operation.flag("in_one_image"))
       remove(input_);
     else
       input_.id = {7, images_};
     publish(input_);
     for (Producer& producer : producers_) producer.offset = -1;
+    if (operation.flag("lose_tombstones")) {
+      runtime::sleep_for(world_, 5ms);
+      disturb(offsets_, "truncate");
+      heal(input_);
+    }
     heal(offsets_);
     const Instant deadline = world_.now() + 500ms;
     while (!home_of(offsets_).groups.list() &&
            run_.expect(world_.now() < deadline, "slow_load", "the group coordinator is loading 500 ms after the heal"))
       replicate(5ms);
     replicate(50ms);
-    replicate(1ms);  // known gap: if a failover loses the tombstones, the new topic inherits the offsets
+    heal(input_);
+    for (const Producer& producer : producers_) spawn([this, &producer] { check_offset(producer); });
+    settle();
+  }
+
+  // As in ZooKeeper mode: the next coordinator has missed the topic's creation, and perhaps the deletion before it.
+  void load_with_stale_input(const Operation& operation) {
+    settle();
+    disturb(offsets_, "other_leader");
+    Topic stale = input_;
+    stale.id = operation.flag("has_old_topic") ? Uuid{8, images_} : Uuid{};
+    publish(stale);
+    home_of(offsets_).has_stale_topics = true;
+    heal(offsets_);
+    replicate(50ms);
+    for (Producer by_name : producers_) {
+      by_name.versions_back = std::max(by_name.versions_back, 1);
+      spawn([this, by_name] { check_offset(by_name); });
+      if (by_name.offset >= 0 && !stale.id.is_zero()) spawn([this, by_name] { commit_offset(by_name, by_name.offset); });
+    }
+    replicate(5ms);
+    publish(input_);
+    home_of(offsets_).has_stale_topics = false;
     settle();
   }
 
@@ -357,15 +384,19 @@ class Driver : public std::enable_shared_from_this<Driver> {
     call(topic, request, producer.is_old ? 11 - back : 12, retries ? &topic : nullptr);
   }
 
+  void commit_offset(const Producer& producer, std::int64_t offset) {
+    const protocol::OffsetCommitRequest request{producer.name, -1, "",
+                                                std::nullopt,  -1, {{input_.name, input_.id, {{0, offset, -1, ""}}}}};
+    call(offsets_, request, 10 - (2 * producer.versions_back), &offsets_);
+  }
+
   void begin(Producer& producer, const Operation& operation) {
     if (std::exchange(producer.is_busy, true)) return run_.result("skipped");
     run_.result("began {}", ++transactions_);
     spawn([this, &producer, &operation, number = transactions_] {
       transact(producer, operation, number);
       if (operation.flag("then_commit_offset")) {
-        const protocol::OffsetCommitRequest request{producer.name, -1, "",
-                                                    std::nullopt,  -1, {{input_.name, input_.id, {{0, number, -1, ""}}}}};
-        call(offsets_, request, 10 - (2 * producer.versions_back), &offsets_);
+        commit_offset(producer, number);
         producer.offset = number;
       }
       if (operation.flag("then_fetch_offset")) check_offset(producer);
@@ -543,7 +574,11 @@ const Component& coordinators_component() {
        {"delete_input",
         1,
         "delete and create the topic of the offsets while their coordinator is disturbed",
-        {how, flag("heal_first"), flag("in_one_image")}},
+        {how, flag("heal_first"), flag("in_one_image"), flag("lose_tombstones")}},
+       {"stale_input",
+        1,
+        "load the group coordinator before its broker knows the topic of the offsets",
+        {flag("has_old_topic")}},
        {"settle", 5, "heal, wait for all transactions, and compare the logs"}},
       coordinators_search::run_sequence};
   return component;

@@ -304,7 +304,7 @@ void Server::tick() {
 
 void Server::topics_changed(const Names& deleted) {
   core_->topics_changed();
-  if (!deleted.empty()) apply(core_->topics_deleted(deleted));
+  if (!deleted.empty()) apply(core_->topics_deleted(deleted, *this));
 }
 
 // Follows GroupShard.
@@ -342,7 +342,7 @@ void Server::load() {
   apply(core_->loaded(moment()));
   Names deleted = core_->committed_topics();
   std::erase_if(deleted, [&](const std::string& topic) { return world_.topics.contains(topic); });
-  if (!deleted.empty()) apply(core_->topics_deleted(deleted));
+  if (!deleted.empty()) apply(core_->topics_deleted(deleted, *this));
 }
 
 // As Kafka's cleaner, it stops at the first open transaction and drops aborted records.

@@ -126,10 +126,10 @@ TEST_F(GroupOffsetsTest, ATopicThatIsDeletedTakesItsOffsetsAlong) {
   ASSERT_EQ(commit("", -1, 42), ErrorCode::none);
   ASSERT_EQ(commit("", -1, 43, "", "old"), ErrorCode::none);
   EXPECT_EQ(core->committed_topics(), (std::set<std::string>{"old", "orders"}));
-  take(core->topics_deleted({"old"}));
+  take(core->topics_deleted({"old"}, topics));
   EXPECT_EQ(committed("old"), -1);
   EXPECT_EQ(committed("orders"), 42);
-  take(core->topics_deleted({"orders"}));
+  take(core->topics_deleted({"orders"}, topics));
   EXPECT_EQ(core->size(), 0U);
 }
 

@@ -1,4 +1,4 @@
-// Changes of a KIP-848 group that need a record above the log's size limit.
+// Changes of a group that need a record above the log's size limit.
 #include "tests/broker/groups/consumer_fixture.h"
 
 namespace squall::broker {
@@ -68,6 +68,27 @@ TEST_F(GroupRecordLimit, RejectedUpgradeKeepsTheWaitingJoin) {
   expect_rejected(joining("a"));
   pass(3s);
   EXPECT_EQ(join_error(waiting), ErrorCode::none);
+}
+
+TEST_F(GroupRecordLimit, JoinIsRejectedIfTheEmptyGroupCouldNotBeStored) {
+  EXPECT_EQ(join_error(join({}, std::string(837, 'g'))), ErrorCode::unknown_server_error);
+  EXPECT_EQ(core->size(), 0U);
+  const GroupRequestId largest = join({.version = 3}, std::string(836, 'g'));
+  EXPECT_TRUE(log.empty());
+  pass(2min);
+  EXPECT_EQ(join_error(largest), ErrorCode::none);
+  EXPECT_EQ(log.size(), 1U) << "the empty group";
+}
+
+TEST_F(GroupRecordLimit, EmptyGroupAboveALoweredLimitIsReportedAndKeepsItsOffsets) {
+  const std::string member = stable(1).front();
+  ASSERT_EQ(commit(member, generation, 7), ErrorCode::none);
+  config.record_bytes_max = 160;
+  restart();
+  leave(member);
+  EXPECT_EQ(news.back().reason, "record-too-large");
+  EXPECT_EQ(state(), "Empty");
+  EXPECT_EQ(committed(), 7);
 }
 
 }  // namespace

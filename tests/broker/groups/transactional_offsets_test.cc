@@ -96,7 +96,7 @@ TEST_F(TransactionalOffsets, ADeletedPendingOffsetDoesNotReturnWithItsMarker) {
   expect_gone();
   commit_pending(1, 10);
   EXPECT_TRUE(core->committed_topics().contains("orders"));
-  take(core->topics_deleted({"orders"}));
+  take(core->topics_deleted({"orders"}, topics));
   expect_gone();
 }
 

@@ -1,4 +1,4 @@
-// The checks on the decisions of group coordinators. docs/internals/groups.md lists their rules.
+// The checks on the decisions of group coordinators. docs/reference/checks.md lists their rules.
 #pragma once
 
 #include "harness/verdict/check.h"

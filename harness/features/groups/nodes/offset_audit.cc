@@ -18,6 +18,23 @@ bool offset_has_expired(const AuditStep& step, const CommitKey& key, const proto
   return now_ms >= ends_ms && !step.log.subscribes(key.first) && !step.log.has_pending(key);
 }
 
+bool has_current_topic_id(const AuditStep& step, const CommitKey& key, const protocol::OffsetCommitValue& value) {
+  return step.step.at.topics->name_of(value.topic_id) == key.first;
+}
+
+bool must_serve_offset(const AuditStep& step, const CommitKey& key, const protocol::OffsetCommitValue& value) {
+  return value.topic_id.is_zero() || has_current_topic_id(step, key, value);
+}
+
+// A coordinator may learn of a deletion after its predecessor has accepted offsets for the re-created topic.
+bool is_committed_for_current_topic(const AuditStep& step, const CommitKey& key) {
+  const auto found = step.log.offsets.find(key);
+  if (found != step.log.offsets.end() && has_current_topic_id(step, key, found->second)) return true;
+  return std::ranges::any_of(step.log.pending, [&](const auto& one) {
+    return one.first.first == key && has_current_topic_id(step, key, one.second.value);
+  });
+}
+
 void check_committed_offsets(const AuditStep& step) {
   const auto* const request = step.accepted<protocol::OffsetCommitRequest>();
   if (request == nullptr) {
@@ -30,6 +47,7 @@ void check_committed_offsets(const AuditStep& step) {
       const bool is_stored = found != step.log.offsets.end() && found->second.offset == partition.committed_offset &&
                              found->second.leader_epoch == partition.committed_leader_epoch &&
                              found->second.commit_timestamp == step.step.at.wall_ms &&
+                             (found->second.topic_id == topic.topic_id || request->retention_time_ms >= 0) &&
                              (found->second.expire_timestamp >= 0) == (request->retention_time_ms >= 0);
       step.expect(step.checks.offsets, is_stored, "accepts offset {} for {}/{}, but does not store it as it was sent",
                   partition.committed_offset, topic.name, partition.partition_index);
@@ -64,7 +82,8 @@ void check_pending_offsets(const AuditStep& step) {
     for (const auto& partition : topic.partitions) {
       const auto found = step.log.pending.find({{topic.name, partition.partition_index}, request->producer_id.value()});
       step.expect(step.checks.offsets,
-                  found != step.log.pending.end() && found->second.value.offset == partition.committed_offset,
+                  found != step.log.pending.end() && found->second.value.offset == partition.committed_offset &&
+                      found->second.value.topic_id == topic.topic_id,
                   "accepts offset {} for {}/{} in a transaction, but does not store it as pending", partition.committed_offset,
                   topic.name, partition.partition_index);
     }
@@ -80,7 +99,8 @@ void check_deleted_pending_offsets(const AuditStep& step) {
   if (topics == nullptr && step.accepted<broker::DeleteGroup>() == nullptr) return;
   for (const auto& [owner, commit] : step.log.pending) {
     const std::string& topic = owner.first.first;
-    step.expect(step.checks.offsets, topics != nullptr && !topics->topics->contains(topic),
+    step.expect(step.checks.offsets,
+                topics != nullptr && (!topics->topics->contains(topic) || is_committed_for_current_topic(step, owner.first)),
                 "keeps a pending offset of {} after the group or the topic is deleted", topic);
   }
 }
@@ -94,7 +114,7 @@ void check_deleted_offsets(const AuditStep& step) {
     const bool is_unused = on_request && (step.state.classic.state == broker::ClassicState::preparing_rebalance ||
                                           step.state.classic.state == broker::ClassicState::completing_rebalance ||
                                           !step.log.subscribes(key.first));
-    const bool with_topic = topics != nullptr && topics->topics->contains(key.first);
+    const bool with_topic = topics != nullptr && topics->topics->contains(key.first) && !has_current_topic_id(step, key, value);
     step.expect(step.checks.offsets, expired || with_topic || is_unused,
                 "deletes its offset for {}/{}, which is in use or has not expired: it was committed {} ms ago", key.first,
                 key.second, step.step.at.wall_ms - value.commit_timestamp);
@@ -102,8 +122,8 @@ void check_deleted_offsets(const AuditStep& step) {
   }
   if (topics == nullptr) return;
   for (const auto& [key, value] : step.log.offsets) {
-    step.expect(step.checks.offsets, !topics->topics->contains(key.first), "keeps an offset of the deleted topic {}",
-                key.first);
+    step.expect(step.checks.offsets, !topics->topics->contains(key.first) || is_committed_for_current_topic(step, key),
+                "keeps an offset of the deleted topic {}", key.first);
   }
 }
 
@@ -114,8 +134,9 @@ void check_fetched_offsets(const AuditStep& step) {
   if (response == nullptr) return;
   std::size_t returned = 0;
   for (const auto& topic : response->topics) returned += topic.partitions.size();
-  step.expect(step.checks.matches_log, request->topics || returned == step.log.offsets.size(), "returns {} of its {} offsets",
-              returned, step.log.offsets.size());
+  const auto is_served = [&](const auto& entry) { return must_serve_offset(step, entry.first, entry.second); };
+  const auto served = static_cast<std::size_t>(std::ranges::count_if(step.log.offsets, is_served));
+  step.expect(step.checks.matches_log, request->topics || returned == served, "returns {} of its {} offsets", returned, served);
   for (const auto& topic : response->topics) {
     for (const auto& partition : topic.partitions) {
       const auto found = step.log.offsets.find({topic.name, partition.partition_index});
@@ -124,7 +145,7 @@ void check_fetched_offsets(const AuditStep& step) {
         step.expect(step.checks.matches_log, false, "reports its offset for {}/{} as {}, but its log says otherwise",
                     topic.name, partition.partition_index, is_unstable ? "stable" : "unstable");
       }
-      const bool exists = found != step.log.offsets.end() && !is_unstable;
+      const bool exists = found != step.log.offsets.end() && is_served(*found) && !is_unstable;
       const std::int64_t offset = exists ? found->second.offset : -1;
       step.expect(step.checks.matches_log,
                   partition.committed_offset == offset && broker::visible_leader_epoch(partition.committed_leader_epoch) ==

@@ -115,16 +115,15 @@ class TlsPropertyReader {
     const std::string origin = fmt::format("{}.location: '{}'", store, printable(*path));
     auto content = read(*path);
     if (!content) return std::unexpected{fmt::format("{} cannot be read: {}", origin, content.error())};
-    const bool is_jks = content->starts_with("\xFE\xED\xFE\xED");
-    if (is_jks || content->starts_with("\xCE\xCE\xCE\xCE")) {
+    if (content->starts_with("\xCE\xCE\xCE\xCE")) {
       return std::unexpected{fmt::format(
           "{0} is a {1} store, which is not supported; convert it to PKCS#12 and set {2}.location to the new file: keytool "
           "-importkeystore -srckeystore {3} -srcstoretype {1} -destkeystore {4} -deststoretype PKCS12",
-          origin, is_jks ? "JKS" : "JCEKS", store, shell_quoted(*path), shell_quoted(*path + ".p12"))};
+          origin, "JCEKS", store, shell_quoted(*path), shell_quoted(*path + ".p12"))};
     }
     // Java opens a PKCS#12 file under the type JKS too.
     if (!is_pem && !is_tls_word(type, "JKS") && !is_tls_word(type, "PKCS12")) {
-      return std::unexpected{fmt::format("{}.type: '{}' is not supported; use PKCS12 or PEM", store, quote(type))};
+      return std::unexpected{fmt::format("{}.type: '{}' is not supported; use JKS, PKCS12 or PEM", store, quote(type))};
     }
     return runtime::TlsStore{.origin = origin, .content = std::move(*content), .password = password};
   }

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "client/tls_properties.h"
 #include "protocol/sasl/crypto.h"
+#include "runtime/jks.h"
 
 namespace squall::client {
 
@@ -63,6 +64,18 @@ std::string with_restored_pem_lines(std::string_view text) {
   return pem;
 }
 
+std::optional<std::string> jks_certificates(const runtime::TlsStore& store) {
+  const auto entries = runtime::jks::read_entries(store.content, store.password);
+  if (!entries) return std::nullopt;
+  std::string pem;
+  for (const runtime::jks::Entry& entry : *entries) {
+    if (entry.certificates.empty()) continue;
+    pem += fmt::format("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n",
+                       protocol::sasl::to_base64(as_bytes(entry.certificates.front())));
+  }
+  return pem;
+}
+
 std::expected<void, std::string> add_url_trust(runtime::World& world, const UrlSource& source, runtime::HttpRequest& request) {
   const auto settings = read_tls_settings(world, [&](std::string_view key) {
     const auto found = source.options.find(key);
@@ -75,7 +88,8 @@ std::expected<void, std::string> add_url_trust(runtime::World& world, const UrlS
   request.verify_host_name = settings->verify_host_name;
   if (!settings->trust_store) return {};
   const runtime::TlsStore& store = *settings->trust_store;
-  auto pem = store.content.contains("-----BEGIN ")
+  auto pem = store.content.starts_with(runtime::jks::magic) ? jks_certificates(store)
+             : store.content.contains("-----BEGIN ")
                  ? std::optional{with_restored_pem_lines(store.content)}
                  : protocol::sasl::pkcs12_certificates(as_bytes(store.content), store.password.value_or(""));
   if (!pem || pem->empty()) return std::unexpected(store.origin + " has no certificates, or ssl.truststore.password is wrong");

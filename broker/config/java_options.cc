@@ -211,10 +211,9 @@ std::expected<ConfigValues, std::string> JavaOptions::default_trust_store() cons
   if (store == nullptr || store->value.empty()) return {};
   const auto content = read(store->value);
   if (!content) return std::unexpected(fmt::format("{}: {}; correct the path", store->place, content.error()));
-  if (content->starts_with("\xFE\xED\xFE\xED") || content->starts_with("\xCE\xCE\xCE\xCE")) {
-    return std::unexpected(
-        store->place +
-        ": JKS and JCEKS are not supported; convert the file with keytool -importkeystore -deststoretype PKCS12");
+  if (content->starts_with("\xCE\xCE\xCE\xCE")) {
+    return std::unexpected(store->place +
+                           ": JCEKS is not supported; convert the file with keytool -importkeystore -deststoretype PKCS12");
   }
   const JavaProperty* const password = system("javax.net.ssl.trustStorePassword");
   return ConfigValues{{"ssl.truststore.location", store->value},

@@ -205,10 +205,10 @@ class SingleNode(BrokerTest):
                 ({"ssl.principal.mapping.rules": "RULE:a"}, "ssl.principal.mapping.rules: rule 1")]:
             self.assertIn(error, self.check_config(settings))
 
-    def test_the_printed_command_converts_a_jks_store(self):
+    def test_the_printed_command_converts_a_jceks_store(self):
         store = self.directory / "it's a $(store).jks"
         keytool("-importkeystore", "-srckeystore", self.server.pkcs12(PASSWORD), "-srcstorepass", PASSWORD, "-destkeystore", store,
-                "-deststoretype", "JKS", "-deststorepass", PASSWORD)
+                "-deststoretype", "JCEKS", "-deststorepass", PASSWORD)
         settings = {"ssl.keystore.type": "JKS", "ssl.keystore.location": store, "ssl.keystore.password": PASSWORD}
         command = re.search(r"keytool .*", self.check_config(settings))[0]
         # Java 8 wrote PKCS#12 files with RC2 and 3DES.

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "runtime/jks.h"
 #include "runtime/linux/installation.h"
 
 namespace squall::runtime {
@@ -131,7 +132,7 @@ StoreStep read_pkcs12_bag(const PKCS12_SAFEBAG* bag, const KeyWanted& password, 
 StoreStep read_pkcs12_store(const TlsStore& store, const KeyWanted& key_password, StoreContent& into) {
   const unsigned char* bytes = as_bytes(store.content).data();
   const OpenSslPtr<PKCS12, PKCS12_free> file{d2i_PKCS12(nullptr, &bytes, static_cast<long>(store.content.size()))};
-  if (!file) return std::unexpected{"is neither PEM nor PKCS#12, or is incomplete"};
+  if (!file) return std::unexpected{"is neither PEM nor PKCS#12 nor JKS, or is incomplete"};
   const std::string text = store.password.value_or("");
   const char* password = text.c_str();
   if (PKCS12_mac_present(file.get()) == 1 && PKCS12_verify_mac(file.get(), password, -1) != 1) {
@@ -153,12 +154,38 @@ StoreStep read_pkcs12_store(const TlsStore& store, const KeyWanted& key_password
   return {};
 }
 
-// ---- both ----
+// ---- JKS ----
+
+StoreStep read_jks_store(const TlsStore& store, const KeyWanted& key_password, StoreContent& into) {
+  const auto entries = jks::read_entries(store.content, store.password);
+  if (!entries) return std::unexpected{entries.error()};
+  for (const jks::Entry& entry : *entries) {
+    // A key store presents the chain of its key. A trust store trusts the first certificate of each entry.
+    if (key_password && (into.key || !entry.protected_key)) continue;
+    for (const std::string_view der : entry.certificates) {
+      const unsigned char* bytes = as_bytes(der).data();
+      into.certificates.emplace_back(d2i_X509(nullptr, &bytes, static_cast<long>(der.size())));
+      if (!into.certificates.back()) return std::unexpected{"has a malformed certificate"};
+      if (!key_password) break;
+    }
+    if (!key_password) continue;
+    std::string key = jks::decrypt_key(*entry.protected_key, *key_password);
+    const unsigned char* bytes = as_bytes(key).data();
+    if (!key.empty()) into.key.reset(d2i_AutoPrivateKey(nullptr, &bytes, static_cast<long>(key.size())));
+    OPENSSL_cleanse(key.data(), key.size());
+    if (!into.key && key_password->empty()) return std::unexpected{"needs a store password; set ssl.keystore.password"};
+    if (!into.key) return std::unexpected{std::string{undecryptable_key}};
+  }
+  return {};
+}
+
+// ---- all formats ----
 
 std::expected<StoreContent, std::string> read_tls_store(const TlsStore& store, const KeyWanted& key_password) {
   StoreContent content;
-  const StoreStep read = store.content.contains("-----BEGIN ") ? read_pem_store(store.content, key_password, content)
-                                                               : read_pkcs12_store(store, key_password, content);
+  const StoreStep read = store.content.starts_with(jks::magic)   ? read_jks_store(store, key_password, content)
+                         : store.content.contains("-----BEGIN ") ? read_pem_store(store.content, key_password, content)
+                                                                 : read_pkcs12_store(store, key_password, content);
   ERR_clear_error();
   if (!read) return std::unexpected{fmt::format("{} {}", store.origin, read.error())};
   return content;

@@ -1,4 +1,4 @@
-// Opens PEM and PKCS#12 stores. An error starts with the store's origin and contains no secret.
+// Opens PEM, JKS and PKCS#12 stores. An error starts with the store's origin and contains no secret.
 #pragma once
 
 #include <expected>

@@ -31,7 +31,9 @@ std::expected<protocol::sasl::LoginModule, std::string> client_login_module(prot
 }
 
 std::expected<SaslLogin, std::string> client_login(const PropertyLookup& lookup, std::string_view jaas_file) {
-  const std::string name = lookup("sasl.mechanism").value_or("GSSAPI");
+  const std::string name = lookup("sasl.mechanism").value_or("");
+  if (name.empty())
+    return std::unexpected(fmt::format("sasl.mechanism: is not set; set it to {}", protocol::sasl::mechanism_names));
   const auto mechanism = protocol::sasl::mechanism_named(name);
   if (!mechanism) {
     return std::unexpected(

@@ -11,6 +11,42 @@
 #include "broker/config/spelling.h"
 
 namespace squall::broker {
+namespace {
+
+// kcat and the other librdkafka clients have their own names. Java's names win.
+std::expected<void, std::string> translate_librdkafka_keys(ConfigValues& properties, const ConfigSource& source) {
+  const auto take = [&](const std::string& key) {
+    const auto entry = properties.extract(key);
+    return entry.empty() ? std::string{} : entry.mapped();
+  };
+  if (properties.contains("sasl.mechanisms")) properties.emplace("sasl.mechanism", take("sasl.mechanisms"));
+  const auto named = properties.find("sasl.mechanism");
+  const auto mechanism = protocol::sasl::mechanism_named(named == properties.end() ? "" : named->second);
+  if (mechanism && properties.contains("sasl.username")) {
+    const protocol::sasl::LoginModule module{
+        .class_name = std::string{login_module_of(*mechanism)},
+        .options = {{"username", take("sasl.username")}, {"password", take("sasl.password")}}};
+    properties.emplace("sasl.jaas.config", jaas_text(module));
+  }
+  const auto host_check = properties.find("ssl.endpoint.identification.algorithm");
+  if (host_check != properties.end() && host_check->second == "none") host_check->second.clear();
+  const ConfigValues pem_files{{"ssl.ca.location", "ssl.truststore.certificates"},
+                               {"ssl.certificate.location", "ssl.keystore.certificate.chain"},
+                               {"ssl.key.location", "ssl.keystore.key"}};
+  for (const auto& [theirs, key] : pem_files) {
+    const std::string store = key.starts_with("ssl.keystore") ? "ssl.keystore" : "ssl.truststore";
+    if (!source.read_file || properties.contains(key) || properties.contains(store + ".location")) continue;
+    const std::string path = take(theirs);
+    if (path.empty() || path == "probe") continue;  // the system's certificate authorities
+    const auto text = source.read_file(path);
+    if (!text) return std::unexpected(fmt::format("{}: cannot read {}: {}; name a PEM file", theirs, path, text.error()));
+    properties[key] = *text;
+    properties[store + ".type"] = "PEM";
+  }
+  return {};
+}
+
+}  // namespace
 
 std::expected<ClientConfig, std::string> parse_client_config(const ConfigSource& source) {
   std::string_view content = source.text;
@@ -25,6 +61,9 @@ std::expected<ClientConfig, std::string> parse_client_config(const ConfigSource&
     auto expanded = expand_placeholders(value, providers, source);
     if (!expanded) return std::unexpected(fmt::format("{}: {}: {}", source.file, key, expanded.error()));
     value = std::move(expanded->value);
+  }
+  if (const auto done = translate_librdkafka_keys(config.properties, source); !done) {
+    return std::unexpected(fmt::format("{}: {}", source.file, done.error()));
   }
   const auto value_of = [&](std::string_view key) {
     const auto found = config.properties.find(key);

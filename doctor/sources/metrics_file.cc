@@ -45,7 +45,10 @@ std::expected<std::vector<BlindSpot>, std::string> read_metrics_file(const std::
   if (!summary) return malformed(summary.error());
   if (summary->samples == 0) return std::unexpected{name + ": contains no samples"};
   if (!sink.found_cluster()) {
-    return std::unexpected{name + ": contains no metrics of Squall (squall_*) or of Kafka's JMX exporter (kafka_*)"};
+    return std::unexpected{name +
+                           ": contains no metrics of Squall (squall_*) or of a broker's JMX exporter (such as kafka_server_*); "
+                           "those of clients and of kafka_exporter, such as kafka_consumergroup_lag, are not read; "
+                           "scrape the brokers, or use --bootstrap-server for consumer lag"};
   }
   const std::string what = "the end of " + name;
   if (zlib_error == Z_BUF_ERROR) return std::vector<BlindSpot>{{what, "the gzip data is truncated"}};

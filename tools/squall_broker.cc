@@ -32,6 +32,7 @@
 #include "broker/tiered/store/s3_files.h"
 #include "runtime/linux/linux_world.h"
 #include "tools/squall_broker_check_cluster.h"
+#include "tools/squall_broker_format.h"
 #include "tools/squall_broker_link.h"
 #include "tools/squall_broker_login.h"
 #include "tools/squall_broker_restore.h"
@@ -256,55 +257,6 @@ void add_accept_loss(CLI::App& app, Arguments& into) {
   accept->callback([&into] { into.accept_loss = true; });
 }
 
-// The options of `format` as they stand on the command line.
-struct FormatArguments {
-  squall::broker::FormatOptions options;
-  std::vector<std::string> features;
-  std::string release;
-  bool standalone = false;
-  bool no_initial_controllers = false;
-};
-
-CLI::App* add_format(CLI::App& app, FormatArguments& into) {
-  CLI::App* format = app.add_subcommand("format", "format the log directories of --config for a cluster, and exit");
-  format->footer("Give the node's server.properties with --config FILE. --override and --data-dir apply too.");
-  format->add_option("--cluster-id", into.options.cluster_id, "cluster id from `random-uuid`; the same on every node")
-      ->required();
-  format->add_flag("--ignore-formatted", into.options.ignore_formatted, "skip directories that are already formatted");
-  CLI::Option* standalone = format->add_flag("--standalone", into.standalone, "make this controller the only initial voter");
-  CLI::Option* named = format->add_option("--initial-controllers", into.options.initial_controllers,
-                                          "initial voters: id@host:port:directoryId, separated by commas");
-  CLI::Option* none =
-      format->add_flag("--no-initial-controllers", into.no_initial_controllers, "this controller will join an existing quorum");
-  standalone->excludes(named)->excludes(none);
-  named->excludes(none);
-  format->add_option("--feature", into.features, "initial feature level, as name=level; may be repeated")->take_all();
-  format
-      ->add_option("--add-scram", into.options.scram_users,
-                   "initial SCRAM user, as SCRAM-SHA-256=[name=USER,password=SECRET]; may be repeated")
-      ->take_all();
-  format->add_option("--release-version", into.release, "Kafka release that sets the initial metadata.version, such as 4.0");
-  return format;
-}
-
-std::expected<squall::broker::FormatOptions, std::string> format_options(const FormatArguments& given) {
-  using squall::broker::FirstVoters;
-  squall::broker::FormatOptions options = given.options;
-  options.first_voters = given.standalone                            ? FirstVoters::standalone
-                         : given.no_initial_controllers              ? FirstVoters::none
-                         : given.options.initial_controllers.empty() ? FirstVoters::unsaid
-                                                                     : FirstVoters::named;
-  for (const std::string& text : given.features) {
-    auto feature = squall::broker::parse_feature_level(text);
-    if (!feature) return std::unexpected(feature.error());
-    if (!options.features.insert(*std::move(feature)).second) {
-      return std::unexpected(fmt::format("--feature {}: given twice", text));
-    }
-  }
-  if (!given.release.empty()) options.release = given.release;
-  return options;
-}
-
 CLI::App* add_login(CLI::App& app, squall::tools::LoginArguments& into) {
   CLI::App* login = app.add_subcommand("login", "connect to a listener with Kafka's client properties, and exit");
   login->footer("Exit codes: 0 connected; 1 the connection, TLS handshake or SASL login failed; 2 bad usage.");
@@ -377,23 +329,30 @@ void print_warnings(const std::vector<std::string>& lines) {
   for (const std::string& line : lines) fmt::print(stderr, "squall-broker: warning: {}\n", squall::printable(line));
 }
 
-int check_config(const ConfigSource& source) {
-  const auto report = squall::broker::check_broker_config(source);
-  print_warnings(report.warnings);
-  int code = 0;
-  for (const std::string& error : report.errors) code = complain(ExitCode::bad_usage, error);
-  if (code != 0) return code;
-  const BrokerConfig config = squall::broker::parse_broker_config(source).value().config;
+// Returns the error of the TLS stores, if any.
+std::optional<std::string> check_files(const BrokerConfig& config) {
   const bool uses_tls = config.any_protocol(squall::runtime::uses_tls);
-  if (!uses_tls && config.object_store == nullptr) return 0;
+  std::optional<std::string> error;
+  if (!uses_tls && config.object_store == nullptr) return error;
   squall::runtime::LinuxWorld world{{.seed = std::nullopt, .least_level = squall::runtime::EventLevel::off}};
   world.run([&] {
     // These are warnings, because a broker starts without its store.
     if (config.object_store != nullptr) print_warnings(squall::broker::check_s3_files(world, *config.object_store));
     if (!uses_tls) return;
     squall::broker::NodeTls tls{world, config};
-    if (const auto loaded = tls.load(); !loaded) code = complain(ExitCode::bad_usage, loaded.error());
+    if (const auto loaded = tls.load(); !loaded) error = loaded.error();
   });
+  return error;
+}
+
+int check_config(const ConfigSource& source) {
+  auto report = squall::broker::check_broker_config(source);
+  print_warnings(report.warnings);
+  if (auto error = report.config ? check_files(*report.config) : std::nullopt) report.errors.push_back(*std::move(error));
+  if (report.errors.size() > 1)
+    complain(ExitCode::bad_usage, fmt::format("{} settings cannot be honoured:", report.errors.size()));
+  int code = 0;
+  for (const std::string& error : report.errors) code = complain(ExitCode::bad_usage, error);
   return code;
 }
 
@@ -402,7 +361,8 @@ int run(const Arguments& arguments) {
   if (!source) return complain(ExitCode::bad_usage, source.error());
   if (arguments.check_config) return check_config(*source);
   auto parsed = squall::broker::parse_broker_config(*source);
-  if (!parsed) return complain(ExitCode::bad_usage, parsed.error());
+  if (!parsed)
+    return check_config(*source) != 0 ? static_cast<int>(ExitCode::bad_usage) : complain(ExitCode::bad_usage, parsed.error());
   if (arguments.restore.is_requested) {
     const auto done = squall::tools::restore_topic(arguments.restore, parsed->config, config_source({}).value());
     return done ? 0 : complain(done.error().code, done.error().message);
@@ -414,12 +374,9 @@ int run(const Arguments& arguments) {
   if (arguments.verify) return verify(parsed->config, arguments.json);
   advertise(parsed->config);
   if (arguments.format) return format(parsed->config, *arguments.format);
-  const auto cluster_id = source->environment.find("CLUSTER_ID");
-  if (arguments.kafka_env && cluster_id != source->environment.end() && !parsed->config.uses_znodes()) {
-    squall::broker::FormatOptions options;
-    options.cluster_id = cluster_id->second;
-    options.ignore_formatted = true;
-    if (const int code = format(parsed->config, options); code != 0) return code;
+  const auto plan = arguments.kafka_env ? squall::broker::load_settings(*source).format : std::nullopt;
+  if (const auto options = plan ? squall::tools::automatic_format_options(parsed->config, *plan) : std::nullopt) {
+    if (const int code = format(parsed->config, *options); code != 0) return code;
     (void)std::fflush(stdout);
   }
   return serve(parsed->config, arguments);
@@ -429,15 +386,15 @@ int run(const Arguments& arguments) {
 
 int main(int argc, char** argv) {
   Arguments arguments;
-  CLI::App app{"squall-broker: a Kafka-compatible broker, controller, or both"};
-  app.add_option("--config", arguments.config_file, "server.properties file, with Kafka's property names");
+  CLI::App app{"squall-broker: a Kafka-compatible broker, controller, or both", "squall-broker"};
+  app.add_option("-c,--config", arguments.config_file, "server.properties file, with Kafka's property names");
   app.add_option("--override", arguments.overrides, "key=value that overrides the file; may be repeated")->take_all();
   app.add_option("--data-dir", arguments.data_dir, "log directory (log.dirs)");
   app.add_option("--port", arguments.port, "port to listen on, on all interfaces (listeners); 0 picks a free port")
       ->check(CLI::Range(0, 65535));
   app.add_option("--events", arguments.events, "minimum level of logged events")
       ->check(CLI::IsMember({"debug", "info", "warn", "off"}));
-  app.add_flag("--kafka-env", arguments.kafka_env, "read KAFKA_* and CLUSTER_ID variables, as Kafka's container image does")
+  app.add_flag("--kafka-env", arguments.kafka_env, "read variables as the Apache, Confluent and Bitnami images do")
       ->envname("SQUALL_KAFKA_ENV");
   app.add_flag("--check-config", arguments.check_config, "print the warnings and errors of the configuration, and exit");
   app.add_flag("--version", arguments.show_version, "print the version and commit, and exit");
@@ -447,7 +404,7 @@ int main(int argc, char** argv) {
                "print the tables of docs/reference/metrics.md, and exit");
   app.require_subcommand(0, 1);
   app.fallthrough();
-  FormatArguments format_arguments;
+  squall::tools::FormatArguments format_arguments;
   const CLI::App* format = add_format(app, format_arguments);
   add_verify(app, arguments);
   add_repair_metadata(app, arguments);
@@ -463,7 +420,8 @@ int main(int argc, char** argv) {
       "zookeeper", "run a ZooKeeper-compatible server; --config names its zoo.cfg (docs/reference/zookeeper.md)");
   const CLI::App* random_uuid = app.add_subcommand("random-uuid", "print a new cluster id, and exit");
   try {
-    app.parse(argc, argv);
+    const auto words = squall::tools::with_standard_format_options(*format, {argv + 1, argv + argc});
+    app.parse(std::vector<std::string>{words.rbegin(), words.rend()});
   } catch (const CLI::ParseError& error) {
     const bool asked = error.get_exit_code() == 0;
     const std::string_view help = format->parsed()               ? "format --help"

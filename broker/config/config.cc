@@ -11,13 +11,13 @@
 #include "broker/config/config_advice.h"
 #include "broker/config/config_check.h"
 #include "broker/config/config_keys.h"
-#include "broker/config/environment.h"
 #include "broker/config/listener_list.h"
 #include "broker/config/placeholders.h"
 #include "broker/config/properties.h"
 #include "broker/config/quorum_addresses.h"
 #include "broker/config/sasl_settings.h"
 #include "broker/config/security_keys.h"
+#include "broker/config/setting_list.h"
 #include "broker/config/spelling.h"
 #include "broker/config/tiered_settings.h"
 #include "broker/config/unsupported_keys.h"
@@ -42,6 +42,11 @@ constexpr std::string_view lenient_keys[] = {
 };
 // clang-format on
 
+bool shapes_node(std::string_view key) {
+  return key.contains("listener") || key.contains("security") || key.ends_with(".id") || key == "process.roles" ||
+         key.starts_with("controller.quorum.") || key.starts_with("zookeeper.");
+}
+
 std::string_view removal(const Property& property) { return property.line == 0 ? "remove the setting" : "remove the line"; }
 
 std::string remedy(const ConfigKey& key, const Property& property) {
@@ -65,6 +70,7 @@ struct ConfigBuilder {
   std::vector<std::pair<Property, std::string>> misspelt{};  // each with the protective key that it resembles
   std::vector<std::string> marked_lines{};                   // warnings about settings after a byte order mark
   std::size_t last_pem_line = 0;
+  bool is_resolved = false;  // the roles and listeners are known, and their security settings are valid
   TieredPrefixes prefixes{};
   JavaProperties ignored{};
   std::string_view override_location = "override: ";
@@ -139,20 +145,6 @@ struct ConfigBuilder {
       parsed.warnings.push_back(problem_at(property, fmt::format("duplicate key; overrides line {}", at->second.line)));
     }
     at->second = property;
-  }
-
-  void take_variables(const ConfigSource& source) {
-    std::string unread;
-    for (const auto& [variable, value] : source.environment) {
-      const auto key = key_of_variable(variable);
-      if (!key) continue;
-      if (source.reads_kafka_variables) {
-        take({*key, std::string{trim(value)}, 0, variable});
-      } else if (find_broker_config_key(*key) != nullptr || find_rejected_key(*key) != nullptr || reason_to_ignore(*key)) {
-        unread += (unread.empty() ? "" : ", ") + variable;
-      }
-    }
-    if (!unread.empty()) parsed.warnings.push_back(unread + ": ignored; pass --kafka-env to read KAFKA_* variables");
   }
 
   void reject(const std::string& key, std::string error) {
@@ -308,10 +300,14 @@ struct ConfigBuilder {
     return {};
   }
 
+  bool is_secured() const {
+    return parsed.config.any_protocol(runtime::uses_tls) || parsed.config.any_protocol(runtime::uses_sasl);
+  }
+
   // A node without TLS and SASL starts whatever their settings are, as it did when it ignored them.
   void check_listener_security() {
     const BrokerConfig& config = parsed.config;
-    const bool secured = config.any_protocol(runtime::uses_tls) || config.any_protocol(runtime::uses_sasl);
+    const bool secured = is_secured();
     for (std::string& error : security_errors) (secured ? errors : parsed.warnings).push_back(std::move(error));
     for (const auto& [name, value] : config.given()) {
       if (secured || !errors.empty() || !is_listener_security_key(name)) continue;
@@ -362,8 +358,7 @@ struct ConfigBuilder {
   // Other nodes only warn, because release a6a95d1 started with these mistakes.
   void check_spelling() {
     const BrokerConfig& config = parsed.config;
-    const bool strict = config.any_protocol(runtime::uses_tls) || config.any_protocol(runtime::uses_sasl) ||
-                        !config.text("authorizer.class.name")->empty();
+    const bool strict = is_secured() || !config.text("authorizer.class.name")->empty();
     if (strict) find_misspelt_listeners();
     for (std::string& message : marked_lines) (strict ? errors : parsed.warnings).push_back(std::move(message));
     for (const auto& [property, intended] : misspelt) {
@@ -468,7 +463,7 @@ struct ConfigBuilder {
   }
 
   void apply(const AccessAudit& audit) {
-    errors = audit.errors;
+    errors.insert(errors.end(), audit.errors.begin(), audit.errors.end());
     parsed.advice.insert(parsed.advice.end(), audit.warnings.begin(), audit.warnings.end());
     for (const auto& [key, value] : audit.settings) parsed.config.given_[key] = value;
     for (auto* role : {&parsed.config.listeners, &parsed.config.controller_listeners}) {
@@ -478,18 +473,20 @@ struct ConfigBuilder {
     }
   }
 
-  void collect(const std::expected<void, std::string>& step) {
+  bool collect(const std::expected<void, std::string>& step) {
     if (!step) errors.push_back(step.error());
+    return step.has_value();
   }
 
   // `parsed.config` is usable only if `errors` stays empty.
   void build(const ConfigSource& source) {
-    const auto lines = parse_properties(source.text);
-    if (!lines) return errors.push_back(fmt::format("{}:{}: {}", file, lines.error().line, lines.error().message));
-    prefixes = {*lines, source};
-    for (const Property& property : *lines) take(property);
-    take_variables(source);
-    for (const auto& [key, value] : source.overrides) take({key, std::string{trim(value)}, 0});
+    SettingList settings = load_settings(source);
+    file = std::move(settings.file);
+    errors = std::move(settings.errors);
+    parsed.warnings = std::move(settings.warnings);
+    if (!settings.is_complete) return;
+    prefixes = {settings.entries, source};
+    for (Property& property : settings.entries) take(std::move(property));
     for (const Property& unused : remove_unused_tiered_keys(properties)) {
       parsed.warnings.push_back(problem_at(unused, fmt::format("ignored: {} is not true", tiered_storage_key)));
     }
@@ -498,18 +495,21 @@ struct ConfigBuilder {
     drop_invalid_lenient_values();
     check();
     for (const auto& [name, property] : properties) parsed.config.given_.emplace(name, property.value);
-    if (invalid_keys.empty()) collect(resolve_node());
+    is_resolved = std::ranges::none_of(invalid_keys, shapes_node) && collect(resolve_node()) &&
+                  (security_errors.empty() || !is_secured());
     check_spelling();
     check_listener_security();
-    if (errors.empty()) collect(resolve_sasl(source));
+    if (is_resolved) collect(resolve_sasl(source));
     collect(check_authorizer());
     if (invalid_keys.empty()) collect(check_times());
     collect(resolve_dirs());
-    if (const auto wrong = errors.empty() ? resolve_tiered_storage(parsed.config, source) : std::nullopt) {
+    if (const auto wrong = is_resolved && invalid_keys.empty() && !parsed.config.log_dirs.empty()
+                               ? resolve_tiered_storage(parsed.config, source)
+                               : std::nullopt) {
       errors.push_back(wrong->key.empty() ? wrong->message : problem(wrong->key, wrong->message));
     }
     resolve_numbers();
-    if (errors.empty()) apply(audit_access(parsed.config, source, ignored));
+    if (is_resolved) apply(audit_access(parsed.config, source, ignored));
     for (const ConfigAdvice& advice : advice_on(parsed.config)) {
       const auto is_involved = [&](const std::string& key) { return advice.key == key || advice.message.contains(key); };
       if (std::ranges::none_of(invalid_keys, is_involved)) parsed.advice.push_back(problem(advice.key, advice.message));
@@ -572,6 +572,7 @@ ConfigReport check_broker_config(const ConfigSource& source) {
   builder.build(source);
   ConfigReport report{.warnings = std::move(builder.parsed.warnings), .errors = std::move(builder.errors)};
   report.warnings.insert(report.warnings.end(), builder.parsed.advice.begin(), builder.parsed.advice.end());
+  if (builder.is_resolved) report.config = std::move(builder.parsed.config);
   return report;
 }
 

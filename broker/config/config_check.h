@@ -1,6 +1,7 @@
-// The report of `squall-broker --check-config`. A start stops at the first error; this goes on.
+// The report of `squall-broker --check-config`, and of a start that fails.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,7 +11,8 @@ namespace squall::broker {
 
 struct ConfigReport {
   std::vector<std::string> warnings;
-  std::vector<std::string> errors;  // the first is that of `parse_broker_config`
+  std::vector<std::string> errors;       // the first is that of `parse_broker_config`
+  std::optional<BrokerConfig> config{};  // set if the listeners are valid, so that their stores can be checked
 };
 
 // Conflicts between keys are reported only if each value is valid by itself, because they could be consequences.

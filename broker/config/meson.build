@@ -28,4 +28,5 @@ broker_sources += files(
   'topic_config.cc',
   'unsupported_keys.cc',
 )
-access_sources = files('access_audit.cc', 'config_help.cc', 'java_options.cc', 'java_tls.cc')
+access_sources = files('access_audit.cc', 'config_help.cc', 'java_options.cc', 'java_tls.cc',
+  'image.cc', 'image_apache.cc', 'image_bitnami.cc', 'image_bitnami_security.cc', 'image_leftovers.cc', 'setting_list.cc')

@@ -47,7 +47,8 @@ class ConfigProvider {
     constexpr std::string_view package = "org.apache.kafka.common.config.provider.";
     const std::string java_class = setting("class").value_or("");
     const std::string kind = java_class.starts_with(package) ? java_class.substr(package.size()) : "";
-    if (kind == "EnvVarConfigProvider") return from_environment(path, key);
+    if (kind == "EnvVarConfigProvider" || java_class == "io.strimzi.kafka.EnvVarConfigProvider")
+      return from_environment(path, key);
     if (kind == "FileConfigProvider") return from_properties_file(path, key);
     if (kind == "DirectoryConfigProvider") return from_directory(path, key);
     return std::unexpected(fmt::format(

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,7 +24,17 @@ struct PropertiesError {
   std::string message;
 };
 
+enum class PropertiesEncoding : std::uint8_t {
+  latin1,          // as Java reads a stream
+  utf8_or_latin1,  // a key or value that is valid UTF-8 is kept
+};
+
+// Applies the continuations and escapes of a value, and keeps other line breaks. Empty after a bad escape.
+[[nodiscard]] std::optional<std::string> unescape_property_value(std::string_view text);
+
+// The result is UTF-8, and values are trimmed as in Kafka.
 // In file order; repeated keys are kept. Fails on a bad escape and on bytes that are no text.
-[[nodiscard]] std::expected<std::vector<Property>, PropertiesError> parse_properties(std::string_view text);
+[[nodiscard]] std::expected<std::vector<Property>, PropertiesError> parse_properties(
+    std::string_view text, PropertiesEncoding encoding = PropertiesEncoding::utf8_or_latin1);
 
 }  // namespace squall::broker

@@ -98,9 +98,6 @@ std::expected<void, QuorumProblem> check_quorum(const BrokerConfig& config) {
   const auto wrong = [](std::string_view key, std::string message) {
     return std::unexpected(QuorumProblem{key, std::move(message)});
   };
-  if (!config.quorum_voters.empty() && !config.bootstrap_servers.empty()) {
-    return wrong(servers_key, fmt::format("cannot be combined with {}; remove one of the two", voters_key));
-  }
   if (config.is_alone() && !(config.is_broker && config.is_controller)) {
     return wrong("process.roles", fmt::format("a node with a single role needs a quorum: either {} must contain the set of "
                                               "bootstrap controllers or {} must contain a parseable set of controllers",

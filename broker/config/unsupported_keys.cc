@@ -134,6 +134,9 @@ constexpr auto ignored_key_prefixes = std::to_array<std::pair<std::string_view, 
     {"listener.name.", "only TLS, SASL and connection limits can be per-listener settings"},
     {"rlmm.config.", "the built-in remote log metadata manager has no such setting; check the spelling"},
     {"zookeeper.ssl.", "TLS to ZooKeeper is not supported"},
+    {"confluent.", "the features of Confluent Platform are not supported"},
+    {"rest.", "the REST proxy is not included; run it as its own service"},
+    {"cruise.control.", "metrics are served at squall.metrics.port"},
     {"password.encoder.", removed_in_kafka_4},
 });
 

@@ -168,7 +168,7 @@ std::expected<std::vector<std::string>, StartError> format_node(runtime::World& 
   Uuid metadata_directory = Uuid::random(ids);
   const auto voters = first_voters(config, options, metadata_directory);
   if (!voters) return failed(ExitCode::bad_usage, voters.error());
-  const bool dynamic = *voters || options.first_voters == FirstVoters::none;
+  const bool dynamic = *voters || (options.first_voters == FirstVoters::none && config.quorum_voters.empty());
   auto records = format_records(config, options, dynamic);
   if (!records) return failed(ExitCode::bad_usage, records.error());
   if (const auto added = add_scram_users(world, options, *records); !added) return failed(ExitCode::bad_usage, added.error());

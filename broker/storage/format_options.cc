@@ -77,7 +77,7 @@ std::expected<std::optional<raft::VoterSet>, std::string> first_voters(const Bro
                                                                        Uuid directory) {
   const FirstVoters said = options.first_voters;
   const bool is_static = !config.quorum_voters.empty();
-  if (is_static && said != FirstVoters::unsaid) {
+  if (is_static && said != FirstVoters::unsaid && said != FirstVoters::none) {
     return wrong(fmt::format("{} is set, so the voters are static and cannot be chosen here; remove that key or the option",
                              voters_key));
   }

@@ -236,8 +236,6 @@ TEST(NodeRoles, WhatCannotFormAClusterIsRefused) {
       {"process.roles=broker,broker", "process.roles: lists a role twice"},
       {broker, "process.roles: a node with a single role needs a quorum"},
       {controller, "process.roles: a node with a single role needs a quorum"},
-      {both + "controller.quorum.voters=1@a:1\ncontroller.quorum.bootstrap.servers=a:1",
-       "cannot be combined with controller.quorum.voters"},
       {both + "controller.quorum.voters=1", "invalid voter '1'; write each as id@host:port"},
       {both + "controller.quorum.voters=a@b:1", "invalid voter"},
       {both + "controller.quorum.voters=-1@b:1", "invalid voter"},

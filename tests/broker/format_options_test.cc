@@ -58,7 +58,7 @@ TEST(FirstVotersOfAQuorum, AreWhatTheOptionsSayByKafkasRules) {
       {"static", with_static_voters(), FirstVoters::unsaid, "none", ""},
       {"static and standalone", with_static_voters(), FirstVoters::standalone, "", "the voters are static"},
       {"static and named", with_static_voters(), FirstVoters::named, "", "the voters are static"},
-      {"static and to be added", with_static_voters(), FirstVoters::none, "", "the voters are static"},
+      {"static and to be added", with_static_voters(), FirstVoters::none, "none", ""},
       {"a broker", only_broker(), FirstVoters::unsaid, "none", ""},
       {"a broker alone", only_broker(), FirstVoters::standalone, "", "only a controller"},
       {"its own cluster", {}, FirstVoters::unsaid, "none", ""},

@@ -75,7 +75,7 @@ NOT_DYNAMIC = {"listeners", "listener.security.protocol.map"}
 # Kafka describes these as dynamic, although it too rejects a change without a listener prefix.
 PER_LISTENER = re.compile(r"ssl\.|sasl\.|principal\.builder")
 # Squall rejects, with this message, what Kafka accepts.
-STRICTER = re.compile(r"not supported|cannot be combined with controller.quorum.voters|needs a dynamic quorum|need a shared store")
+STRICTER = re.compile(r"not supported|needs a dynamic quorum|need a shared store")
 # Kafka does not check the range of these keys. Squall rejects values that have no meaning, such as a negative timeout.
 UNCHECKED_BY_KAFKA = {
     "broker.heartbeat.interval.ms", "broker.session.timeout.ms", "controller.quorum.election.timeout.ms",

@@ -128,7 +128,7 @@ class SquallBrokerTest(unittest.TestCase):
     def test_check_config_reports_no_conflict_that_an_invalid_value_causes(self):
         check = ("--config", str(self.config), "--check-config", "--override", "replica.fetch.wait.max.ms=40000",
                  "replica.socket.timeout.ms=60000")
-        self.assertRegex(self.run_it(*check, "log.dirs=a,a").stderr, r"^.*must be at most replica.lag.*\n.*twice.*\n$")
+        self.assertRegex(self.run_it(*check, "log.dirs=a,a").stderr, r"^.*2 settings.*\n.*must be at most replica.lag.*\n.*twice.*\n$")
         self.assertRegex(self.run_it(*check, "replica.lag.time.max.ms=1m").stderr, r"^.*not '1m'.*\n$")
 
     def test_a_disabled_log_cleaner_gives_a_warning(self):

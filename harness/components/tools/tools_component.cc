@@ -194,7 +194,8 @@ class ToolsDriver {
                                  feature == (is_static ? "kraft.version=1" : "kraft.version=0") ||
                                  (feature.starts_with("eligible") && level < 23);
     const auto before = identity();
-    const bool is_valid = !operation.flag("wrong_quorum") && !has_bad_feature && level >= (operation.flag("scram") ? 11 : 1) &&
+    const bool fits_quorum = !operation.flag("wrong_quorum") || options.first_voters == broker::FirstVoters::none;
+    const bool is_valid = fits_quorum && !has_bad_feature && level >= (operation.flag("scram") ? 11 : 1) &&
                           (!before || (options.ignore_formatted && before->cluster_id == options.cluster_id));
     if (!before) formatted_by_ = is_valid ? &operation : nullptr;
     start_faults(operation);

@@ -28,17 +28,25 @@ std::optional<std::string> check_cordon_change(const SettingChange& change, cons
 
 std::optional<std::string> check_pool_size(const SettingChange& change, const raft::MetadataImage& image,
                                            const BrokerConfig& config) {
-  const auto current = parse_integer(dynamic_value(change.key, image, config).value_or(""));
+  const ConfigValues& own = image.config_of(raft::ConfigResource::broker, std::string{change.broker});
+  const auto current =
+      parse_integer(dynamic_value(change.key, own, image.config_of(raft::ConfigResource::broker, ""), config).value_or(""));
   const auto wanted = parse_integer(change.value);
   if (!current || !wanted || (*wanted >= *current / 2 && *wanted <= *current * 2)) return std::nullopt;
   return fmt::format("must be from half to twice the current value, {}", *current);
 }
 
-bool closes_needed_listener(const SettingChange& change, const BrokerConfig& config) {
+std::optional<std::string> check_listener_closure(const SettingChange& change, const BrokerConfig& config) {
+  if (key_after_listener_prefix(change.key) != "max.connections" || parse_integer(change.value) != 0) return std::nullopt;
+  const bool knows_listeners =
+      change.broker.empty() ? config.is_broker : parse_integer(change.broker) == config.node_id.value();
+  if (!knows_listeners) return "send a limit of 0 to a broker that it applies to";
   const std::array<std::string_view, 3> needed{change.listener, config.inter_broker_listener, config.controller_listener_name};
-  return parse_integer(change.value) == 0 && std::ranges::any_of(needed, [&](std::string_view name) {
-           return change.key == listener_prefix(name) + "max.connections";
-         });
+  for (const std::string_view name : needed) {
+    if (change.key == listener_prefix(name) + "max.connections")
+      return "0 would block other nodes, or the client that could undo it";
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -51,8 +59,7 @@ std::optional<std::string> check_on_node(const SettingChange& change, const raft
   if (change.key == cordoned_dirs_key) return check_cordon_change(change, image, config);
   if (change.key == "num.replica.fetchers" || change.key == "num.recovery.threads.per.data.dir")
     return check_pool_size(change, image, config);
-  if (closes_needed_listener(change, config)) return "0 would block other nodes, or the client that could undo it";
-  return std::nullopt;
+  return check_listener_closure(change, config);
 }
 
 std::optional<std::string> check_cordoned_dirs(std::string_view value, const BrokerConfig& config) {

@@ -14,6 +14,7 @@
 #include "broker/config/security_keys.h"
 #include "broker/config/stored_settings.h"
 #include "broker/handlers/authorization.h"
+#include "broker/handlers/serve_instead.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/incremental_alter_configs.h"
 
@@ -47,6 +48,7 @@ struct TlsUpdateCheck {
 
   template <class Resource>
   [[nodiscard]] std::optional<std::string> local_problem_of(const RequestContext& context, const Resource& resource) const {
+    if (static_cast<raft::ConfigResource>(resource.resource_type) != raft::ConfigResource::broker) return std::nullopt;
     constexpr std::int8_t set = 0;
     constexpr std::int8_t append = 2;
     for (const auto& one : resource.configs) {
@@ -67,7 +69,6 @@ struct TlsUpdateCheck {
   [[nodiscard]] std::optional<std::string> problem_of(const RequestContext& context, const Resource& resource,
                                                       bool validate_only) const {
     if (static_cast<raft::ConfigResource>(resource.resource_type) != raft::ConfigResource::broker) return std::nullopt;
-    if (auto problem = local_problem_of(context, resource)) return problem;
     const bool is_own = resource.resource_name == std::to_string(config.node_id.value());
     const ConfigValues current = is_own ? node_settings(*control.image(), config) : ConfigValues{};
     ConfigValues proposed = current;
@@ -93,6 +94,30 @@ struct TlsUpdateCheck {
     Request request;
     protocol::Reader body = context.body;
     if (!decode(body, context.version, request)) return next(context);
+    typename Request::Response response;
+    for (auto& resource : std::exchange(request.resources, {})) {
+      auto problem = local_problem_of(context, resource);
+      if (!problem) {
+        request.resources.push_back(std::move(resource));
+        continue;
+      }
+      response.responses.push_back({.error_code = wire(protocol::ErrorCode::invalid_request),
+                                    .error_message = std::move(problem),
+                                    .resource_type = resource.resource_type,
+                                    .resource_name = resource.resource_name});
+      context.metrics.error(response.responses.back().error_code);
+    }
+    if (response.responses.empty()) return check_stores(context, request);
+    if (request.resources.empty()) return context.answer(response);
+    typename Request::Response rest;
+    const Disposition outcome =
+        serve_instead(context, [&](RequestContext& inner) { return check_stores(inner, request); }, request, rest);
+    response.responses.insert(response.responses.end(), rest.responses.begin(), rest.responses.end());
+    return outcome == Disposition::respond ? context.answer(response) : outcome;
+  }
+
+  template <class Request>
+  Disposition check_stores(RequestContext& context, const Request& request) const {
     for (const auto& resource : request.resources) {
       const auto problem = problem_of(context, resource, request.validate_only);
       if (!problem) continue;
@@ -102,7 +127,7 @@ struct TlsUpdateCheck {
         result.resource_type = other.resource_type;
         result.resource_name = other.resource_name;
         result.error_code = wire(protocol::ErrorCode::invalid_request);
-        result.error_message = &other == &resource ? *problem : "Not applied, because the request has invalid broker settings.";
+        result.error_message = &other == &resource ? *problem : "Not applied, because the request has invalid TLS settings.";
         context.metrics.error(result.error_code);
       }
       return context.answer(response);

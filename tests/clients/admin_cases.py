@@ -138,6 +138,12 @@ class Cases(Requests):
             self.assertEqual(self.describe(LOGGER, "1")["root"], (level, 6))
         self.wait_for(lambda: self.describe(METRICS, "mixed")["metrics"] == ("INFO", 7))
 
+    def test_an_invalid_broker_setting_fails_only_its_resource(self):
+        changes = [resource(BROKER, "1", "num.replica.fetchers", "64"), resource(METRICS, "kept", "metrics", "a")]
+        results = self.client.call("IncrementalAlterConfigs", 1, resources=changes)["responses"]
+        self.assertEqual({one["resource_type"]: one["error_code"] for one in results}, {BROKER: INVALID_REQUEST, METRICS: 0})
+        self.wait_for(lambda: self.describe(METRICS, "kept")["metrics"] == ("a", 7))
+
     def test_a_full_listener_makes_connections_wait(self):
         key = "listener.name.other.max.connections"
         pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())

@@ -55,6 +55,7 @@ class Effects(admin_cases.Requests, unittest.TestCase):
     def test_separate_nodes_have_their_own_loggers_and_upgrade_together(self):
         controller = self.start(self.node(roles=["controller"]))
         self.assertEqual(self.alter(LOGGER, "1", "kafka.network", "DEBUG"), 0)
+        self.assertEqual(self.alter(BROKER, "", "listener.name.internal.max.connections", "0"), INVALID_REQUEST)
         broker = self.node(node_id=2)
         broker.join([controller])
         self.start(broker)

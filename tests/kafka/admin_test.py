@@ -29,8 +29,9 @@ class Tools(admin_cases.Requests, unittest.TestCase):
     def upgrade_and_return_to_kafka(self):
         def descriptions():
             stored = {key: entry for key, entry in self.describe(BROKER, "1").items() if key in admin_cases.BROKER_VALUES}
-            return [stored, self.describe(GROUP, "g"), self.describe(METRICS, "m"),
-                    list(self.describe(GROUP, "plain").items()), list(self.describe(TOPIC, "orders"))]
+            # Only Kafka's groups inherit the broker's value of these keys, which have no effect in Squall.
+            defaults = [entry for entry in self.describe(GROUP, "plain").items() if f"group.{entry[0]}" not in stored]
+            return [stored, self.describe(GROUP, "g"), self.describe(METRICS, "m"), defaults, list(self.describe(TOPIC, "orders"))]
         self.node.start_squall()
         produce(self.node, "orders", [b"one"])
         before = self.features()
@@ -58,7 +59,7 @@ class Tools(admin_cases.Requests, unittest.TestCase):
 
     def test_kafka_configs_changes_loggers(self):
         def loggers(*options):
-            return run_tool("kafka.admin.ConfigCommand", "--entity-type", "broker-loggers", "--entity-name", 1, *options).stdout
+            return run_tool("org.apache.kafka.tools.ConfigCommand", "--entity-type", "broker-loggers", "--entity-name", 1, *options).stdout
         self.node.format_squall()
         self.node.start_squall()
         loggers("--bootstrap-server", self.node.address, "--alter", "--add-config", "kafka=DEBUG,state.change.logger=WARN")

@@ -242,8 +242,13 @@ class Driver : public ListeningNode {
     for (const Peer& peer : peers_)
       open.at(peer.listener) += (counts_closing ? now() <= peer.closes.second : now() < peer.closes.first) ? 1 : 0;
     if (listener == inter_broker) return open[inter_broker] >= setting("per_address");
-    return open[0] + open[1] >= std::min(setting("per_address"), setting("connections") - open[inter_broker]) ||
-           (listener == 1 && open[1] >= 2);
+    return open[0] + open[1] >= std::min(setting("per_address"), setting("connections") - open[inter_broker]);
+  }
+
+  // A full listener makes a connection wait, which this model does not predict.
+  [[nodiscard]] bool may_wait(std::size_t listener) const {
+    const auto is_counted = [&](const Peer& peer) { return peer.listener == 1 && now() <= peer.closes.second; };
+    return listener == 1 && std::ranges::count_if(peers_, is_counted) >= 2;
   }
 
   void apply(const Operation& operation) {
@@ -251,8 +256,7 @@ class Driver : public ListeningNode {
     if (peer == nullptr || peer->is_ending || now() >= peer->closes.first) {
       const std::size_t listener = operation.index("client", 3);
       const bool is_rejected = is_full(listener, true);
-      // A full listener makes a connection wait, which this model does not predict.
-      if (is_rejected != is_full(listener, false) || (is_rejected && listener == 1)) return run.result("skipped");
+      if (is_rejected != is_full(listener, false) || may_wait(listener)) return run.result("skipped");
       peers_.push_back(
           {.socket = connect(listener),
            .listener = listener,

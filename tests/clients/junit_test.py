@@ -18,6 +18,7 @@ import unittest
 import zipfile
 from xml.etree import ElementTree as ET
 
+import built_archive
 from harness import BUILD, needs_download
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -45,8 +46,7 @@ class Project(unittest.TestCase):
         cls.temporary.mkdir()
         cls.environment = {**os.environ, "XDG_CACHE_HOME": str(cls.folder / "my cache"),
                            "MAVEN_OPTS": " ".join([*QUICK_JVM, f"-Dmaven.repo.local={repository}"])}
-        cls.archive = os.environ.get("SQUALL_ARCHIVE") or cls.execute(
-            ROOT / "tools/packaging/build-archive", "--from", BUILD, "--out", cls.folder).stdout.splitlines()[-1]
+        cls.archive = built_archive.archive_of(BUILD, cls.folder)
         cls.jar = cls.execute(BUILD_JAR, cls.archive, "--out", cls.folder, "--install", "--offline").stdout.strip()
         cls.jvm_options = [*QUICK_JVM, f"-Djava.io.tmpdir={cls.temporary}"]
         cls.output = cls.execute("mvn", "-B", "--offline", "test", f"-DargLine={' '.join(cls.jvm_options)}", code=1).stdout

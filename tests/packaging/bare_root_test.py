@@ -21,6 +21,7 @@ BUILD, *ROOTS = (Path(argument).resolve() for argument in sys.argv[1:])
 del sys.argv[1:]
 sys.path.insert(0, str(TOP / "tests" / "clients"))
 
+import built_archive  # noqa: E402
 import harness  # noqa: E402
 
 PREFIX = "/mnt/my tools:1/squall"  # a colon separates the directories of a library path
@@ -51,9 +52,8 @@ class BareRoots(unittest.TestCase):
         os.umask(0o022)
         cls.work = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.work.chmod(0o755)
-        cls.archive = output_of(TOP / "tools/packaging/build-archive", "--from", BUILD, "--out", cls.work).splitlines()[-1]
-        output_of("tar", "xf", cls.archive, "-C", cls.work)
-        cls.tree = Path(cls.archive.removesuffix(".tar.gz"))
+        cls.archive = built_archive.archive_of(BUILD, cls.work)
+        cls.tree = built_archive.unpack(cls.archive, cls.work)
         (cls.work / "empty").mkdir()
         probe = subprocess.run([*inside(Path("/")), "/bin/true"], capture_output=True, text=True)
         cls.obstacle = probe.stderr.strip() if probe.returncode else ""
@@ -62,7 +62,7 @@ class BareRoots(unittest.TestCase):
         """Calls check(command_prefix, home). Without user namespaces, the archive runs on the host."""
         if self.obstacle:
             self.assertEqual(ROOTS, [], self.obstacle)
-            print(f"REDUCED: the host's files were not hidden: {self.obstacle}")
+            print(f"LEFT OUT: hiding the files of the host: {self.obstacle}")
         for root in (self.work / "empty", *ROOTS):
             with self.subTest(root=root.name):
                 home = Path(tempfile.mkdtemp(dir=self.work))
@@ -144,7 +144,7 @@ class BareRoots(unittest.TestCase):
         self.assertIn("symbolic link", run.stderr)
 
     def test_the_image_loads_in_both_formats_and_its_command_serves(self):
-        image = output_of(TOP / "tools/packaging/build-image", self.archive).splitlines()[-1]
+        image = output_of(TOP / "tools/packaging/build-image", self.archive, "--out", self.work).splitlines()[-1]
         oci, docker = (json.loads(output_of("skopeo", "inspect", "--config", f"{kind}-archive:{image}")) for kind in ("oci", "docker"))
         self.assertEqual(oci["config"], docker["config"])
         root = self.work / "image"
@@ -154,7 +154,7 @@ class BareRoots(unittest.TestCase):
             with tarfile.open(fileobj=layout.extractfile(name)) as layer:
                 layer.extractall(root)
         if self.obstacle:
-            print(f"REDUCED: the image was not run: {self.obstacle}")
+            print(f"LEFT OUT: running the image: {self.obstacle}")
             return
         port = harness.free_port()
         variables = [*oci["config"]["Env"], f"KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:{port}"]

@@ -14,6 +14,7 @@ TOP = Path(__file__).resolve().parents[2]
 BUILD, PREFIX, VERSION = Path(sys.argv.pop(1)).resolve(), sys.argv.pop(1), sys.argv.pop(1)
 sys.path.insert(0, str(TOP / "tests" / "clients"))
 
+import built_archive  # noqa: E402
 import harness  # noqa: E402
 
 
@@ -140,9 +141,7 @@ class SystemInstallation(Installation):
 class PortableArchive(Installation, unittest.TestCase):
     @classmethod
     def install(cls):
-        archive = output_of(TOP / "tools/packaging/build-archive", "--from", BUILD, "--out", cls.root).splitlines()[-1]
-        output_of("tar", "xf", archive, "-C", cls.root)
-        return Path(archive.removesuffix(".tar.gz"))
+        return built_archive.unpack(built_archive.archive_of(BUILD, cls.root), cls.root)
 
     def test_a_real_target_starts_the_broker_through_its_launcher(self):
         (self.home / "s.toml").write_text('title = "t"\ntopic = [{ name = "a" }]\nworkload = [{ produce = "a" }]\nrun = { duration = "1s" }\n')

@@ -13,6 +13,9 @@ import venv
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 BUILD_WHEEL = TOP / "tools/packaging/build-wheel"
+sys.path.insert(0, str(TOP / "tests/clients"))
+
+import built_archive  # noqa: E402
 
 
 class Wheel(unittest.TestCase):
@@ -26,10 +29,7 @@ class Wheel(unittest.TestCase):
         return run.stderr if code == 2 else run.stdout.strip()
 
     def test_an_installed_wheel_runs_fault_tests_and_replays_the_failure(self):
-        archive = SOURCE
-        if SOURCE.is_dir():
-            command = [TOP / "tools/packaging/build-archive", "--from", SOURCE, "--out", self.folder]
-            archive = subprocess.check_output(command, text=True, timeout=500).splitlines()[-1]
+        archive = built_archive.archive_of(SOURCE, self.folder) if SOURCE.is_dir() else SOURCE
         wheel = self.call(BUILD_WHEEL, archive, "--out", "dist")
         # pip, pytest and the client come from the system, so that the test needs no network.
         venv.create(self.folder / "venv", system_site_packages=True, symlinks=True)

@@ -126,6 +126,24 @@ TEST_F(AwsRoleRefresh, ALateFileReplacesTheRoleForGood) {
   });
 }
 
+TEST_F(AwsRoleRefresh, NoRoleReplacesAMalformedOrUnreadableFile) {
+  run([&](AwsCredentialsProvider& provider) {
+    const std::string_view text = "[default]\naws_access_key_id=file";
+    ASSERT_TRUE(runtime::pwrite_all(*world_.open("/keys", runtime::OpenMode::create).value(), as_bytes(text), 0));
+    EXPECT_TRUE(provider.check().value().contains("/keys: profile 'default' needs"));
+    EXPECT_FALSE(provider.get());
+    world_.fault = [](std::string_view /*call*/, const std::string& path) {
+      return path == "/keys" ? std::optional{runtime::IoError::timed_out} : std::nullopt;
+    };
+    EXPECT_FALSE(provider.get());
+    EXPECT_EQ(world_.requests, 0U);
+  });
+}
+
+TEST(AwsRoleVariables, AnIncompleteWebIdentityLeavesTheFileInUse) {
+  EXPECT_EQ(settings_of({{"AWS_WEB_IDENTITY_TOKEN_FILE", "/t"}, {"HOME", "/h"}}).s3.credentials_file, "/h/.aws/credentials");
+}
+
 TEST_F(AwsRoleRefresh, NeitherACheckNorAnInvalidVariableCausesARequest) {
   ASSERT_TRUE(world_.run([&] {
     EXPECT_TRUE(check_s3_files(world_, settings_of({})).at(0).contains("not checked"));

@@ -204,6 +204,7 @@ class ObjectHeaders(AwsTest):
                 for operation, headers in requests]
 
     def test_only_new_objects_get_the_headers_of_botocore_and_a_kms_etag_is_no_md5(self):
+        self.s3.create_headers = {ENCRYPTION: "aws:kms"}
         self.s3.put_headers = lambda request: {"ETag": f'"{"0" * 32}"', ENCRYPTION: "aws:kms",
                                                "x-amz-checksum-crc32c": request.headers.get("x-amz-checksum-crc32c", "")}
         with self.botocore_environment(self.keys):
@@ -222,6 +223,8 @@ class ObjectHeaders(AwsTest):
         self.properties["storage.s3.sse.algorithm"] = "AES256"
         upload = f"upload k {self.file(b'x')}"
         self.expect(upload, "rejected", "did not confirm the encryption", environment=self.keys)
+        self.properties["storage.s3.multipart.upload.part.size"] = 1024
+        self.expect(f"upload k {self.file(bytes(2000))}", "rejected", "did not confirm the encryption", environment=self.keys)
         for code, setting in (("KMS.NotFoundException", "storage.s3.sse."), ("InvalidStorageClass", "storage.s3.storage.class")):
             self.s3.hook = lambda request, code=code: request.error(400, code)
             self.expect(upload, "rejected", code, setting, environment=self.keys)

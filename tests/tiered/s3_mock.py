@@ -69,7 +69,7 @@ class Request(http.server.BaseHTTPRequestHandler):
                 objects.pop(self.key, None)
             case "create":
                 uploads[self.key, (name := uuid.uuid4().hex)] = {}
-                return self.document("InitiateMultipartUploadResult", f"<UploadId>{name}</UploadId>")
+                return self.document("InitiateMultipartUploadResult", f"<UploadId>{name}</UploadId>", headers=self.server.create_headers)
             case "complete":
                 self.join_parts()
                 return self.document("CompleteMultipartUploadResult")
@@ -107,6 +107,7 @@ class S3Mock(http.server.ThreadingHTTPServer):
         self.objects, self.uploads, self.operations = {}, {}, []
         self.hook = lambda _: False
         self.put_headers = md5_etag
+        self.create_headers = {}
         self.read_pause = 0  # seconds after each 64 KiB of a request
         self.ended = threading.Event()
         self.properties = {"storage.s3.bucket.name": "b", "storage.s3.endpoint.url": f"http://127.0.0.1:{self.server_port}",

@@ -12,6 +12,18 @@
 #include "runtime/world.h"
 
 namespace squall::broker {
+namespace {
+
+constexpr std::string_view no_aws_profile = "it has no profile";
+
+// A file in a directory that cannot be listed, such as another user's home, counts as absent.
+bool has_credentials_file(runtime::World& world, const std::string& path) {
+  const std::size_t slash = path.rfind('/');
+  const auto entries = world.list(path.substr(0, std::max<std::size_t>(slash, 1)));
+  return entries && std::ranges::count(*entries, path.substr(slash + 1), &runtime::DirectoryEntry::name) > 0;
+}
+
+}  // namespace
 
 std::expected<AwsCredentials, std::string> parse_aws_credentials(std::string_view text, std::string_view profile) {
   AwsCredentials credentials;
@@ -38,7 +50,7 @@ std::expected<AwsCredentials, std::string> parse_aws_credentials(std::string_vie
     if (name == "aws_secret_access_key") credentials.secret_access_key = value;
     if (name == "aws_session_token") credentials.session_token = value;
   }
-  if (!has_profile) return std::unexpected(fmt::format("it has no profile '{}'", quote(profile)));
+  if (!has_profile) return std::unexpected(fmt::format("{} '{}'", no_aws_profile, quote(profile)));
   if (credentials.access_key_id.empty() || credentials.secret_access_key.empty()) {
     return std::unexpected(fmt::format("profile '{}' needs aws_access_key_id and aws_secret_access_key", quote(profile)));
   }
@@ -49,27 +61,28 @@ StoreResult<AwsCredentials> AwsCredentialsProvider::get() {
   // The file is still read while a role is in use, because another program may write it after the start.
   if (!role_ || world_.now() >= expires_at_) {
     auto local = get_local();
-    if (local || settings_.s3.role.source == AwsRoleSource::none) {
+    if (local || (is_file_broken_ && !role_) || settings_.s3.role.source == AwsRoleSource::none) {
       (void)std::exchange(role_, nullptr);  // its destructor may wait
       return local;
     }
   }
   if (!role_) role_ = std::make_shared<RoleCredentials>(world_, settings_);
-  return std::shared_ptr { role_ } -> get();
+  const std::shared_ptr<RoleCredentials> role = role_;
+  auto credentials = role->get();
+  if (!credentials && !file_problem_.empty()) credentials.error().message += fmt::format(" (also {})", file_problem_);
+  return credentials;
 }
 
 void AwsCredentialsProvider::renew(const AwsCredentials& denied) {
   expires_at_ = {};
-  if (role_) std::shared_ptr {
-      role_
-    } -> renew(denied);
+  if (const std::shared_ptr<RoleCredentials> role = role_) role->renew(denied);
 }
 
 std::optional<std::string> AwsCredentialsProvider::check() {
   const AwsRoleSettings& role = settings_.s3.role;
   const auto local = get_local();
   if (local) return std::nullopt;
-  if (role.source == AwsRoleSource::none) return local.error().message;
+  if (is_file_broken_ || role.source == AwsRoleSource::none) return local.error().message;
   if (const auto token = read_aws_role_token(world_, role); !token) return "no credentials: " + token.error();
   if (role.source != AwsRoleSource::instance) return std::nullopt;
   return local.error().message + ", unless this is an EC2 instance with a role, which is not checked";
@@ -84,7 +97,10 @@ StoreResult<AwsCredentials> AwsCredentialsProvider::get_local() {
     const auto text = read_store_setting_file(world_, s3.credentials_file);
     const auto parsed = text ? parse_aws_credentials(*text, s3.profile) : std::unexpected(text.error());
     if (parsed) cached_ = *parsed;
-    if (!parsed) problem = fmt::format("no credentials in {}: {}", s3.credentials_file, parsed.error());
+    if (!parsed && s3.role.source != AwsRoleSource::none) {
+      is_file_broken_ = text ? !parsed.error().starts_with(no_aws_profile) : has_credentials_file(world_, s3.credentials_file);
+    }
+    if (!parsed) file_problem_ = problem = fmt::format("no credentials in {}: {}", s3.credentials_file, parsed.error());
   }
   expires_at_ = world_.now() + std::chrono::minutes{1};
   if (cached_) return *cached_;

@@ -38,6 +38,8 @@ class AwsCredentialsProvider {
   const StoreSettings& settings_;
   std::optional<AwsCredentials> cached_;
   Instant expires_at_{};
+  std::string file_problem_;
+  bool is_file_broken_ = false;            // it exists and may name an identity, which no role must replace
   std::shared_ptr<RoleCredentials> role_;  // while it is the source; callers that wait share it
 };
 

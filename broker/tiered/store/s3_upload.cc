@@ -87,7 +87,7 @@ class S3Upload {
     auto completed = complete();
     if (completed) return verify_s3_object(client_, key_, parts_);
     auto failure = abort(std::move(completed.error()));
-    if (failure.error().kind != StoreErrorKind::unknown_outcome) return failure;
+    if (failure.error().kind != StoreErrorKind::unknown_outcome || !is_encryption_confirmed_) return failure;
     // Only the response may have been lost. The key may also have an older object, so all bytes are compared.
     for (S3Part& part : parts_) part.is_verified = false;
     if (!verify_s3_object(client_, key_, parts_)) return failure;
@@ -108,6 +108,7 @@ class S3Upload {
       created = client_.send(request);
     }
     if (!created) return std::unexpected(std::move(created.error()));
+    is_encryption_confirmed_ = confirm_s3_encryption(client_.settings(), *created).has_value();
     id_ = created->result.value("UploadId");
     if (!id_.empty()) return {};
     return std::unexpected(StoreError{.kind = StoreErrorKind::rejected, .message = "the response has no UploadId"});
@@ -159,7 +160,8 @@ class S3Upload {
         .is_long_running = true};
     auto completed = client_.send(request);
     if (!completed) return std::unexpected(std::move(completed.error()));
-    return {};
+    // A server may name the encryption in either response.
+    return is_encryption_confirmed_ ? StoreResult<void>{} : confirm_s3_encryption(client_.settings(), *completed);
   }
 
   StoreResult<void> abort(StoreError cause) {
@@ -178,6 +180,7 @@ class S3Upload {
   S3Checksum checksum_;  // of the multipart upload
   std::vector<S3Part> parts_;
   std::string id_;
+  bool is_encryption_confirmed_ = false;  // or not wanted
 };
 
 }  // namespace

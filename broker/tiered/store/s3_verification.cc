@@ -78,6 +78,14 @@ StoreResult<std::uint32_t> s3_stored_crc(S3Client& client, const std::string& ke
 
 }  // namespace
 
+StoreResult<void> confirm_s3_encryption(const StoreSettings& settings, const S3Response& response) {
+  if (settings.s3.encryption.empty() || response.header(s3_encryption_header) == settings.s3.encryption) return {};
+  return std::unexpected(StoreError{.kind = StoreErrorKind::rejected,
+                                    .message = fmt::format("the store did not confirm the encryption, and may hold the object "
+                                                           "unencrypted; enable it there, or remove {}storage.s3.sse.*",
+                                                           settings.property_prefix)});
+}
+
 StoreResult<void> put_s3_part(S3Client& client, S3Request& request, S3Checksum checksum, S3Part& part) {
   SQUALL_ASSERT(request.body.size() == part.bytes, "the request carries the part");
   // The signed checksum covers the body, so the much slower SHA-256 of it is omitted.
@@ -100,12 +108,8 @@ StoreResult<void> put_s3_part(S3Client& client, S3Request& request, S3Checksum c
     response = client.send(request);
   }
   if (!response) return std::unexpected(std::move(response.error()));
-  if (request.headers.contains(s3_encryption_header) &&
-      response->header(s3_encryption_header) != client.settings().s3.encryption) {
-    return std::unexpected(StoreError{
-        .kind = StoreErrorKind::rejected,
-        .message = fmt::format("the store did not confirm the encryption; enable it there, or remove {}storage.s3.sse.*",
-                               client.settings().property_prefix)});
+  if (!request.query.contains("uploadId")) {
+    if (auto confirmed = confirm_s3_encryption(client.settings(), *response); !confirmed) return confirmed;
   }
 
   part.etag = response->header("etag");

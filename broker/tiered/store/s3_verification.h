@@ -27,4 +27,7 @@ struct S3Part {
 // May wait. Checks the size of the stored object, and downloads the parts that are not verified. `corrupt` if it differs.
 [[nodiscard]] StoreResult<void> verify_s3_object(S3Client& client, const std::string& key, std::span<const S3Part> parts);
 
+// Fails if the settings ask for an encryption that `response` does not name.
+[[nodiscard]] StoreResult<void> confirm_s3_encryption(const StoreSettings& settings, const S3Response& response);
+
 }  // namespace squall::broker

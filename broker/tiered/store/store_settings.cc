@@ -168,7 +168,7 @@ class StoreSettingsParser {
     s3.credentials = {.access_key_id = id.value, .secret_access_key = secret.value, .session_token = token.value};
     if (uses_s3_ && !id && !file && !profile) s3.role = select_aws_role(source_.environment, s3.region);
     s3.role.token_file = absolute(s3.role.token_file);
-    if (s3.role.source == AwsRoleSource::web_identity) return;  // it precedes the file
+    if (s3.role.source == AwsRoleSource::web_identity && s3.role.problem.empty()) return;  // it precedes the file
     if (!file) file = variable("AWS_SHARED_CREDENTIALS_FILE");
     if (const Setting home = variable("HOME"); !file && home) file.value = home.value + "/.aws/credentials";
     s3.credentials_file = absolute(file.value);

@@ -104,7 +104,8 @@ struct Cluster {
   std::uint64_t seed;
   Timeline& timeline;
   StartHolds start_holds{target};
-  std::vector<ServerNode> servers;  // as in the plan: brokers first
+  std::vector<std::size_t> entries_before_added_faults;  // the timeline's size when each of the plan's added faults came
+  std::vector<ServerNode> servers;                       // as in the plan: brokers first
   std::vector<EnsembleNode> ensemble;
   NodeIndex first_node = 0;  // its nodes are [first_node, end_node): the servers, the clients, then the others
   NodeIndex end_node = UINT32_MAX;

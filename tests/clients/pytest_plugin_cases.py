@@ -57,7 +57,11 @@ def test_allowed(squall_cluster):
 
 
 def test_typo(squall_cluster):
-    squall_cluster.inject(response_drop={"api": "Produce", "client_id": "ordres"})
+    # The effect of an earlier fault with the same name must not count.
+    squall_cluster.inject(name="f", request_error={"api": "Produce", "error": "NOT_ENOUGH_REPLICAS", "nth": 1})
+    send(squall_cluster)
+    squall_cluster.heal()
+    squall_cluster.inject(name="f", response_drop={"api": "Produce", "client_id": "ordres"})
     send(squall_cluster)
 
 

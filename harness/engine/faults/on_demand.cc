@@ -71,6 +71,7 @@ std::expected<Addition, std::string> FaultScheduler::add(FaultSpec spec) {
   // The checks read the plan's faults. Its capacity was reserved, so references to them stay valid.
   faults.push_back(std::move(spec));
   ++cluster_.plan.added_faults;
+  cluster_.entries_before_added_faults.push_back(cluster_.timeline.entries().size());
   const std::size_t index = armed_.size();
   arm(faults.back(), fmt::format("added fault {}", index));
   Armed& armed = armed_.back();

@@ -16,18 +16,26 @@ std::vector<IdleFault> faults_without_effect(const Cluster& cluster, std::span<c
     bool had_target = false;
     bool had_effect = false;
   };
-  std::map<std::string, Firings> fired;
+  const std::vector<FaultSpec>& faults = cluster.plan.faults;
+  std::vector<std::size_t> first_entries = cluster.entries_before_added_faults;
+  first_entries.insert(first_entries.begin(), faults.size() - first_entries.size(), 0);
+  // An added fault may take the name of one that has ended, so a name alone is no key.
+  std::map<std::pair<std::string, std::size_t>, Firings> fired;
+  std::map<std::string, std::size_t> name_taken_at;
   const std::vector<FaultEntry>& statistics = cluster.target.fault_statistics().entries();
-  for (const TimelineEntry& entry : cluster.timeline.entries()) {
+  for (std::size_t at = 0, next = 0; at < cluster.timeline.entries().size(); ++at) {
+    for (; next < faults.size() && first_entries[next] <= at; ++next) name_taken_at[faults[next].name] = first_entries[next];
+    const TimelineEntry& entry = cluster.timeline.entries()[at];
     if (entry.kind != EntryKind::fault) continue;
-    Firings& firings = fired[entry.fault_name];
+    Firings& firings = fired[{entry.fault_name, name_taken_at[entry.fault_name]}];
     if (entry.fault == 0) continue;
     firings.had_target = true;
     firings.had_effect = firings.had_effect || statistics[entry.fault - 1].effects > 0;
   }
   std::vector<IdleFault> idle;
-  for (const FaultSpec& fault : cluster.plan.faults) {
-    const auto found = fired.find(fault.name);
+  for (std::size_t index = 0; index < faults.size(); ++index) {
+    const FaultSpec& fault = faults[index];
+    const auto found = fired.find({fault.name, first_entries[index]});
     if (found != fired.end() && found->second.had_effect) continue;
     const bool names_client = is_request_fault(fault.kind) && fault.value("client_id").is_fixed();
     const std::string id = names_client ? fault.value("client_id").to_string() : "*";

@@ -11,6 +11,7 @@ import java.util.TreeMap;
 /** Turns the reports of one cluster into failure messages. Reports are cumulative, and each case is returned only once. */
 final class Findings {
   private final Map<List<String>, Long> reportedCounts = new HashMap<>();
+  private List<String> earlierIdle = List.of();
   private final Set<String> judgedFaults = new HashSet<>();
   private final TreeMap<Double, String> testsByStart = new TreeMap<>();
 
@@ -53,7 +54,11 @@ final class Findings {
   /** Those of a test's faults that had no effect. */
   List<String> idleAmong(Json report, Set<String> faults) {
     judgedFaults.addAll(faults);
-    return idle(report).stream().filter(text -> isAbout(text, faults)).toList();
+    // An earlier test may have used the same name.
+    List<String> fresh = new ArrayList<>(idle(report));
+    earlierIdle.forEach(fresh::remove);
+    earlierIdle = idle(report);
+    return fresh.stream().filter(text -> isAbout(text, faults)).toList();
   }
 
   /** The faults without an effect that {@link #idleAmong} was not given. */

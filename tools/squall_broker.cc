@@ -30,6 +30,7 @@
 #include "broker/storage/repair_metadata.h"
 #include "broker/storage/verify.h"
 #include "broker/tiered/store/s3_files.h"
+#include "runtime/linux/installation.h"
 #include "runtime/linux/linux_world.h"
 #include "tools/squall_broker_check_cluster.h"
 #include "tools/squall_broker_format.h"
@@ -385,6 +386,7 @@ int run(const Arguments& arguments) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  squall::runtime::isolate_bundled_openssl();
   Arguments arguments;
   CLI::App app{"squall-broker: a Kafka-compatible broker, controller, or both", "squall-broker"};
   app.add_option("-c,--config", arguments.config_file, "server.properties file, with Kafka's property names");

@@ -1,5 +1,9 @@
 #include "runtime/linux/installation.h"
 
+#include <openssl/crypto.h>
+#include <openssl/provider.h>
+
+#include <cstdlib>
 #include <system_error>
 
 namespace squall::runtime {
@@ -31,6 +35,13 @@ std::filesystem::path program_file() {
 std::filesystem::path installed_command(std::string_view name) {
   const auto root = archive_root();
   return (root ? *root / "bin" : own_executable().parent_path()) / name;
+}
+
+void isolate_bundled_openssl() {
+  const auto root = archive_root();
+  if (!root) return;
+  if (std::getenv("OPENSSL_CONF") == nullptr) (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG, nullptr);
+  (void)OSSL_PROVIDER_set_default_search_path(nullptr, (*root / "lib/ossl-modules").c_str());
 }
 
 }  // namespace squall::runtime

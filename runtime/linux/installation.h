@@ -16,4 +16,8 @@ std::filesystem::path program_file();
 // The command that starts another program of the same installation.
 std::filesystem::path installed_command(std::string_view name);
 
+// In the archive, keeps the bundled OpenSSL from the host's modules and, unless OPENSSL_CONF is set, its configuration.
+// Both belong to another version. Call it before any other use of OpenSSL.
+void isolate_bundled_openssl();
+
 }  // namespace squall::runtime

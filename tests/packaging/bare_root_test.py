@@ -54,7 +54,9 @@ class BareRoots(unittest.TestCase):
         cls.work.chmod(0o755)
         cls.archive = built_archive.archive_of(BUILD, cls.work)
         cls.tree = built_archive.unpack(cls.archive, cls.work)
-        (cls.work / "empty").mkdir()
+        # The only file of this root would leave the bundled OpenSSL without algorithms.
+        (cls.work / "empty/usr/lib/ssl").mkdir(parents=True)
+        (cls.work / "empty/usr/lib/ssl/openssl.cnf").write_text("openssl_conf=a\n[a]\nalg_section=b\n[b]\ndefault_properties=fips=yes\n")
         probe = subprocess.run([*inside(Path("/")), "/bin/true"], capture_output=True, text=True)
         cls.obstacle = probe.stderr.strip() if probe.returncode else ""
 

@@ -74,6 +74,9 @@ class NodeProcess:
         pid = self.pid()
         if pid is None:
             raise NotOurs(f"{self.pid_file}: no process of ours runs")
+        if not has_pidfd():
+            os.kill(pid, number)
+            return
         handle = os.pidfd_open(pid)
         try:
             if self.pid() != pid:
@@ -87,6 +90,8 @@ class NodeProcess:
         pid = self.pid()
         if pid is None:
             return True
+        if not has_pidfd():
+            return until(lambda: self.pid() is None, seconds)
         try:
             handle = os.pidfd_open(pid)
         except ProcessLookupError:
@@ -98,6 +103,15 @@ class NodeProcess:
         finally:
             os.close(handle)
         return self.pid() is None
+
+
+def has_pidfd() -> bool:
+    """False before Linux 5.3, and in a Python that was built for such a kernel."""
+    try:
+        os.close(os.pidfd_open(os.getpid()))
+    except (AttributeError, OSError):
+        return False
+    return True
 
 
 def until(condition, seconds, step=0.1):

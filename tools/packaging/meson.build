@@ -31,8 +31,9 @@ foreach name, program : {'squall': squall, 'squall-broker': squall_broker, 'squa
     install: true, install_dir: get_option('mandir') / 'man1')
 endforeach
 
-# Only the portable archive uses it.
-launcher = executable('launcher', 'portable/launcher.cc', pie: false, link_args: ['-static', '-Wl,--gc-sections'], override_options: ['unity=off', 'b_pie=false'])
+# Only the portable archive uses it. Sanitizers cannot be linked statically.
+launcher_link = get_option('b_sanitize') == 'none' ? ['-static', '-Wl,--gc-sections'] : []
+launcher = executable('launcher', 'portable/launcher.cc', pie: false, link_args: launcher_link, override_options: ['unity=off', 'b_pie=false'])
 
 # `ninja programs` builds all that is installed, and no tests.
 alias_target('programs', squall, squall_broker, launcher, man_pages)

@@ -11,6 +11,7 @@
 
 #include "base/version.h"
 #include "harness/scenario/language/error.h"
+#include "runtime/linux/installation.h"
 #include "tools/squall/calibrate/calibrate.h"
 #include "tools/squall/commands/commands.h"
 #include "tools/squall/commands/serve.h"
@@ -490,6 +491,7 @@ int cannot_be_written() {
 }  // namespace
 
 int main(int argc, char** argv) {
+  squall::runtime::isolate_bundled_openssl();
   squall::tools::exit_when_out_of_memory();
   CLI::App app{"Deterministic simulation and fault injection for Kafka clusters: every run can be replayed from its seed."};
   app.require_subcommand(1);

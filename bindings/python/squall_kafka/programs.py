@@ -40,6 +40,6 @@ def squall_broker() -> None:
 
 
 def squall_cluster() -> None:
-    if not hasattr(os, "pidfd_open"):
-        sys.exit("squall-cluster needs Python 3.9 or later, built with os.pidfd_open")
+    if sys.hexversion < 0x03090000:
+        sys.exit("squall-cluster needs Python 3.9 or later")
     _execute(sys.executable, str(BUNDLED / "squall-cluster"))

@@ -12,7 +12,6 @@
 
 #include "base/bytes.h"
 #include "runtime/jks.h"
-#include "runtime/linux/installation.h"
 
 namespace squall::runtime {
 namespace {
@@ -89,11 +88,7 @@ using Pkcs12Bags = OpenSslPtr<STACK_OF(PKCS12_SAFEBAG), free_pkcs12_bags>;
 
 // Java 8 encrypts certificates with RC2, which is in OpenSSL's legacy provider. No TLS cipher suite that we allow uses it.
 bool load_legacy_ciphers() {
-  static const OSSL_PROVIDER* const provider = [] {
-    const auto root = archive_root();
-    if (root) (void)OSSL_PROVIDER_set_default_search_path(nullptr, (*root / "lib/ossl-modules").c_str());
-    return OSSL_PROVIDER_try_load(nullptr, "legacy", 1);
-  }();
+  static const OSSL_PROVIDER* const provider = OSSL_PROVIDER_try_load(nullptr, "legacy", 1);
   return provider != nullptr;
 }
 

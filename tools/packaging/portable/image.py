@@ -4,7 +4,6 @@ import argparse
 import io
 import json
 import os
-import sys
 import tarfile
 import tempfile
 from pathlib import Path
@@ -15,6 +14,7 @@ from debian_root import DebianRoot, PackagingError, output_of
 TOP = Path(__file__).resolve().parents[3]
 PREFIX = "opt/squall"
 OCI_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
+LOADERS = {"x86_64": "lib64/ld-linux-x86-64.so.2", "aarch64": "lib/ld-linux-aarch64.so.1"}
 # The user of the Apache and Confluent images. Group 0 also admits Bitnami's user 1001 and OpenShift's random ones.
 USER_ID = 1000
 # A new volume takes its owner from the directory that it covers. These are the usual mount points of Kafka's images.
@@ -37,7 +37,7 @@ def add(layer: tarfile.TarFile, name: str, content: bytes = b"", **attributes: A
 
 
 def add_directories(layer: tarfile.TarFile) -> None:
-    for name in ("bin", "dev", "etc", "opt", "proc", "run", "sys", "usr", "var", "var/lib"):
+    for name in ("bin", "dev", "etc", "lib", "lib64", "opt", "proc", "run", "sys", "usr", "var", "var/lib"):
         add(layer, name, type=tarfile.DIRTYPE, mode=0o755)
     add(layer, "tmp", type=tarfile.DIRTYPE, mode=0o1777)
     add(layer, "usr/bin", type=tarfile.SYMTYPE, linkname="../bin")
@@ -64,7 +64,9 @@ def add_archive(layer: tarfile.TarFile, path: Path) -> dict[str, str]:
 
 
 def add_shell(layer: tarfile.TarFile, architecture: str) -> None:
-    """BusyBox, for health checks and `sh -c` commands."""
+    """BusyBox, for health checks and `sh -c` commands. It uses the archive's C library."""
+    add(layer, LOADERS[architecture], type=tarfile.SYMTYPE, linkname=f"../{PREFIX}/lib/squall")
+    add(layer, f"lib/{architecture}-linux-gnu", type=tarfile.SYMTYPE, linkname=f"../{PREFIX}/lib")
     is_native = architecture == os.uname().machine
     root = DebianRoot(Path("/") if is_native else TOP / "build-arm64/sysroot", architecture)
     program = root.path / "bin/busybox"

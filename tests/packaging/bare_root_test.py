@@ -161,8 +161,11 @@ class BareRoots(unittest.TestCase):
         port = harness.free_port()
         variables = [*oci["config"]["Env"], f"KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:{port}"]
         volumes = [word for path in oci["config"]["Volumes"] for word in ("--tmpfs", path)]
+        health_check = [*inside(root), "/bin/sh", "-c", f"nc -z -w 9 127.0.0.1 {port}"]
+        output_of(*health_check, code=1)
         with self.serving([*inside(root, *volumes), "/usr/bin/env", *variables, *oci["config"]["Cmd"]], port):
             self.assert_round_trip(port)
+            output_of(*health_check)
 
     def test_build_image_rejects_another_file(self):
         run = subprocess.run([TOP / "tools/packaging/build-image", __file__, "--out", self.work], capture_output=True, text=True)

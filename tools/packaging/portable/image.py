@@ -74,8 +74,9 @@ def add_shell(layer: tarfile.TarFile, architecture: str) -> None:
         raise PackagingError(f"{program} is missing; run tools/packaging/build-archive --arch {architecture} in this checkout")
     (package,) = root.packages_of([program])
     add(layer, "bin/busybox", program.read_bytes(), mode=0o755)
-    for name in sorted(set(output_of("/bin/busybox", "--list").split()) - {"busybox"}):
+    for name in sorted(set(output_of("/bin/busybox", "--list").split()) - {"busybox", "nc"}):
         add(layer, f"bin/{name}", type=tarfile.SYMTYPE, linkname="busybox")
+    add(layer, "bin/nc", Path(__file__).with_name("nc.sh").read_bytes(), mode=0o755)
     origin = f"Debian's source package {package.source}={package.version}\n\n"
     add(layer, f"{PREFIX}/share/licenses/{package.name}.txt", origin.encode() + package.copyright.read_bytes())
 

@@ -32,15 +32,15 @@ CHANGES["a6a95d1"] = {
 }
 # Consumers look up their positions together, and round-robin producers start at different partitions.
 # A start begins with a dry run, and a shutdown writes the manifests. A quorum leader checks the epochs that it sends.
-# A partition wakes its waiters when it starts or stops accepting acks=all writes.
+# A partition wakes its waiters when it starts or stops accepting acks=all writes. Registrations list two more features, and ApiVersions more APIs.
 CHANGES["da94dfc6"] = {
     "own/failed.toml@1#b2371be9": {"end": -13, "findings": 41},
     "own/inconclusive.toml@1#e4917a86": {"end": 603},
     "own/passed.toml@1#9f9316cf": {"end": 603},
-    "dense/dedicated_controllers@1#e66d50ae": {"end": 1655},
+    "dense/dedicated_controllers@1#e66d50ae": {"end": 1656},
     "dense/group@1#c38e2994": {"end": 2881},
     "dense/one_node@1#3feb40c5": {"end": 776},
-    "dense/three_nodes@1#3d686361": {"end": 2815},
+    "dense/three_nodes@1#3d686361": {"end": 2816},
     "dense/zookeeper_mode@1#d69d0073": {"end": 441, "faults": -49},
 }
 

@@ -208,8 +208,9 @@ std::string_view to_string(FlawKind kind) {
 }
 
 bool has_expected_epoch(const RecordBatchView& batch, const LeaderEpochs& epochs) {
-  if (epochs.entries().empty() || batch.base_offset() < epochs.entries().front().start) return true;
-  return epochs.at(batch.base_offset()) == batch.partition_leader_epoch();
+  if (epochs.entries().empty() || batch.last_offset() < epochs.entries().front().start) return true;
+  // The log start, where the first epoch begins, may be inside the batch.
+  return epochs.at(std::max(batch.base_offset(), epochs.entries().front().start)) == batch.partition_leader_epoch();
 }
 
 runtime::Result<SegmentCheck> check_segment_file(runtime::World& world, runtime::File& file, const SegmentBounds& bounds,

@@ -14,6 +14,7 @@ foreach name : [
   'deletion_before_announcement',
   'corrupt_metadata_epoch_is_not_copied', 'deletion_by_late_leader',
   'directory_fails_at_end_of_repair',
+  'diverged_batch_at_log_start',
   'drill_meets_stale_coordinator',
   'drill_writes_metadata',
   'early_listing',

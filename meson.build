@@ -84,21 +84,24 @@ endif
 
 # The folders, lowest first. The `dependencies` of each are all it may use; tools/checks/layers.py compares them with the
 # includes in its files.
-subdir('base')
-subdir('runtime')
-subdir('protocol')
-subdir('log')
-subdir('zookeeper')
+subdir('core/base')
+subdir('core/runtime')
+subdir('core/protocol')
+subdir('core/log')
+subdir('broker/zookeeper')
 subdir('raft')
-subdir('client')
+subdir('core/client')
 subdir('raft/shell')
 subdir('broker')
+subdir('sim/world')
+subdir('sim/programs')
 subdir('sim')
-subdir('supervisor')
-subdir('harness')
-subdir('doctor')
-subdir('doctor/sources')
+subdir('tools/doctor')
+subdir('tools/doctor/sources')
 subdir('reports')
+foreach part : ['text', 'history', 'page', 'what_if']
+  subdir('tools/doctor/reports' / part)
+endforeach
 subdir('tools')
 subdir('tools/packaging')
 

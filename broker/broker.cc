@@ -4,14 +4,14 @@
 
 #include <utility>
 
-#include "base/reached.h"
 #include "broker/broker_node.h"
 #include "broker/storage/dry_run_world.h"
 #include "broker/storage/repair_metadata.h"
+#include "core/base/reached.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/quorum_node.h"
-#include "runtime/events.h"
 
 namespace squall::broker {
 

@@ -18,12 +18,12 @@
 #include <string>
 #include <vector>
 
-#include "base/uuid.h"
 #include "broker/config/config.h"
 #include "broker/config/listener_kind.h"
 #include "broker/node/standing.h"
 #include "broker/node/start_error.h"
-#include "runtime/world.h"
+#include "core/base/uuid.h"
+#include "core/runtime/world.h"
 
 namespace squall::raft {
 struct MetadataImage;

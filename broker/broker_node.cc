@@ -14,10 +14,10 @@
 #include "broker/tiered/tiered_storage.h"
 #include "broker/zk_mode/migration_driver.h"
 #include "broker/zk_mode/zookeeper_plane.h"
-#include "log/files.h"
+#include "core/log/files.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 #include "raft/shell/metadata_loader.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
 
 namespace squall::broker {
 

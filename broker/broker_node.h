@@ -27,9 +27,9 @@
 #include "broker/security/sasl/node_sasl.h"
 #include "broker/security/tls/node_tls.h"
 #include "broker/transactions/transaction_service.h"
-#include "runtime/loggers.h"
-#include "runtime/mutex.h"
-#include "runtime/task.h"
+#include "core/runtime/loggers.h"
+#include "core/runtime/mutex.h"
+#include "core/runtime/task.h"
 
 namespace squall::broker {
 

@@ -1,6 +1,6 @@
 #include "broker/run_node.h"
 
-#include "runtime/task.h"
+#include "core/runtime/task.h"
 
 namespace squall::broker {
 namespace {

@@ -63,7 +63,3 @@ reports_lib = static_library('squall_reports', reports_sources, override_options
   implicit_include_directories: false, include_directories: root, dependencies: [base, runtime, harness, sqlite])
 reports = declare_dependency(link_with: reports_lib, include_directories: root, dependencies: [base, harness])
 
-subdir('doctor')
-subdir('doctor_history')
-subdir('doctor_page')
-subdir('doctor_what_if')

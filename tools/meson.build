@@ -99,7 +99,7 @@ doctor_command_lib = static_library('squall_doctor_command', doctor_command_sour
   implicit_include_directories: false, include_directories: root, dependencies: doctor_command_dependencies)
 doctor_command = declare_dependency(link_with: doctor_command_lib, include_directories: root, dependencies: doctor_command_dependencies)
 
-squall_broker = executable('squall-broker', files('squall_broker.cc', 'squall_broker_format.cc', 'squall_broker_link.cc', 'squall_broker_login.cc', 'squall_broker_zookeeper.cc', 'squall_broker_check_cluster.cc', 'squall_broker_restore.cc'), override_options: cold_options,
+squall_broker = executable('squall-broker', files('broker/main.cc', 'broker/format.cc', 'broker/link.cc', 'broker/login.cc', 'broker/zookeeper.cc', 'broker/check_cluster.cc', 'broker/restore.cc'), override_options: cold_options,
   implicit_include_directories: false, include_directories: root, dependencies: [broker, zookeeper_node, runtime_linux, cli11], link_with: build_stamp, install: true)
 # Not linked for any symbol of its own: it takes the place of malloc (docs/adr/0013-mimalloc-under-the-simulator.md). Sanitizers bring theirs,
 # and the option 'poison' needs glibc's.

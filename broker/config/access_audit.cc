@@ -6,11 +6,11 @@
 #include <set>
 #include <utility>
 
-#include "base/quote.h"
 #include "broker/config/environment.h"
 #include "broker/config/sasl_settings.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/unsupported_keys.h"
+#include "core/base/quote.h"
 
 namespace squall::broker {
 namespace {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/config/config.h"
-#include "log/cleaner/settings.h"
+#include "core/log/cleaner/settings.h"
 
 namespace squall::broker {
 

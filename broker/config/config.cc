@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/saturated_duration.h"
 #include "broker/config/access_audit.h"
 #include "broker/config/authorizer_settings.h"
 #include "broker/config/config_advice.h"
@@ -21,6 +19,8 @@
 #include "broker/config/spelling.h"
 #include "broker/config/tiered_settings.h"
 #include "broker/config/unsupported_keys.h"
+#include "core/base/assert.h"
+#include "core/base/saturated_duration.h"
 
 namespace squall::broker {
 namespace {

@@ -15,10 +15,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/time.h"
-#include "base/types.h"
-#include "runtime/io.h"
-#include "runtime/security_protocol.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
+#include "core/runtime/io.h"
+#include "core/runtime/security_protocol.h"
 
 namespace squall::client {
 class Security;

@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/quote.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/local_checks.h"
 #include "broker/config/spelling.h"
 #include "broker/config/topic_config.h"
+#include "core/base/quote.h"
 
 namespace squall::broker {
 namespace {

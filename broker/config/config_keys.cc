@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/name_map.h"
 #include "broker/config/passive_keys.h"
 #include "broker/config/sasl_settings.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/tiered_settings.h"
+#include "core/base/name_map.h"
 
 namespace squall::broker {
 namespace {

@@ -3,11 +3,11 @@
 
 #include <iterator>
 
-#include "base/format_to.h"
 #include "broker/config/config.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/passive_keys.h"
 #include "broker/config/unsupported_keys.h"
+#include "core/base/format_to.h"
 
 namespace squall::broker {
 namespace {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/quote.h"
 #include "broker/config/link_settings.h"
 #include "broker/config/passive_keys.h"
 #include "broker/config/security_keys.h"
@@ -12,6 +11,7 @@
 #include "broker/config/tiered_settings.h"
 #include "broker/config/topic_config.h"
 #include "broker/config/unsupported_keys.h"
+#include "core/base/quote.h"
 #include "raft/controller/configs.h"
 #include "raft/controller/decision.h"
 #include "raft/metadata/links.h"

@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/config_text.h"
-#include "base/quote.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/listener_list.h"
 #include "broker/config/spelling.h"
 #include "broker/config/value_problem.h"
+#include "core/base/config_text.h"
+#include "core/base/quote.h"
 
 namespace squall::broker {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "broker/config/config_keys.h"
 #include "broker/config/properties.h"
-#include "client/url_source.h"
+#include "core/client/url_source.h"
 
 namespace squall::broker {
 namespace java_syntax {

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "broker/config/config.h"
-#include "protocol/sasl/jaas.h"
+#include "core/protocol/sasl/jaas.h"
 
 namespace squall::broker {
 

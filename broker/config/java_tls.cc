@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/quote.h"
 #include "broker/config/access_audit.h"
 #include "broker/config/security_keys.h"
+#include "core/base/quote.h"
 
 namespace squall::broker {
 namespace java_tls {

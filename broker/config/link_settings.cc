@@ -6,12 +6,12 @@
 #include <algorithm>
 #include <array>
 
-#include "base/assert.h"
-#include "base/quote.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/quorum_addresses.h"
 #include "broker/config/topic_config.h"
-#include "protocol/mirror_notes.h"
+#include "core/base/assert.h"
+#include "core/base/quote.h"
+#include "core/protocol/mirror_notes.h"
 #include "raft/controller/decision.h"
 
 namespace squall::broker {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <map>
 
-#include "base/quote.h"
 #include "broker/config/config_keys.h"
+#include "core/base/quote.h"
 
 namespace squall::broker {
 namespace {

@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "base/quote.h"
 #include "broker/config/passive_keys.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/stored_settings.h"
+#include "core/base/quote.h"
 #include "raft/metadata/record_version.h"
 
 namespace squall::broker {

@@ -1,6 +1,6 @@
 #include "broker/config/mirror_config.h"
 
-#include "protocol/cluster_link.h"
+#include "core/protocol/cluster_link.h"
 
 namespace squall::broker {
 

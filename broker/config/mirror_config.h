@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-#include "base/types.h"
+#include "core/base/types.h"
 #include "raft/metadata/mirror_end.h"
 
 namespace squall::broker {

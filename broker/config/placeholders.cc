@@ -7,9 +7,9 @@
 #include <optional>
 #include <utility>
 
-#include "base/quote.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/properties.h"
+#include "core/base/quote.h"
 
 namespace squall::broker {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "base/text.h"
+#include "core/base/text.h"
 
 namespace squall::broker {
 namespace {

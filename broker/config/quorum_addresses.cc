@@ -6,9 +6,9 @@
 #include <limits>
 #include <optional>
 
-#include "base/quote.h"
 #include "broker/config/config_keys.h"
-#include "zookeeper/ensemble/tree/path.h"
+#include "broker/zookeeper/ensemble/tree/path.h"
+#include "core/base/quote.h"
 
 namespace squall::broker {
 namespace {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/quote.h"
 #include "broker/config/java_options.h"
 #include "broker/config/security_keys.h"
+#include "core/base/quote.h"
 
 namespace squall::broker {
 namespace sasl_config {

@@ -11,8 +11,8 @@
 
 #include "broker/config/config.h"
 #include "broker/config/config_keys.h"
-#include "client/sasl_login.h"
-#include "protocol/sasl/plain.h"
+#include "core/client/sasl_login.h"
+#include "core/protocol/sasl/plain.h"
 
 namespace squall::broker {
 

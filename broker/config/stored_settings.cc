@@ -5,15 +5,15 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/assert.h"
-#include "base/quote.h"
 #include "broker/config/access_audit.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/listener_list.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/tiered_settings.h"
 #include "broker/config/unsupported_keys.h"
-#include "protocol/cluster_link.h"
+#include "core/base/assert.h"
+#include "core/base/quote.h"
+#include "core/protocol/cluster_link.h"
 
 namespace squall::broker {
 namespace {

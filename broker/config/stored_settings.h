@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "broker/config/config.h"
+#include "core/runtime/world.h"
 #include "raft/metadata/metadata_image.h"
-#include "runtime/world.h"
 
 namespace squall::broker {
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/types.h"
+#include "core/base/types.h"
 
 namespace squall::broker {
 

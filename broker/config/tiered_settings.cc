@@ -4,12 +4,12 @@
 
 #include <algorithm>
 
-#include "base/quote.h"
 #include "broker/config/environment.h"
 #include "broker/config/stored_settings.h"
 #include "broker/config/topic_config.h"
 #include "broker/tiered/store/store_settings.h"
-#include "protocol/internal_topics.h"
+#include "core/base/quote.h"
+#include "core/protocol/internal_topics.h"
 
 namespace squall::broker {
 namespace {

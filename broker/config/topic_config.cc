@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/quote.h"
-#include "protocol/compression.h"
+#include "core/base/assert.h"
+#include "core/base/quote.h"
+#include "core/protocol/compression.h"
 
 namespace squall::broker {
 namespace {

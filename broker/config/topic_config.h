@@ -10,7 +10,7 @@
 #include "broker/config/config_keys.h"
 #include "broker/config/mirror_config.h"
 #include "broker/config/throttled_replicas.h"
-#include "log/log_config.h"
+#include "core/log/log_config.h"
 
 namespace squall::broker {
 

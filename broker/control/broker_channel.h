@@ -13,8 +13,8 @@
 
 #include "broker/config/config.h"
 #include "broker/node/metadata_source.h"
-#include "client/connector.h"
-#include "runtime/wait_queue.h"
+#include "core/client/connector.h"
+#include "core/runtime/wait_queue.h"
 
 namespace squall::broker {
 

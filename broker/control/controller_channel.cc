@@ -5,18 +5,18 @@
 #include <utility>
 #include <vector>
 
-#include "base/ip_address.h"
-#include "client/connector.h"
-#include "protocol/messages/envelope.h"
-#include "protocol/messages/principal.h"
-#include "protocol/reader.h"
-#include "protocol/writer.h"
+#include "core/base/ip_address.h"
+#include "core/client/connector.h"
+#include "core/protocol/messages/envelope.h"
+#include "core/protocol/messages/principal.h"
+#include "core/protocol/reader.h"
+#include "core/protocol/writer.h"
+#include "core/runtime/mutex.h"
+#include "core/runtime/news.h"
+#include "core/runtime/peer_call.h"
 #include "raft/shell/controller_node.h"
 #include "raft/shell/controller_requests.h"
 #include "raft/shell/quorum_node.h"
-#include "runtime/mutex.h"
-#include "runtime/news.h"
-#include "runtime/peer_call.h"
 
 namespace squall::broker {
 namespace {

@@ -13,12 +13,12 @@
 #include <optional>
 #include <string>
 
-#include "base/bytes.h"
-#include "base/time.h"
 #include "broker/node/principal.h"
-#include "client/connection.h"
-#include "protocol/error_code.h"
-#include "runtime/world.h"
+#include "core/base/bytes.h"
+#include "core/base/time.h"
+#include "core/client/connection.h"
+#include "core/protocol/error_code.h"
+#include "core/runtime/world.h"
 
 namespace squall::raft {
 class ControllerNode;

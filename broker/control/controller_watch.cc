@@ -6,15 +6,15 @@
 #include <string>
 #include <utility>
 
-#include "protocol/messages/controller_registration.h"
+#include "core/protocol/messages/controller_registration.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 #include "raft/controller/decision.h"
 #include "raft/controller/feature_support.h"
 #include "raft/metadata/record_version.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/metadata_loader.h"
 #include "raft/shell/quorum_node.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
 
 namespace squall::broker {
 namespace {

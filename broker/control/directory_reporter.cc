@@ -7,10 +7,10 @@
 #include "broker/control/lifecycle.h"
 #include "broker/node/metadata_image.h"
 #include "broker/partition/partition_table.h"
-#include "log/log_manager.h"
-#include "protocol/messages/assign_replicas_to_dirs.h"
+#include "core/log/log_manager.h"
+#include "core/protocol/messages/assign_replicas_to_dirs.h"
+#include "core/runtime/deadline.h"
 #include "raft/shell/metadata_loader.h"
-#include "runtime/deadline.h"
 
 namespace squall::broker {
 namespace {

@@ -16,9 +16,9 @@
 #include "broker/node/node_status.h"
 #include "broker/partition/local_partitions.h"
 #include "broker/storage/node_storage.h"
-#include "protocol/messages/forward.h"
-#include "runtime/condition.h"
-#include "runtime/gate.h"
+#include "core/protocol/messages/forward.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/gate.h"
 
 namespace squall::raft {
 class MetadataLoader;

@@ -6,10 +6,10 @@
 #include <mutex>
 
 #include "broker/node/metadata_image.h"
-#include "protocol/error_code.h"
-#include "protocol/messages/create_topics.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 

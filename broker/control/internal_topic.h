@@ -12,8 +12,8 @@
 
 #include "broker/config/config.h"
 #include "broker/control/control_plane.h"
-#include "protocol/messages/create_topics.h"
-#include "runtime/mutex.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/runtime/mutex.h"
 
 namespace squall::broker {
 

@@ -3,13 +3,13 @@
 #include "broker/control/controller_watch.h"
 #include "broker/control/lifecycle.h"
 #include "broker/control/stored_metadata.h"
+#include "core/runtime/deadline.h"
 #include "raft/controller/controller.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/controller_node.h"
 #include "raft/shell/metadata_loader.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/quorum_node.h"
-#include "runtime/deadline.h"
 
 namespace squall::broker {
 

@@ -5,18 +5,18 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/node/metadata_image.h"
-#include "protocol/messages/broker_heartbeat.h"
-#include "protocol/messages/broker_registration.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/protocol/messages/broker_heartbeat.h"
+#include "core/protocol/messages/broker_registration.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/events.h"
+#include "core/runtime/news.h"
+#include "core/runtime/wait_group.h"
 #include "raft/controller/feature_support.h"
 #include "raft/metadata/record_version.h"
 #include "raft/shell/metadata_loader.h"
-#include "runtime/condition.h"
-#include "runtime/events.h"
-#include "runtime/news.h"
-#include "runtime/wait_group.h"
 
 namespace squall::broker {
 namespace {

@@ -14,13 +14,13 @@
 #include <string>
 #include <vector>
 
-#include "base/time.h"
-#include "base/types.h"
-#include "base/uuid.h"
 #include "broker/control/controller_channel.h"
-#include "protocol/messages/forward.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
+#include "core/base/uuid.h"
+#include "core/protocol/messages/forward.h"
+#include "core/runtime/world.h"
 #include "raft/metadata/metadata_image.h"
-#include "runtime/world.h"
 
 namespace squall::raft {
 class MetadataLoader;

@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/crc32c.h"
-#include "base/json.h"
-#include "log/files.h"
-#include "runtime/events.h"
+#include "core/base/crc32c.h"
+#include "core/base/json.h"
+#include "core/log/files.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "base/uuid.h"
+#include "core/base/uuid.h"
+#include "core/runtime/world.h"
 #include "raft/metadata/metadata_image.h"
-#include "runtime/world.h"
 
 namespace squall::broker {
 

@@ -2,12 +2,12 @@
 
 #include <mutex>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/control/control_plane.h"
 #include "broker/node/node_observer.h"
-#include "protocol/messages/allocate_producer_ids.h"
-#include "runtime/deadline.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/protocol/messages/allocate_producer_ids.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 

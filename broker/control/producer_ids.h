@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <expected>
 
-#include "base/types.h"
-#include "protocol/error_code.h"
-#include "runtime/mutex.h"
-#include "runtime/world.h"
+#include "core/base/types.h"
+#include "core/protocol/error_code.h"
+#include "core/runtime/mutex.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -5,13 +5,15 @@
 #include <algorithm>
 #include <map>
 
-#include "base/saturated_duration.h"
 #include "broker/config/sasl_settings.h"
 #include "broker/config/stored_settings.h"
 #include "broker/control/lifecycle.h"
 #include "broker/control/replica_placements.h"
 #include "broker/control/stored_metadata.h"
-#include "log/log_manager.h"
+#include "core/base/saturated_duration.h"
+#include "core/log/log_manager.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 #include "raft/controller/controller.h"
 #include "raft/controller/feature_support.h"
 #include "raft/metadata/metadata_topic.h"
@@ -21,8 +23,6 @@
 #include "raft/shell/metadata_loader.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/quorum_node.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
 
 namespace squall::broker {
 namespace {

@@ -6,13 +6,13 @@
 #include <memory>
 #include <vector>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/partition/possible_loss.h"
-#include "log/damage/damage.h"
-#include "log/damage/repair.h"
-#include "log/directory/lost_dirs.h"
-#include "log/move/diverged_copies.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/log/damage/damage.h"
+#include "core/log/damage/repair.h"
+#include "core/log/directory/lost_dirs.h"
+#include "core/log/move/diverged_copies.h"
 
 namespace squall::broker {
 namespace {

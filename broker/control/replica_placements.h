@@ -21,7 +21,7 @@
 
 #include "broker/control/managed_control_plane.h"
 #include "broker/control/placement_record.h"
-#include "log/log_manager.h"
+#include "core/log/log_manager.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::broker {

@@ -6,9 +6,9 @@
 
 #include "broker/config/config.h"
 #include "broker/node/start_error.h"
+#include "core/runtime/world.h"
 #include "raft/controller/decision.h"
 #include "raft/metadata/metadata_image.h"
-#include "runtime/world.h"
 
 namespace squall::raft {
 class MetadataLog;

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
+#include "core/base/assert.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 

@@ -18,10 +18,10 @@
 #include "broker/coordinator/record.h"
 #include "broker/node/fetch_watch.h"
 #include "broker/partition/partition.h"
-#include "protocol/compression.h"
-#include "protocol/error_code.h"
-#include "protocol/record_batch_builder.h"
-#include "runtime/wait_queue.h"
+#include "core/protocol/compression.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/runtime/wait_queue.h"
 
 namespace squall::broker {
 

@@ -1,11 +1,11 @@
 // Loading: the whole partition is replayed before the first request is served.
 #include <algorithm>
 
-#include "base/assert.h"
 #include "broker/coordinator/coordinator_shard.h"
-#include "log/cleaner/pause.h"
-#include "log/partition/validation.h"
-#include "runtime/io.h"
+#include "core/base/assert.h"
+#include "core/log/cleaner/pause.h"
+#include "core/log/partition/validation.h"
+#include "core/runtime/io.h"
 
 namespace squall::broker {
 namespace {

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/bytes.h"
-#include "base/types.h"
+#include "core/base/bytes.h"
+#include "core/base/types.h"
 
 namespace squall::broker {
 

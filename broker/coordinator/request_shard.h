@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "broker/coordinator/coordinator_shard.h"
-#include "runtime/wait_queue.h"
+#include "core/runtime/wait_queue.h"
 
 namespace squall::broker {
 

@@ -8,11 +8,11 @@
 #include <string_view>
 #include <utility>
 
-#include "base/assert.h"
 #include "broker/node/metadata_image.h"
 #include "broker/node/node_status.h"
 #include "broker/partition/partition_table.h"
-#include "runtime/gate.h"
+#include "core/base/assert.h"
+#include "core/runtime/gate.h"
 
 namespace squall::broker {
 

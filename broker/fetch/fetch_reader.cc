@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/partition/core/epoch_check.h"
 #include "broker/partition/core/read_replica.h"
 #include "broker/partition/topic_lookup.h"
-#include "log/cleaner/consumer_read.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/log/cleaner/consumer_read.h"
 
 namespace squall::broker {
 namespace {

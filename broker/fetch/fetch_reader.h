@@ -17,8 +17,8 @@
 #include "broker/fetch/fetch_session.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/topic_lookup.h"
-#include "log/log.h"
-#include "protocol/error_code.h"
+#include "core/log/log.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

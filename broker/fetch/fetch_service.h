@@ -9,7 +9,7 @@
 #include "broker/fetch/restore_grace.h"
 #include "broker/partition/core/throttle.h"
 #include "broker/partition/topic_lookup.h"
-#include "runtime/world.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <limits>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/partition/core/leader_state.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

@@ -20,13 +20,13 @@
 #include <utility>
 #include <vector>
 
-#include "base/partition_map.h"
-#include "base/random.h"
-#include "base/time.h"
-#include "base/types.h"
-#include "base/uuid.h"
 #include "broker/node/fetch_watch.h"
 #include "broker/partition/core/types.h"
+#include "core/base/partition_map.h"
+#include "core/base/random.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
+#include "core/base/uuid.h"
 
 namespace squall::broker {
 

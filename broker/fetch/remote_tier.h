@@ -9,11 +9,11 @@
 #include <optional>
 #include <vector>
 
-#include "base/time.h"
 #include "broker/fetch/remote_download.h"
 #include "broker/partition/partition.h"
-#include "log/log.h"
-#include "protocol/error_code.h"
+#include "core/base/time.h"
+#include "core/log/log.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

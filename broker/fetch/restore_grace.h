@@ -9,9 +9,9 @@
 #include <map>
 #include <optional>
 
-#include "base/time.h"
-#include "base/types.h"
 #include "broker/partition/core/types.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
 
 namespace squall::broker {
 

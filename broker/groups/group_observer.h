@@ -6,9 +6,9 @@
 #include <memory>
 
 #include "broker/groups/core/group_step.h"
-#include "protocol/error_code.h"
-#include "protocol/record.h"
-#include "protocol/record_batch.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/record.h"
+#include "core/protocol/record_batch.h"
 
 namespace squall::broker {
 

@@ -1,10 +1,10 @@
 #include "broker/groups/group_service.h"
 
-#include "base/saturated_duration.h"
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/partition/partition_table.h"
+#include "core/base/saturated_duration.h"
+#include "core/runtime/events.h"
 #include "raft/shell/metadata_loader.h"
-#include "runtime/events.h"
 
 namespace squall::broker {
 

@@ -10,14 +10,14 @@
 #include <string_view>
 #include <vector>
 
-#include "base/random.h"
 #include "broker/config/config.h"
 #include "broker/control/control_plane.h"
 #include "broker/control/internal_topic.h"
 #include "broker/coordinator/shard_set.h"
 #include "broker/groups/group_shard.h"
 #include "broker/groups/group_topics.h"
-#include "runtime/world.h"
+#include "core/base/random.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

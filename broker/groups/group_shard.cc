@@ -3,11 +3,11 @@
 #include <utility>
 #include <variant>
 
-#include "base/assert.h"
 #include "broker/groups/core/copied_offsets.h"
 #include "broker/partition/topic_lookup.h"
-#include "protocol/framing.h"
-#include "runtime/events.h"
+#include "core/base/assert.h"
+#include "core/protocol/framing.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 namespace {

@@ -10,9 +10,9 @@
 #include "broker/handlers/produce_verification.h"
 #include "broker/handlers/record_access.h"
 #include "broker/partition/topic_lookup.h"
-#include "protocol/messages/produce.h"
-#include "protocol/record_batch.h"
-#include "runtime/cost.h"
+#include "core/protocol/messages/produce.h"
+#include "core/protocol/record_batch.h"
+#include "core/runtime/cost.h"
 
 namespace squall::broker {
 namespace produce_api {

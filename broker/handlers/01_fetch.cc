@@ -11,9 +11,9 @@
 #include "broker/handlers/record_access.h"
 #include "broker/node/node_status.h"
 #include "broker/partition/topic_lookup.h"
-#include "protocol/messages/fetch.h"
-#include "runtime/cost.h"
-#include "runtime/deadline.h"
+#include "core/protocol/messages/fetch.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 namespace fetch_api {

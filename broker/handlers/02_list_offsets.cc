@@ -6,11 +6,11 @@
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/partition/topic_lookup.h"
-#include "log/damage/repair.h"
-#include "protocol/messages/list_offsets.h"
-#include "runtime/cost.h"
-#include "runtime/deadline.h"
-#include "runtime/together.h"
+#include "core/log/damage/repair.h"
+#include "core/protocol/messages/list_offsets.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/together.h"
 
 namespace squall::broker {
 namespace list_offsets_api {

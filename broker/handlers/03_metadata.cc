@@ -14,11 +14,11 @@
 #include "broker/partition/topic_lookup.h"
 #include "broker/storage/node_storage.h"
 #include "broker/transactions/transaction_service.h"
-#include "log/log_manager.h"
-#include "protocol/messages/metadata.h"
+#include "core/log/log_manager.h"
+#include "core/protocol/messages/metadata.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/deadline.h"
 #include "raft/controller/decision.h"
-#include "runtime/cost.h"
-#include "runtime/deadline.h"
 
 namespace squall::broker {
 namespace metadata_api {

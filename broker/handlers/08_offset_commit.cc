@@ -1,7 +1,7 @@
 // OffsetCommit: how far a group has come. Topics that do not exist are refused here; the coordinator does not know them.
 #include "broker/handlers/ask_coordinator.h"
 #include "broker/handlers/unknown_partitions.h"
-#include "protocol/messages/offset_commit.h"
+#include "core/protocol/messages/offset_commit.h"
 
 namespace squall::broker {
 namespace offset_commit_api {

@@ -1,8 +1,8 @@
 // OffsetFetch: what groups have committed; from version 8 on of several groups, each with its own coordinator.
-#include "base/reached.h"
 #include "broker/groups/core/copied_offsets.h"
 #include "broker/handlers/ask_coordinator.h"
-#include "protocol/messages/offset_fetch.h"
+#include "core/base/reached.h"
+#include "core/protocol/messages/offset_fetch.h"
 #include "raft/metadata/mirror_end.h"
 
 namespace squall::broker {

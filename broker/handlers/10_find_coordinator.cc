@@ -3,7 +3,7 @@
 #include "broker/handlers/ask_coordinator.h"
 #include "broker/partition/topic_lookup.h"
 #include "broker/transactions/transaction_service.h"
-#include "protocol/messages/find_coordinator.h"
+#include "core/protocol/messages/find_coordinator.h"
 
 namespace squall::broker {
 namespace find_coordinator_api {

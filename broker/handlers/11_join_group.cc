@@ -1,6 +1,6 @@
 // JoinGroup: answered when all members have joined, or the time for it is up.
 #include "broker/handlers/ask_coordinator.h"
-#include "protocol/messages/join_group.h"
+#include "core/protocol/messages/join_group.h"
 
 namespace squall::broker {
 namespace join_group_api {

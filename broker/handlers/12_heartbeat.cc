@@ -1,6 +1,6 @@
 // Heartbeat: a member is there, and hears of rebalances.
 #include "broker/handlers/ask_coordinator.h"
-#include "protocol/messages/heartbeat.h"
+#include "core/protocol/messages/heartbeat.h"
 
 namespace squall::broker {
 namespace heartbeat_api {

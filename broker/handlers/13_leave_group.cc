@@ -1,6 +1,6 @@
 // LeaveGroup: one member, or from version 3 on several (KIP-345).
 #include "broker/handlers/ask_coordinator.h"
-#include "protocol/messages/leave_group.h"
+#include "core/protocol/messages/leave_group.h"
 
 namespace squall::broker {
 namespace leave_group_api {

@@ -1,6 +1,6 @@
 // SyncGroup: the leader hands in the assignment, and every member gets its part.
 #include "broker/handlers/ask_coordinator.h"
-#include "protocol/messages/sync_group.h"
+#include "core/protocol/messages/sync_group.h"
 
 namespace squall::broker {
 

@@ -1,6 +1,6 @@
 // DescribeGroups: members, and what each was given.
 #include "broker/handlers/ask_coordinator.h"
-#include "protocol/messages/describe_groups.h"
+#include "core/protocol/messages/describe_groups.h"
 
 namespace squall::broker {
 namespace describe_groups_api {

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "broker/handlers/ask_coordinator.h"
-#include "protocol/messages/list_groups.h"
+#include "core/protocol/messages/list_groups.h"
 
 namespace squall::broker {
 namespace list_groups_api {

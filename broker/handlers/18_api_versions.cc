@@ -1,7 +1,7 @@
 // ApiVersions: what this broker serves, from the table of handlers.
 #include "broker/control/control_plane.h"
 #include "broker/handlers/handler.h"
-#include "protocol/messages/api_versions.h"
+#include "core/protocol/messages/api_versions.h"
 #include "raft/controller/feature_support.h"
 #include "raft/metadata/record_version.h"
 

@@ -7,9 +7,9 @@
 #include "broker/handlers/internal_topics.h"
 #include "broker/node/node_status.h"
 #include "broker/partition/topic_lookup.h"
-#include "protocol/messages/delete_records.h"
-#include "runtime/cost.h"
-#include "runtime/deadline.h"
+#include "core/protocol/messages/delete_records.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 namespace delete_records_api {

@@ -3,7 +3,7 @@
 #include "broker/handlers/handler.h"
 #include "broker/handlers/producer_response.h"
 #include "broker/transactions/transaction_service.h"
-#include "protocol/messages/init_producer_id.h"
+#include "core/protocol/messages/init_producer_id.h"
 
 namespace squall::broker {
 namespace init_producer_id_api {

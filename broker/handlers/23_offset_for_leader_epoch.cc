@@ -3,8 +3,8 @@
 #include "broker/handlers/handler.h"
 #include "broker/partition/compaction_wire.h"
 #include "broker/partition/topic_lookup.h"
-#include "protocol/messages/offset_for_leader_epoch.h"
-#include "runtime/cost.h"
+#include "core/protocol/messages/offset_for_leader_epoch.h"
+#include "core/runtime/cost.h"
 
 namespace squall::broker {
 namespace offset_for_leader_epoch_api {

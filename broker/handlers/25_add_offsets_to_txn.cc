@@ -4,7 +4,7 @@
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/transactions/transaction_service.h"
-#include "protocol/messages/add_offsets_to_txn.h"
+#include "core/protocol/messages/add_offsets_to_txn.h"
 
 namespace squall::broker {
 namespace add_offsets_to_txn_api {

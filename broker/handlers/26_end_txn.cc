@@ -3,7 +3,7 @@
 #include "broker/handlers/handler.h"
 #include "broker/handlers/producer_response.h"
 #include "broker/transactions/transaction_service.h"
-#include "protocol/messages/end_txn.h"
+#include "core/protocol/messages/end_txn.h"
 
 namespace squall::broker {
 namespace end_txn_api {

@@ -7,8 +7,8 @@
 #include "broker/handlers/unknown_partitions.h"
 #include "broker/participant/transaction_verifier.h"
 #include "broker/partition/topic_lookup.h"
-#include "protocol/internal_topics.h"
-#include "protocol/messages/txn_offset_commit.h"
+#include "core/protocol/internal_topics.h"
+#include "core/protocol/messages/txn_offset_commit.h"
 
 namespace squall::broker {
 namespace txn_offset_commit_api {

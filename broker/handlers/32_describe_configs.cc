@@ -3,7 +3,6 @@
 #include <charconv>
 #include <map>
 
-#include "base/quote.h"
 #include "broker/config/passive_keys.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/stored_settings.h"
@@ -13,8 +12,9 @@
 #include "broker/link/link_service.h"
 #include "broker/node/metadata_image.h"
 #include "broker/node/metadata_source.h"
-#include "protocol/cluster_link.h"
-#include "protocol/messages/describe_configs.h"
+#include "core/base/quote.h"
+#include "core/protocol/cluster_link.h"
+#include "core/protocol/messages/describe_configs.h"
 #include "raft/controller/configs.h"
 #include "raft/controller/decision.h"
 

@@ -7,8 +7,8 @@
 #include "broker/partition/topic_lookup.h"
 #include "broker/storage/node_storage.h"
 #include "broker/storage/replica_mover.h"
-#include "log/log_manager.h"
-#include "protocol/messages/alter_replica_log_dirs.h"
+#include "core/log/log_manager.h"
+#include "core/protocol/messages/alter_replica_log_dirs.h"
 
 namespace squall::broker {
 namespace alter_replica_log_dirs_api {

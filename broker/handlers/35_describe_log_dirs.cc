@@ -5,8 +5,8 @@
 #include "broker/handlers/handler.h"
 #include "broker/storage/node_storage.h"
 #include "broker/storage/replica_mover.h"
-#include "log/log_manager.h"
-#include "protocol/messages/describe_log_dirs.h"
+#include "core/log/log_manager.h"
+#include "core/protocol/messages/describe_log_dirs.h"
 #include "raft/metadata/metadata_topic.h"
 
 namespace squall::broker {

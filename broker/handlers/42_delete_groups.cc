@@ -2,7 +2,7 @@
 #include <set>
 
 #include "broker/handlers/ask_coordinator.h"
-#include "protocol/messages/delete_groups.h"
+#include "core/protocol/messages/delete_groups.h"
 
 namespace squall::broker {
 namespace delete_groups_api {

@@ -1,7 +1,7 @@
 // OffsetDelete: offsets of topics that the group does not use any more.
 #include "broker/handlers/ask_coordinator.h"
 #include "broker/handlers/unknown_partitions.h"
-#include "protocol/messages/offset_delete.h"
+#include "core/protocol/messages/offset_delete.h"
 
 namespace squall::broker {
 namespace offset_delete_api {

@@ -6,7 +6,7 @@
 #include "broker/handlers/cluster_nodes.h"
 #include "broker/handlers/handler.h"
 #include "broker/node/metadata_source.h"
-#include "protocol/messages/describe_cluster.h"
+#include "core/protocol/messages/describe_cluster.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/quorum_node.h"
 

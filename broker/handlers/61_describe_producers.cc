@@ -4,8 +4,8 @@
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/partition/topic_lookup.h"
-#include "log/producers/producer_state.h"
-#include "protocol/messages/describe_producers.h"
+#include "core/log/producers/producer_state.h"
+#include "core/protocol/messages/describe_producers.h"
 #include "raft/controller/decision.h"
 
 namespace squall::broker {

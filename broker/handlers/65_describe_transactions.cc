@@ -5,7 +5,7 @@
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/transactions/transaction_service.h"
-#include "protocol/messages/describe_transactions.h"
+#include "core/protocol/messages/describe_transactions.h"
 
 namespace squall::broker {
 namespace describe_transactions_api {

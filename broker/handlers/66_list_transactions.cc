@@ -9,7 +9,7 @@
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
 #include "broker/transactions/transaction_service.h"
-#include "protocol/messages/list_transactions.h"
+#include "core/protocol/messages/list_transactions.h"
 
 namespace squall::broker {
 namespace list_transactions_api {

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "broker/handlers/ask_coordinator.h"
-#include "protocol/messages/consumer_group_heartbeat.h"
+#include "core/protocol/messages/consumer_group_heartbeat.h"
 
 namespace squall::broker {
 namespace consumer_group_heartbeat_api {

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "broker/handlers/ask_coordinator.h"
-#include "protocol/messages/consumer_group_describe.h"
+#include "core/protocol/messages/consumer_group_describe.h"
 
 namespace squall::broker {
 namespace consumer_group_describe_api {

@@ -6,8 +6,8 @@
 #include "broker/handlers/handler.h"
 #include "broker/node/metadata_image.h"
 #include "broker/node/metadata_source.h"
-#include "protocol/cluster_link.h"
-#include "protocol/messages/list_config_resources.h"
+#include "core/protocol/cluster_link.h"
+#include "core/protocol/messages/list_config_resources.h"
 
 namespace squall::broker {
 namespace list_config_resources_api {

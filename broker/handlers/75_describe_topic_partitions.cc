@@ -9,7 +9,7 @@
 #include "broker/handlers/internal_topics.h"
 #include "broker/node/metadata_image.h"
 #include "broker/node/metadata_source.h"
-#include "protocol/messages/describe_topic_partitions.h"
+#include "core/protocol/messages/describe_topic_partitions.h"
 #include "raft/controller/decision.h"
 
 namespace squall::broker {

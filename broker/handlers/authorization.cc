@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "base/assert.h"
 #include "broker/handlers/authorized_operations.h"
 #include "broker/security/acl/authorizer.h"
-#include "protocol/cluster_link.h"
+#include "core/base/assert.h"
+#include "core/protocol/cluster_link.h"
 
 namespace squall::broker {
 namespace authorization {

@@ -6,13 +6,13 @@
 #include <map>
 #include <set>
 
-#include "base/config_text.h"
-#include "base/quote.h"
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/serve_instead.h"
-#include "protocol/messages/incremental_alter_configs.h"
+#include "core/base/config_text.h"
+#include "core/base/quote.h"
+#include "core/protocol/messages/incremental_alter_configs.h"
+#include "core/runtime/events.h"
 #include "raft/controller/decision.h"
-#include "runtime/events.h"
 
 namespace squall::broker {
 namespace logger_updates {

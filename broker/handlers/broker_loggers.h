@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "broker/network/api_table.h"
-#include "runtime/loggers.h"
+#include "core/runtime/loggers.h"
 
 namespace squall::broker {
 

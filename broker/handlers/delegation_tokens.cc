@@ -4,10 +4,10 @@
 
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
-#include "protocol/messages/create_delegation_token.h"
-#include "protocol/messages/describe_delegation_token.h"
-#include "protocol/messages/expire_delegation_token.h"
-#include "protocol/messages/renew_delegation_token.h"
+#include "core/protocol/messages/create_delegation_token.h"
+#include "core/protocol/messages/describe_delegation_token.h"
+#include "core/protocol/messages/expire_delegation_token.h"
+#include "core/protocol/messages/renew_delegation_token.h"
 
 namespace squall::broker {
 namespace delegation_token_api {

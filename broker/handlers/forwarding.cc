@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "broker/control/control_plane.h"
-#include "protocol/api.h"
-#include "protocol/request.h"
-#include "runtime/deadline.h"
+#include "core/protocol/api.h"
+#include "core/protocol/request.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 namespace {

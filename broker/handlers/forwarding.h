@@ -3,7 +3,7 @@
 
 #include "broker/control/controller_channel.h"
 #include "broker/handlers/handler.h"
-#include "protocol/messages/create_topics.h"
+#include "core/protocol/messages/create_topics.h"
 
 namespace squall::broker {
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "broker/network/api_table.h"
-#include "runtime/loggers.h"
+#include "core/runtime/loggers.h"
 
 namespace squall::protocol {
 class Compressor;

@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "protocol/internal_topics.h"
+#include "core/protocol/internal_topics.h"
 
 namespace squall::broker {
 

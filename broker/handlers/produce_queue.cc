@@ -4,14 +4,14 @@
 #include <tuple>
 #include <utility>
 
-#include "base/assert.h"
 #include "broker/control/control_plane.h"
 #include "broker/node/node_status.h"
 #include "broker/partition/recompress.h"
-#include "protocol/record_batch.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
-#include "runtime/together.h"
+#include "core/base/assert.h"
+#include "core/protocol/record_batch.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
+#include "core/runtime/together.h"
 
 namespace squall::broker {
 

@@ -11,7 +11,7 @@
 
 #include "broker/network/request_pipeline.h"
 #include "broker/partition/topic_lookup.h"
-#include "log/partition/append_group.h"
+#include "core/log/partition/append_group.h"
 
 namespace squall::broker {
 

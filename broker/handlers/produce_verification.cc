@@ -6,7 +6,7 @@
 
 #include "broker/handlers/internal_topics.h"
 #include "broker/network/request_pipeline.h"
-#include "protocol/record_batch.h"
+#include "core/protocol/record_batch.h"
 
 namespace squall::broker {
 

@@ -6,7 +6,7 @@
 
 #include "broker/handlers/authorization.h"
 #include "broker/security/acl/authorizer.h"
-#include "protocol/record_batch.h"
+#include "core/protocol/record_batch.h"
 
 namespace squall::broker {
 namespace record_access {

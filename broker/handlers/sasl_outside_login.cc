@@ -1,8 +1,8 @@
 // SaslHandshake and SaslAuthenticate outside a login: on a listener without SASL, or on an authenticated connection that may
 // not re-authenticate now. A login itself is served by the connection's gate (broker/security/sasl/sasl_gate.h).
 #include "broker/handlers/handler.h"
-#include "protocol/messages/sasl_authenticate.h"
-#include "protocol/messages/sasl_handshake.h"
+#include "core/protocol/messages/sasl_authenticate.h"
+#include "core/protocol/messages/sasl_handshake.h"
 
 namespace squall::broker {
 namespace sasl_api {

@@ -9,14 +9,14 @@
 #include <utility>
 #include <vector>
 
-#include "base/quote.h"
 #include "broker/config/local_checks.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/stored_settings.h"
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/serve_instead.h"
-#include "protocol/messages/alter_configs.h"
-#include "protocol/messages/incremental_alter_configs.h"
+#include "core/base/quote.h"
+#include "core/protocol/messages/alter_configs.h"
+#include "core/protocol/messages/incremental_alter_configs.h"
 
 namespace squall::broker {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "broker/handlers/authorization.h"
 #include "broker/node/metadata_image.h"
-#include "protocol/error_code.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

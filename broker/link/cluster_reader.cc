@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <optional>
 
-#include "base/quote.h"
 #include "broker/link/source.h"
-#include "protocol/acl.h"
-#include "protocol/messages/fetch.h"
-#include "protocol/messages/list_offsets.h"
+#include "core/base/quote.h"
+#include "core/protocol/acl.h"
+#include "core/protocol/messages/fetch.h"
+#include "core/protocol/messages/list_offsets.h"
 
 namespace squall::broker {
 namespace cluster_reader {

@@ -13,10 +13,10 @@
 #include <utility>
 #include <vector>
 
-#include "client/cluster.h"
-#include "client/connector.h"
-#include "client/offsets.h"
-#include "client/topic_partition.h"
+#include "core/client/cluster.h"
+#include "core/client/connector.h"
+#include "core/client/offsets.h"
+#include "core/client/topic_partition.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::broker {

@@ -8,13 +8,13 @@
 #include <utility>
 #include <vector>
 
-#include "base/quote.h"
-#include "base/reached.h"
 #include "broker/config/config_keys.h"
-#include "protocol/messages/find_coordinator.h"
-#include "protocol/messages/list_groups.h"
-#include "protocol/messages/offset_commit.h"
-#include "protocol/messages/offset_fetch.h"
+#include "core/base/quote.h"
+#include "core/base/reached.h"
+#include "core/protocol/messages/find_coordinator.h"
+#include "core/protocol/messages/list_groups.h"
+#include "core/protocol/messages/offset_commit.h"
+#include "core/protocol/messages/offset_fetch.h"
 
 namespace squall::broker {
 namespace link_groups {

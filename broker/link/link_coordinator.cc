@@ -6,14 +6,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/config_text.h"
-#include "base/quote.h"
-#include "base/reached.h"
 #include "broker/link/group_offsets.h"
 #include "broker/link/source.h"
 #include "broker/link/topic_settings.h"
-#include "protocol/mirror_notes.h"
-#include "runtime/events.h"
+#include "core/base/config_text.h"
+#include "core/base/quote.h"
+#include "core/base/reached.h"
+#include "core/protocol/mirror_notes.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 namespace link_passes {

@@ -18,7 +18,7 @@
 #include "broker/link/cluster_reader.h"
 #include "broker/link/topic_settings.h"
 #include "broker/node/metadata_source.h"
-#include "protocol/messages/incremental_alter_configs.h"
+#include "core/protocol/messages/incremental_alter_configs.h"
 #include "raft/metadata/links.h"
 
 namespace squall::broker {

@@ -8,9 +8,9 @@
 #include "broker/control/quorum_member.h"
 #include "broker/link/link_coordinator.h"
 #include "broker/link/mirror_warnings.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
-#include "runtime/metric_page.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
+#include "core/runtime/metric_page.h"
 
 namespace squall::broker {
 namespace {

@@ -11,8 +11,8 @@
 #include "broker/config/config.h"
 #include "broker/node/metadata_source.h"
 #include "broker/node/node_status.h"
-#include "runtime/condition.h"
-#include "runtime/metrics.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/metrics.h"
 
 namespace squall::broker {
 

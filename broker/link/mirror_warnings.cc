@@ -8,11 +8,11 @@
 #include <string_view>
 #include <utility>
 
-#include "base/config_text.h"
-#include "base/plural.h"
 #include "broker/config/topic_config.h"
 #include "broker/link/mirror/core/copy_proof.h"
 #include "broker/node/metadata_source.h"
+#include "core/base/config_text.h"
+#include "core/base/plural.h"
 #include "raft/metadata/links.h"
 
 namespace squall::broker {

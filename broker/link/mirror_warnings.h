@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/config/config.h"
-#include "protocol/mirror_notes.h"
+#include "core/protocol/mirror_notes.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::broker {

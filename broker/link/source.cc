@@ -8,7 +8,7 @@
 
 #include "broker/config/link_settings.h"
 #include "broker/config/quorum_addresses.h"
-#include "client/client_properties.h"
+#include "core/client/client_properties.h"
 
 namespace squall::broker {
 

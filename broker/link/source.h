@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "client/cluster.h"
+#include "core/client/cluster.h"
+#include "core/runtime/world.h"
 #include "raft/metadata/links.h"
-#include "runtime/world.h"
 
 namespace squall::broker {
 

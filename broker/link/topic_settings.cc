@@ -7,9 +7,9 @@
 #include <string_view>
 #include <utility>
 
-#include "base/config_text.h"
 #include "broker/config/topic_config.h"
-#include "protocol/messages/describe_configs.h"
+#include "core/base/config_text.h"
+#include "core/protocol/messages/describe_configs.h"
 
 namespace squall::broker {
 namespace topic_settings {

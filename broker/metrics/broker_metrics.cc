@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "protocol/api.h"
-#include "protocol/error_code.h"
+#include "core/protocol/api.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

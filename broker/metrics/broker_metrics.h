@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "broker/metrics/traffic_metrics.h"
-#include "runtime/metrics.h"
+#include "core/runtime/metrics.h"
 
 namespace squall::broker {
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "base/short_text.h"
-#include "protocol/error_code.h"
+#include "core/base/short_text.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

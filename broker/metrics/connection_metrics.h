@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "broker/metrics/broker_metrics.h"
-#include "runtime/world.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

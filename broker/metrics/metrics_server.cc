@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <array>
 
-#include "base/assert.h"
 #include "broker/metrics/metrics_text.h"
-#include "runtime/deadline.h"
+#include "core/base/assert.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 namespace {

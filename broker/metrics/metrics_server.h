@@ -7,9 +7,9 @@
 #include <string>
 #include <string_view>
 
-#include "runtime/gate.h"
-#include "runtime/io.h"
-#include "runtime/world.h"
+#include "core/runtime/gate.h"
+#include "core/runtime/io.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "broker/metrics/metric_catalogue.h"
-#include "runtime/metric_page.h"
+#include "core/runtime/metric_page.h"
 
 namespace squall::broker {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "runtime/metrics.h"
+#include "core/runtime/metrics.h"
 
 namespace squall::broker {
 

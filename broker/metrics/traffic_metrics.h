@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/time.h"
-#include "runtime/metric_page.h"
+#include "core/base/time.h"
+#include "core/runtime/metric_page.h"
 
 namespace squall::broker {
 

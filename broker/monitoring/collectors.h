@@ -9,7 +9,7 @@
 #include "broker/groups/group_service.h"
 #include "broker/metrics/broker_metrics.h"
 #include "broker/transactions/transaction_service.h"
-#include "runtime/metric_page.h"
+#include "core/runtime/metric_page.h"
 
 namespace squall::broker {
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "protocol/messages/list_offsets.h"
-#include "runtime/deadline.h"
+#include "core/protocol/messages/list_offsets.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 

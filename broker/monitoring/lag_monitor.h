@@ -12,7 +12,7 @@
 #include "broker/control/broker_channel.h"
 #include "broker/monitoring/collectors.h"
 #include "broker/monitoring/offset_history.h"
-#include "runtime/gate.h"
+#include "core/runtime/gate.h"
 
 namespace squall::broker {
 

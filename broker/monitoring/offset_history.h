@@ -4,8 +4,8 @@
 #include <cstddef>
 #include <vector>
 
-#include "base/time.h"
-#include "base/types.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
 
 namespace squall::broker {
 

@@ -6,7 +6,7 @@
 #include <span>
 
 #include "broker/monitoring/collectors.h"
-#include "log/cleaner/coordination.h"
+#include "core/log/cleaner/coordination.h"
 
 namespace squall::broker {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "protocol/acl.h"
+#include "core/protocol/acl.h"
 
 namespace squall::broker {
 

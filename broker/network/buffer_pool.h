@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "base/bytes.h"
+#include "core/base/bytes.h"
 
 namespace squall::broker {
 

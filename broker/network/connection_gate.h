@@ -9,9 +9,9 @@
 #include <optional>
 #include <string_view>
 
-#include "base/bytes.h"
-#include "base/time.h"
 #include "broker/network/request_context.h"
+#include "core/base/bytes.h"
+#include "core/base/time.h"
 
 namespace squall::broker {
 

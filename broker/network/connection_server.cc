@@ -7,11 +7,11 @@
 
 #include "broker/network/api_table.h"
 #include "broker/network/server.h"
-#include "protocol/api.h"
-#include "protocol/request.h"
-#include "runtime/cost.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
+#include "core/protocol/api.h"
+#include "core/protocol/request.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 namespace {

@@ -8,15 +8,15 @@
 #include <string_view>
 #include <vector>
 
-#include "base/bytes.h"
 #include "broker/network/buffer_pool.h"
 #include "broker/network/connection_gate.h"
 #include "broker/network/request_context.h"
 #include "broker/network/request_memory.h"
 #include "broker/network/request_pipeline.h"
-#include "log/file_range.h"
-#include "protocol/messages/headers.h"
-#include "runtime/io.h"
+#include "core/base/bytes.h"
+#include "core/log/file_range.h"
+#include "core/protocol/messages/headers.h"
+#include "core/runtime/io.h"
 
 namespace squall::broker {
 

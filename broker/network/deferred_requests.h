@@ -7,8 +7,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/time.h"
 #include "broker/network/request_context.h"
+#include "core/base/time.h"
 
 namespace squall::broker {
 

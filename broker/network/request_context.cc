@@ -1,7 +1,7 @@
 #include "broker/network/request_context.h"
 
-#include "base/assert.h"
-#include "runtime/events.h"
+#include "core/base/assert.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 

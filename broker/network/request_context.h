@@ -10,19 +10,19 @@
 #include <utility>
 #include <vector>
 
-#include "base/bytes.h"
 #include "broker/metrics/connection_metrics.h"
 #include "broker/network/request_memory.h"
 #include "broker/network/request_quotas.h"
 #include "broker/node/node_identity.h"
 #include "broker/node/principal.h"
-#include "log/file_range.h"
-#include "protocol/error_code.h"
-#include "protocol/messages/fetch.h"
-#include "protocol/messages/produce.h"
-#include "protocol/reader.h"
-#include "protocol/writer.h"
-#include "runtime/world.h"
+#include "core/base/bytes.h"
+#include "core/log/file_range.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/messages/fetch.h"
+#include "core/protocol/messages/produce.h"
+#include "core/protocol/reader.h"
+#include "core/protocol/writer.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -7,9 +7,9 @@
 #include <functional>
 #include <utility>
 
-#include "runtime/metrics.h"
-#include "runtime/semaphore.h"
-#include "runtime/wait_queue.h"
+#include "core/runtime/metrics.h"
+#include "core/runtime/semaphore.h"
+#include "core/runtime/wait_queue.h"
 
 namespace squall::broker {
 

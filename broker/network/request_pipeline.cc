@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
-#include "protocol/api.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/protocol/api.h"
 
 namespace squall::broker {
 namespace {

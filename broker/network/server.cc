@@ -2,14 +2,14 @@
 
 #include <fmt/format.h>
 
-#include "base/assert.h"
-#include "base/ip_address.h"
 #include "broker/config/security_keys.h"
 #include "broker/network/connection_server.h"
 #include "broker/security/tls/node_tls.h"
-#include "runtime/cost.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
+#include "core/base/assert.h"
+#include "core/base/ip_address.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 namespace {

@@ -22,10 +22,10 @@
 #include "broker/network/request_memory.h"
 #include "broker/node/node_status.h"
 #include "broker/node/principal.h"
-#include "runtime/condition.h"
-#include "runtime/gate.h"
-#include "runtime/io.h"
-#include "runtime/semaphore.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/gate.h"
+#include "core/runtime/io.h"
+#include "core/runtime/semaphore.h"
 
 namespace squall::broker {
 

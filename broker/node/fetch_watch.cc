@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "base/assert.h"
-#include "runtime/world.h"
+#include "core/base/assert.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -10,8 +10,8 @@
 #include <memory>
 #include <span>
 
-#include "base/time.h"
-#include "runtime/fiber_id.h"
+#include "core/base/time.h"
+#include "core/runtime/fiber_id.h"
 
 namespace squall::runtime {
 class World;

@@ -8,11 +8,11 @@
 #include <string_view>
 #include <utility>
 
-#include "base/time.h"
 #include "broker/config/config.h"
 #include "broker/config/stored_settings.h"
 #include "broker/config/topic_config.h"
 #include "broker/node/metadata_image.h"
+#include "core/base/time.h"
 
 namespace squall::broker {
 

@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "base/uuid.h"
 #include "broker/config/config.h"
 #include "broker/config/listener_kind.h"
-#include "runtime/io.h"
+#include "core/base/uuid.h"
+#include "core/runtime/io.h"
 
 namespace squall::broker {
 

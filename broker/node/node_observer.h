@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "base/types.h"
+#include "core/base/types.h"
 
 namespace squall::raft {
 class MetadataObserver;

@@ -9,7 +9,7 @@
 
 #include "broker/node/fetch_watch.h"
 #include "broker/node/start_error.h"
-#include "runtime/wait_queue.h"
+#include "core/runtime/wait_queue.h"
 
 namespace squall::broker {
 

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "broker/config/stored_settings.h"
+#include "core/runtime/events.h"
 #include "raft/shell/metadata_loader.h"
-#include "runtime/events.h"
 
 namespace squall::broker {
 

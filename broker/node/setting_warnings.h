@@ -6,8 +6,8 @@
 
 #include "broker/config/config.h"
 #include "broker/node/metadata_image.h"
+#include "core/runtime/world.h"
 #include "raft/shell/metadata_loader.h"
-#include "runtime/world.h"
 
 namespace squall::broker {
 

@@ -1,7 +1,7 @@
 // A node's view of the controller election and the metadata log.
 #pragma once
 
-#include "base/types.h"
+#include "core/base/types.h"
 
 namespace squall::broker {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 
 namespace squall::broker {
 

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
-#include "protocol/internal_topics.h"
-#include "runtime/cost.h"
-#include "runtime/deadline.h"
-#include "runtime/together.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/protocol/internal_topics.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/together.h"
 
 namespace squall::broker {
 

@@ -8,8 +8,8 @@
 #include "broker/groups/group_service.h"
 #include "broker/node/node_status.h"
 #include "broker/partition/topic_lookup.h"
-#include "protocol/messages/write_txn_markers.h"
-#include "protocol/record_batch_builder.h"
+#include "core/protocol/messages/write_txn_markers.h"
+#include "core/protocol/record_batch_builder.h"
 
 namespace squall::broker {
 

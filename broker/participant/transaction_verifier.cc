@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/partition/topic_lookup.h"
-#include "protocol/internal_topics.h"
-#include "runtime/deadline.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/protocol/internal_topics.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 

@@ -16,7 +16,7 @@
 
 #include "broker/control/broker_channel.h"
 #include "broker/partition/partition.h"
-#include "protocol/messages/add_partitions_to_txn.h"
+#include "core/protocol/messages/add_partitions_to_txn.h"
 
 namespace squall::broker {
 

@@ -1,6 +1,6 @@
 #include "broker/partition/compaction_wire.h"
 
-#include "protocol/reader.h"
+#include "core/protocol/reader.h"
 
 namespace squall::broker {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "broker/partition/core/types.h"
-#include "log/cleaner/coordination.h"
-#include "protocol/writer.h"
+#include "core/log/cleaner/coordination.h"
+#include "core/protocol/writer.h"
 
 namespace squall::broker {
 

@@ -1,7 +1,7 @@
 #include "broker/partition/damaged_replica.h"
 
-#include "log/damage/damage.h"
-#include "log/damage/repair.h"
+#include "core/log/damage/damage.h"
+#include "core/log/damage/repair.h"
 
 namespace squall::broker {
 

@@ -1,8 +1,8 @@
-// A follower's view of its damaged log (log/damage/damage.h).
+// A follower's view of its damaged log (core/log/damage/damage.h).
 #pragma once
 
-#include "base/types.h"
-#include "log/log.h"
+#include "core/base/types.h"
+#include "core/log/log.h"
 
 namespace squall::broker {
 

@@ -6,8 +6,8 @@
 #include <memory>
 #include <utility>
 
-#include "base/assert.h"
 #include "broker/partition/partition_table.h"
+#include "core/base/assert.h"
 
 namespace squall::broker {
 

@@ -2,11 +2,11 @@
 
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/partition/partition_writing.h"
 #include "broker/partition/possible_loss.h"
-#include "runtime/events.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 

@@ -20,17 +20,17 @@
 #include <string>
 #include <vector>
 
-#include "base/types.h"
-#include "base/uuid.h"
 #include "broker/config/topic_config.h"
 #include "broker/node/fetch_watch.h"
 #include "broker/node/node_observer.h"
 #include "broker/partition/core/partition_core.h"
 #include "broker/partition/record_deletion.h"
-#include "log/log.h"
-#include "protocol/error_code.h"
-#include "runtime/wait_queue.h"
-#include "runtime/world.h"
+#include "core/base/types.h"
+#include "core/base/uuid.h"
+#include "core/log/log.h"
+#include "core/protocol/error_code.h"
+#include "core/runtime/wait_queue.h"
+#include "core/runtime/world.h"
 
 namespace squall::log {
 struct AppendGroup;
@@ -123,7 +123,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   std::expected<log::AppendInfo, log::AppendError> append(MutableBytes batches,
                                                           log::AppendOrigin origin = log::AppendOrigin::client,
                                                           const log::TransactionRules& rules = {});
-  // The same for the batches of several Produce requests (log/partition/append_group.h).
+  // The same for the batches of several Produce requests (core/log/partition/append_group.h).
   void append(log::AppendGroup& group);
   // What became of an append of acks=all that ended at `end`, when `leaderships_ended` was `leadership`; empty: it is not
   // known yet. REQUEST_TIMED_OUT if it never will be here, for the leadership has ended. Kafka answers NOT_LEADER_OR_FOLLOWER,

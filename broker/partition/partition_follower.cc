@@ -1,12 +1,12 @@
 // A partition that this broker follows: what its core wants of the log is done here, one order at a time.
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/partition/damaged_replica.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_writing.h"
-#include "log/cleaner/copy_check.h"
-#include "log/partition/log_start.h"
-#include "protocol/record_batch.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/log/cleaner/copy_check.h"
+#include "core/log/partition/log_start.h"
+#include "core/protocol/record_batch.h"
 
 namespace squall::broker {
 
@@ -14,7 +14,7 @@ namespace {
 
 // What failed with the log itself ends the following; what failed with the records is tried again.
 OrderFailure failure_of(log::LogError error) {
-  // After `no_space` the log is still online (log/directory/space_guard.h).
+  // After `no_space` the log is still online (core/log/directory/space_guard.h).
   return error == log::LogError::storage_error ? OrderFailure::storage : OrderFailure::corrupt;
 }
 

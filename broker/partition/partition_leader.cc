@@ -1,12 +1,12 @@
 // A partition that this broker leads: appends, fetches of followers, and the ISR.
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_writing.h"
 #include "broker/partition/topic_lookup.h"
-#include "log/partition/append_group.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/log/partition/append_group.h"
 
 namespace squall::broker {
 

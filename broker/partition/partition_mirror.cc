@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_writing.h"
-#include "log/producers/producer_reset.h"
-#include "protocol/record_batch_builder.h"
-#include "runtime/events.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/log/producers/producer_reset.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 

@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/reached.h"
 #include "broker/node/metadata_image.h"
-#include "log/damage/damage.h"
-#include "log/log_manager.h"
+#include "core/base/reached.h"
+#include "core/log/damage/damage.h"
+#include "core/log/log_manager.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/events.h"
+#include "core/runtime/together.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/shell/metadata_loader.h"
-#include "runtime/cost.h"
-#include "runtime/events.h"
-#include "runtime/together.h"
 
 namespace squall::broker {
 namespace {

@@ -16,8 +16,8 @@
 
 #include "broker/partition/core/repair_state.h"
 #include "broker/partition/partition.h"
-#include "log/damage/damage.h"
-#include "runtime/world.h"
+#include "core/log/damage/damage.h"
+#include "core/runtime/world.h"
 
 namespace squall::log {
 class LogManager;

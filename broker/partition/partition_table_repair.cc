@@ -2,11 +2,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/reached.h"
 #include "broker/node/metadata_image.h"
 #include "broker/partition/partition_table.h"
-#include "log/damage/repair.h"
-#include "log/log_manager.h"
+#include "core/base/reached.h"
+#include "core/log/damage/repair.h"
+#include "core/log/log_manager.h"
 
 namespace squall::broker {
 namespace {

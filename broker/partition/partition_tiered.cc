@@ -2,11 +2,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_writing.h"
-#include "protocol/record_batch_builder.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/protocol/record_batch_builder.h"
 
 namespace squall::broker {
 namespace {

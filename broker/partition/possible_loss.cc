@@ -3,8 +3,8 @@
 #include <string>
 #include <string_view>
 
-#include "protocol/internal_topics.h"
-#include "runtime/events.h"
+#include "core/protocol/internal_topics.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 

@@ -3,8 +3,8 @@
 
 #include <cstdint>
 
-#include "log/log.h"
-#include "runtime/world.h"
+#include "core/log/log.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -2,11 +2,11 @@
 
 #include <vector>
 
-#include "log/partition/job_scratch.h"
-#include "log/partition/validation.h"
-#include "protocol/record_batch.h"
-#include "protocol/record_batch_builder.h"
-#include "runtime/job.h"
+#include "core/log/partition/job_scratch.h"
+#include "core/log/partition/validation.h"
+#include "core/protocol/record_batch.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/runtime/job.h"
 
 namespace squall::broker {
 namespace {

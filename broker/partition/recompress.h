@@ -1,9 +1,9 @@
 // The topic's codec, where it is not the producer's (`compression.type` other than `producer`).
 #pragma once
 
-#include "base/bytes.h"
 #include "broker/partition/partition.h"
-#include "protocol/error_code.h"
+#include "core/base/bytes.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

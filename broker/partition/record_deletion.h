@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "base/types.h"
+#include "core/base/types.h"
 
 namespace squall::broker {
 

@@ -8,8 +8,8 @@
 
 #include "broker/node/metadata_source.h"
 #include "broker/partition/local_partitions.h"
-#include "log/log_error.h"
-#include "protocol/error_code.h"
+#include "core/log/log_error.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/reached.h"
 #include "broker/network/request_pipeline.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 namespace {

@@ -12,7 +12,7 @@
 #include "broker/network/api_table.h"
 #include "broker/network/request_quotas.h"
 #include "broker/quotas/quota_table.h"
-#include "runtime/metric_page.h"
+#include "core/runtime/metric_page.h"
 
 namespace squall::broker {
 

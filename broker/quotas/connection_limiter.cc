@@ -4,13 +4,13 @@
 
 #include <algorithm>
 
-#include "base/config_text.h"
-#include "base/reached.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/security_keys.h"
 #include "broker/config/stored_settings.h"
 #include "broker/node/node_identity.h"
 #include "broker/quotas/client_quotas.h"
+#include "core/base/config_text.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 namespace {

@@ -8,7 +8,7 @@
 #include "broker/config/config.h"
 #include "broker/network/request_quotas.h"
 #include "broker/quotas/quota_table.h"
-#include "runtime/world.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <utility>
 
-#include "base/ip_address.h"
+#include "core/base/ip_address.h"
 
 namespace squall::broker {
 namespace {

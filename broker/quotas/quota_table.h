@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/bytes.h"
 #include "broker/quotas/usage.h"
+#include "core/base/bytes.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::broker {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/assert.h"
-#include "base/uint128.h"
+#include "core/base/assert.h"
+#include "core/base/uint128.h"
 
 namespace squall::broker {
 namespace {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/time.h"
+#include "core/base/time.h"
 
 namespace squall::broker {
 

@@ -9,9 +9,9 @@
 #include "broker/partition/topic_lookup.h"
 #include "broker/replication/leader_queries.h"
 #include "broker/replication/replica_manager.h"
-#include "protocol/messages/offset_for_leader_epoch.h"
+#include "core/protocol/messages/offset_for_leader_epoch.h"
+#include "core/runtime/deadline.h"
 #include "raft/metadata/metadata_image.h"
-#include "runtime/deadline.h"
 
 namespace squall::broker {
 

@@ -11,7 +11,7 @@
 
 #include "broker/partition/compaction_wire.h"
 #include "broker/partition/partition.h"
-#include "client/connector.h"
+#include "core/client/connector.h"
 
 namespace squall::broker {
 

@@ -1,8 +1,8 @@
 #include "broker/replication/leader_queries.h"
 
-#include "protocol/messages/list_offsets.h"
-#include "protocol/messages/offset_for_leader_epoch.h"
-#include "runtime/deadline.h"
+#include "core/protocol/messages/list_offsets.h"
+#include "core/protocol/messages/offset_for_leader_epoch.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 namespace {

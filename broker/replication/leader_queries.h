@@ -3,10 +3,10 @@
 
 #include <cstdint>
 
-#include "base/time.h"
 #include "broker/partition/core/types.h"
-#include "client/connection.h"
-#include "log/topic_partition.h"
+#include "core/base/time.h"
+#include "core/client/connection.h"
+#include "core/log/topic_partition.h"
 
 namespace squall::broker {
 

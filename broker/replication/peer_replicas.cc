@@ -7,8 +7,8 @@
 #include "broker/fetch/fetch_reader.h"
 #include "broker/partition/topic_lookup.h"
 #include "broker/replication/leader_queries.h"
-#include "client/connection.h"
-#include "protocol/messages/fetch.h"
+#include "core/client/connection.h"
+#include "core/protocol/messages/fetch.h"
 
 namespace squall::broker {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "broker/config/config.h"
 #include "broker/node/metadata_source.h"
-#include "log/damage/repair.h"
-#include "runtime/world.h"
+#include "core/log/damage/repair.h"
+#include "core/runtime/world.h"
 
 namespace squall::client {
 class Connection;

@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
-#include "base/reached.h"
 #include "broker/config/tiered_settings.h"
 #include "broker/fetch/remote_tier.h"
 #include "broker/replication/peer_replicas.h"
-#include "log/damage/accepted_losses.h"
+#include "core/base/reached.h"
+#include "core/log/damage/accepted_losses.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::broker {

@@ -8,9 +8,9 @@
 #include "broker/config/config.h"
 #include "broker/node/metadata_source.h"
 #include "broker/partition/partition_table.h"
-#include "log/damage/repair.h"
-#include "runtime/condition.h"
-#include "runtime/task.h"
+#include "core/log/damage/repair.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/task.h"
 
 namespace squall::broker {
 

@@ -4,14 +4,14 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/replication/compaction_poller.h"
-#include "log/cleaner/copy_check.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/log/cleaner/copy_check.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/peer_call.h"
+#include "core/runtime/together.h"
 #include "raft/metadata/metadata_image.h"
-#include "runtime/deadline.h"
-#include "runtime/peer_call.h"
-#include "runtime/together.h"
 
 namespace squall::broker {
 

@@ -12,9 +12,9 @@
 
 #include "broker/replication/leader_queries.h"
 #include "broker/replication/replica_manager.h"
-#include "client/connector.h"
-#include "log/cleaner/coordination.h"
-#include "protocol/messages/fetch.h"
+#include "core/client/connector.h"
+#include "core/log/cleaner/coordination.h"
+#include "core/protocol/messages/fetch.h"
 
 namespace squall::broker {
 

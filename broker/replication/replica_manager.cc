@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
 #include "broker/replication/compaction_poller.h"
 #include "broker/replication/replica_fetcher.h"
+#include "core/base/assert.h"
 
 namespace squall::broker {
 

@@ -13,17 +13,17 @@
 #include <optional>
 #include <vector>
 
-#include "base/partition_map.h"
 #include "broker/partition/core/throttle.h"
 #include "broker/partition/partition.h"
 #include "broker/replication/core/fetch_planner.h"
 #include "broker/replication/core/replication_wire.h"
 #include "broker/replication/replica_restorer.h"
-#include "client/error.h"
-#include "protocol/messages/alter_partition.h"
-#include "runtime/gate.h"
-#include "runtime/wait_queue.h"
-#include "runtime/world.h"
+#include "core/base/partition_map.h"
+#include "core/client/error.h"
+#include "core/protocol/messages/alter_partition.h"
+#include "core/runtime/gate.h"
+#include "core/runtime/wait_queue.h"
+#include "core/runtime/world.h"
 
 namespace squall::raft {
 struct BrokerEndpointImage;

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "broker/replication/replica_manager.h"
-#include "runtime/deadline.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 

@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
-#include "base/reached.h"
 #include "broker/replication/leader_queries.h"
 #include "broker/replication/replica_manager.h"
+#include "core/base/reached.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_image.h"
-#include "runtime/events.h"
 
 namespace squall::broker {
 namespace {

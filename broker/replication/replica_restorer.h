@@ -13,7 +13,7 @@
 
 #include "broker/fetch/remote_tier.h"
 #include "broker/partition/partition.h"
-#include "runtime/world.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

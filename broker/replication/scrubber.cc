@@ -5,10 +5,10 @@
 #include <vector>
 
 #include "broker/node/metadata_image.h"
-#include "log/damage/damage.h"
-#include "log/damage/scrub.h"
-#include "log/damage/segment_relink.h"
-#include "runtime/deadline.h"
+#include "core/log/damage/damage.h"
+#include "core/log/damage/scrub.h"
+#include "core/log/damage/segment_relink.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 

@@ -5,8 +5,8 @@
 
 #include "broker/config/config.h"
 #include "broker/node/metadata_source.h"
-#include "log/log_manager.h"
-#include "runtime/task.h"
+#include "core/log/log_manager.h"
+#include "core/runtime/task.h"
 
 namespace squall::broker {
 

@@ -7,7 +7,7 @@
 #include <map>
 #include <set>
 
-#include "log/damage/accepted_losses.h"
+#include "core/log/damage/accepted_losses.h"
 
 namespace squall::broker {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "broker/config/config.h"
 #include "broker/node/start_error.h"
-#include "runtime/world.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

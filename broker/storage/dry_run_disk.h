@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/world.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "runtime/events.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/storage/dry_run_disk.h"
-#include "runtime/world.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

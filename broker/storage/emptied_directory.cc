@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <optional>
 
-#include "log/directory/log_dir.h"
-#include "log/directory/meta_properties.h"
-#include "log/files.h"
-#include "runtime/events.h"
+#include "core/log/directory/log_dir.h"
+#include "core/log/directory/meta_properties.h"
+#include "core/log/files.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 

@@ -7,9 +7,9 @@
 #include <expected>
 #include <string>
 
-#include "base/types.h"
 #include "broker/node/start_error.h"
-#include "runtime/world.h"
+#include "core/base/types.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

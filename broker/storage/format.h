@@ -10,8 +10,8 @@
 #include "broker/config/config.h"
 #include "broker/node/start_error.h"
 #include "broker/storage/format_options.h"
+#include "core/runtime/world.h"
 #include "raft/controller/decision.h"
-#include "runtime/world.h"
 
 namespace squall::broker {
 

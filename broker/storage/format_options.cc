@@ -7,10 +7,10 @@
 #include <limits>
 #include <utility>
 
-#include "base/quote.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/config_schema.h"
 #include "broker/config/quorum_addresses.h"
+#include "core/base/quote.h"
 #include "raft/controller/features.h"
 #include "raft/metadata/record_version.h"
 

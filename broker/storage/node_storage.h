@@ -13,8 +13,8 @@
 #include "broker/config/config.h"
 #include "broker/node/metadata_source.h"
 #include "broker/node/start_error.h"
-#include "log/log_manager.h"
-#include "runtime/world.h"
+#include "core/log/log_manager.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

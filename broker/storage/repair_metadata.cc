@@ -5,10 +5,10 @@
 #include <algorithm>
 
 #include "broker/storage/format.h"
-#include "log/damage/damage.h"
-#include "log/directory/checkpoint_text.h"
-#include "log/directory/log_dir.h"
-#include "log/files.h"
+#include "core/log/damage/damage.h"
+#include "core/log/directory/checkpoint_text.h"
+#include "core/log/directory/log_dir.h"
+#include "core/log/files.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/log_index.h"
 #include "raft/quorum/quorum_state.h"

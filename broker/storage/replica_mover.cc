@@ -4,11 +4,11 @@
 #include <mutex>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
-#include "log/cleaner/pass.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/log/cleaner/pass.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 

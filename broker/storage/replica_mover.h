@@ -8,12 +8,12 @@
 #include <memory>
 #include <string>
 
-#include "log/log_manager.h"
-#include "log/move/log_move.h"
-#include "protocol/error_code.h"
-#include "runtime/condition.h"
-#include "runtime/mutex.h"
-#include "runtime/task.h"
+#include "core/log/log_manager.h"
+#include "core/log/move/log_move.h"
+#include "core/protocol/error_code.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/mutex.h"
+#include "core/runtime/task.h"
 
 namespace squall::broker {
 

@@ -7,8 +7,8 @@
 #include <map>
 #include <utility>
 
-#include "base/config_text.h"
-#include "protocol/sasl/crypto.h"
+#include "core/base/config_text.h"
+#include "core/protocol/sasl/crypto.h"
 #include "raft/controller/scram_credentials.h"
 
 namespace squall::broker {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/bytes.h"
-#include "protocol/messages/metadata_records.h"
+#include "core/base/bytes.h"
+#include "core/protocol/messages/metadata_records.h"
 
 namespace squall::broker {
 

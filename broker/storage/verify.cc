@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/json.h"
-#include "base/text.h"
-#include "log/files.h"
+#include "core/base/assert.h"
+#include "core/base/json.h"
+#include "core/base/text.h"
+#include "core/log/files.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum_state.h"
 #include "raft/shell/flushed_offset.h"

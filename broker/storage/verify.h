@@ -4,8 +4,8 @@
 #include <string>
 
 #include "broker/config/config.h"
-#include "log/verify/verify.h"
-#include "runtime/world.h"
+#include "core/log/verify/verify.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

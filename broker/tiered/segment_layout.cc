@@ -4,11 +4,11 @@
 
 #include <algorithm>
 
-#include "base/crc32c.h"
-#include "log/directory/checkpoint_text.h"
-#include "log/producers/producer_snapshot.h"
-#include "protocol/reader.h"
-#include "protocol/writer.h"
+#include "core/base/crc32c.h"
+#include "core/log/directory/checkpoint_text.h"
+#include "core/log/producers/producer_snapshot.h"
+#include "core/protocol/reader.h"
+#include "core/protocol/writer.h"
 
 namespace squall::broker {
 namespace {

@@ -15,9 +15,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/bytes.h"
 #include "broker/tiered/metadata/remote_segment.h"
-#include "log/segment/indexes.h"
+#include "core/base/bytes.h"
+#include "core/log/segment/indexes.h"
 
 namespace squall::broker {
 
@@ -71,7 +71,7 @@ struct SegmentIndex {
 // The state of the log at the segment's end offset, from which a new replica starts.
 struct SegmentEndState {
   std::vector<log::EpochStart> epochs;  // from the uploader's log start offset on
-  ByteBuffer producer_snapshot;         // log/producers/producer_snapshot.h
+  ByteBuffer producer_snapshot;         // core/log/producers/producer_snapshot.h
   bool operator==(const SegmentEndState&) const = default;
 };
 

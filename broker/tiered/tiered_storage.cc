@@ -7,12 +7,12 @@
 #include <utility>
 #include <vector>
 
-#include "base/reached.h"
 #include "broker/tiered/store/store_settings.h"
 #include "broker/tiered/upload/recorded_start.h"
+#include "core/base/reached.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/metric_page.h"
 #include "raft/shell/metadata_loader.h"
-#include "runtime/deadline.h"
-#include "runtime/metric_page.h"
 
 namespace squall::broker {
 namespace {

@@ -10,7 +10,7 @@
 #include "broker/tiered/upload/copy_checks.h"
 #include "broker/tiered/upload/remote_cleaner.h"
 #include "broker/tiered/upload/uploader.h"
-#include "runtime/gate.h"
+#include "core/runtime/gate.h"
 
 namespace squall::broker {
 

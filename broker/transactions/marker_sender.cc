@@ -5,8 +5,8 @@
 #include <tuple>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

@@ -17,9 +17,9 @@
 #include "broker/node/metadata_source.h"
 #include "broker/node/node_status.h"
 #include "broker/transactions/core/types.h"
-#include "protocol/messages/write_txn_markers.h"
-#include "runtime/gate.h"
-#include "runtime/metrics.h"
+#include "core/protocol/messages/write_txn_markers.h"
+#include "core/runtime/gate.h"
+#include "core/runtime/metrics.h"
 
 namespace squall::broker {
 

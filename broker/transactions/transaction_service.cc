@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "broker/groups/core/coordinator_key.h"
-#include "protocol/internal_topics.h"
+#include "core/protocol/internal_topics.h"
 
 namespace squall::broker {
 

@@ -11,7 +11,7 @@
 #include "broker/control/producer_ids.h"
 #include "broker/coordinator/shard_set.h"
 #include "broker/transactions/transaction_shard.h"
-#include "protocol/messages/add_partitions_to_txn.h"
+#include "core/protocol/messages/add_partitions_to_txn.h"
 
 namespace squall::broker {
 

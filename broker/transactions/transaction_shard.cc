@@ -3,10 +3,10 @@
 #include <utility>
 #include <variant>
 
-#include "base/assert.h"
 #include "broker/node/transaction_version.h"
-#include "protocol/framing.h"
-#include "runtime/events.h"
+#include "core/base/assert.h"
+#include "core/protocol/framing.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 namespace {

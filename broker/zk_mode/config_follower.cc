@@ -4,7 +4,7 @@
 #include <set>
 
 #include "broker/zk_mode/znode_plane.h"
-#include "zookeeper/controller/znodes.h"
+#include "broker/zookeeper/controller/znodes.h"
 
 namespace squall::broker {
 

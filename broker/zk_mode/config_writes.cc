@@ -6,8 +6,8 @@
 
 #include "broker/zk_mode/metadata_updates.h"
 #include "broker/zk_mode/znode_errors.h"
+#include "broker/zookeeper/controller/znodes.h"
 #include "raft/controller/configs.h"
-#include "zookeeper/controller/znodes.h"
 
 namespace squall::broker {
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "broker/zk_mode/fenced_znodes.h"
-#include "protocol/messages/incremental_alter_configs.h"
+#include "core/protocol/messages/incremental_alter_configs.h"
 #include "raft/controller/decision.h"
 
 namespace squall::broker {

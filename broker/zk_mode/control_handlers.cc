@@ -6,11 +6,11 @@
 
 #include "broker/zk_mode/znode_plane.h"
 #include "broker/zk_mode/zookeeper_plane.h"
-#include "protocol/messages/alter_configs.h"
-#include "protocol/messages/api_versions.h"
-#include "protocol/messages/sasl_authenticate.h"
-#include "protocol/messages/sasl_handshake.h"
-#include "runtime/deadline.h"
+#include "core/protocol/messages/alter_configs.h"
+#include "core/protocol/messages/api_versions.h"
+#include "core/protocol/messages/sasl_authenticate.h"
+#include "core/protocol/messages/sasl_handshake.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 namespace {

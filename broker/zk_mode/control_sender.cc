@@ -3,12 +3,12 @@
 #include <deque>
 #include <utility>
 
-#include "base/assert.h"
 #include "broker/zk_mode/metadata_updates.h"
-#include "client/connector.h"
-#include "runtime/cost.h"
-#include "runtime/deadline.h"
-#include "runtime/news.h"
+#include "core/base/assert.h"
+#include "core/client/connector.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/news.h"
 
 namespace squall::broker {
 

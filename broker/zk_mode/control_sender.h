@@ -7,10 +7,10 @@
 #include <functional>
 #include <memory>
 
-#include "client/connection.h"
-#include "runtime/gate.h"
-#include "runtime/world.h"
-#include "zookeeper/controller/effects.h"
+#include "broker/zookeeper/controller/effects.h"
+#include "core/client/connection.h"
+#include "core/runtime/gate.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

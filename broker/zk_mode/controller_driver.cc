@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "runtime/cost.h"
-#include "runtime/events.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 

@@ -1,5 +1,5 @@
-// Drives this broker's znode controller (zookeeper/controller): one fiber hands it its events in the order in which they came,
-// and carries out what it wants done.
+// Drives this broker's znode controller (broker/zookeeper/controller): one fiber hands it its events in the order in which they
+// came, and carries out what it wants done.
 #pragma once
 
 #include <deque>
@@ -12,10 +12,10 @@
 
 #include "broker/control/controller_channel.h"
 #include "broker/zk_mode/core_link.h"
-#include "runtime/news.h"
-#include "runtime/world.h"
-#include "zookeeper/controller/controller.h"
-#include "zookeeper/controller/controller_observer.h"
+#include "broker/zookeeper/controller/controller.h"
+#include "broker/zookeeper/controller/controller_observer.h"
+#include "core/runtime/news.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -11,10 +11,10 @@
 #include <variant>
 
 #include "broker/zk_mode/control_sender.h"
-#include "runtime/world.h"
-#include "zookeeper/client/session.h"
-#include "zookeeper/controller/cluster.h"
-#include "zookeeper/controller/effects.h"
+#include "broker/zookeeper/client/session.h"
+#include "broker/zookeeper/controller/cluster.h"
+#include "broker/zookeeper/controller/effects.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -1,7 +1,7 @@
 #include "broker/zk_mode/fenced_znodes.h"
 
 #include "broker/zk_mode/migration/migration_znodes.h"
-#include "zookeeper/controller/znodes.h"
+#include "broker/zookeeper/controller/znodes.h"
 
 namespace squall::broker {
 

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "broker/zk_mode/migration/migration_znodes.h"
+#include "broker/zookeeper/controller/znodes.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_topic.h"
-#include "runtime/events.h"
-#include "zookeeper/controller/znodes.h"
 
 namespace squall::broker {
 namespace {

@@ -8,7 +8,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 #include "raft/metadata/image_builder.h"
 #include "raft/metadata/image_records.h"
 

@@ -10,12 +10,12 @@
 #include <string>
 
 #include "broker/partition/partition_table.h"
-#include "protocol/messages/leader_and_isr.h"
-#include "protocol/messages/stop_replica.h"
-#include "protocol/messages/update_metadata.h"
+#include "broker/zookeeper/controller/znodes.h"
+#include "core/protocol/messages/leader_and_isr.h"
+#include "core/protocol/messages/stop_replica.h"
+#include "core/protocol/messages/update_metadata.h"
 #include "raft/controller/decision.h"
 #include "raft/shell/metadata_loader.h"
-#include "zookeeper/controller/znodes.h"
 
 namespace squall::broker {
 

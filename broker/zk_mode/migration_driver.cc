@@ -4,12 +4,12 @@
 
 #include "broker/config/sasl_settings.h"
 #include "broker/zk_mode/loss_znodes.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 #include "raft/controller/controller.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/shell/controller_node.h"
 #include "raft/shell/metadata_loader.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
 
 namespace squall::broker {
 namespace {

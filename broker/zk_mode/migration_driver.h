@@ -10,8 +10,8 @@
 #include "broker/zk_mode/core_link.h"
 #include "broker/zk_mode/migration/migration.h"
 #include "broker/zk_mode/session_keeper.h"
-#include "runtime/gate.h"
-#include "runtime/news.h"
+#include "core/runtime/gate.h"
+#include "core/runtime/news.h"
 
 namespace squall::broker {
 

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/config/quorum_addresses.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
-#include "zookeeper/controller/znodes.h"
+#include "broker/zookeeper/controller/znodes.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 

@@ -13,10 +13,10 @@
 #include <vector>
 
 #include "broker/config/config.h"
-#include "runtime/news.h"
-#include "runtime/world.h"
-#include "zookeeper/client/session.h"
-#include "zookeeper/controller/effects.h"
+#include "broker/zookeeper/client/session.h"
+#include "broker/zookeeper/controller/effects.h"
+#include "core/runtime/news.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

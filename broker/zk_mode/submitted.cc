@@ -6,9 +6,9 @@
 #include "broker/zk_mode/config_writes.h"
 #include "broker/zk_mode/topic_writes.h"
 #include "broker/zk_mode/znode_plane.h"
-#include "client/connection.h"
-#include "runtime/deadline.h"
-#include "zookeeper/controller/znodes.h"
+#include "broker/zookeeper/controller/znodes.h"
+#include "core/client/connection.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 

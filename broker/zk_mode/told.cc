@@ -4,13 +4,13 @@
 
 #include "broker/zk_mode/loss_znodes.h"
 #include "broker/zk_mode/znode_plane.h"
-#include "client/connection.h"
-#include "log/damage/damage.h"
-#include "log/log_manager.h"
-#include "protocol/internal_topics.h"
-#include "runtime/cost.h"
-#include "runtime/deadline.h"
-#include "zookeeper/controller/znodes.h"
+#include "broker/zookeeper/controller/znodes.h"
+#include "core/client/connection.h"
+#include "core/log/damage/damage.h"
+#include "core/log/log_manager.h"
+#include "core/protocol/internal_topics.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 

@@ -8,7 +8,7 @@
 
 #include "broker/zk_mode/metadata_updates.h"
 #include "broker/zk_mode/znode_errors.h"
-#include "zookeeper/controller/znodes.h"
+#include "broker/zookeeper/controller/znodes.h"
 
 namespace squall::broker {
 

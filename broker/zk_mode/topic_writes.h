@@ -5,7 +5,7 @@
 #pragma once
 
 #include "broker/zk_mode/fenced_znodes.h"
-#include "protocol/messages/allocate_producer_ids.h"
+#include "core/protocol/messages/allocate_producer_ids.h"
 #include "raft/controller/topics.h"
 
 namespace squall::broker {

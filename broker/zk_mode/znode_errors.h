@@ -4,8 +4,8 @@
 #include <cstddef>
 #include <variant>
 
-#include "protocol/error_code.h"
-#include "zookeeper/wire/multi.h"
+#include "broker/zookeeper/wire/multi.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/saturated_duration.h"
 #include "broker/partition/partition.h"
 #include "broker/zk_mode/loss_znodes.h"
+#include "broker/zookeeper/controller/znodes.h"
+#include "core/base/saturated_duration.h"
+#include "core/runtime/deadline.h"
 #include "raft/metadata/record_version.h"
-#include "runtime/deadline.h"
-#include "zookeeper/controller/znodes.h"
 
 namespace squall::broker {
 

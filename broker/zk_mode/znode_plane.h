@@ -17,14 +17,14 @@
 #include "broker/zk_mode/controller_driver.h"
 #include "broker/zk_mode/metadata_updates.h"
 #include "broker/zk_mode/session_keeper.h"
-#include "client/connector.h"
-#include "protocol/messages/allocate_producer_ids.h"
-#include "protocol/messages/create_partitions.h"
-#include "protocol/messages/create_topics.h"
-#include "protocol/messages/delete_topics.h"
-#include "protocol/messages/incremental_alter_configs.h"
-#include "runtime/gate.h"
-#include "runtime/mutex.h"
+#include "core/client/connector.h"
+#include "core/protocol/messages/allocate_producer_ids.h"
+#include "core/protocol/messages/create_partitions.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/protocol/messages/delete_topics.h"
+#include "core/protocol/messages/incremental_alter_configs.h"
+#include "core/runtime/gate.h"
+#include "core/runtime/mutex.h"
 
 namespace squall::broker {
 

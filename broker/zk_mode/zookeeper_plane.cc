@@ -4,8 +4,8 @@
 
 #include "broker/control/lifecycle.h"
 #include "broker/zk_mode/znode_plane.h"
+#include "core/runtime/deadline.h"
 #include "raft/shell/metadata_loader.h"
-#include "runtime/deadline.h"
 
 namespace squall::broker {
 

@@ -7,9 +7,9 @@
 #include <tuple>
 #include <utility>
 
-#include "base/ip_address.h"
-#include "base/quote.h"
-#include "protocol/acl.h"
+#include "core/base/ip_address.h"
+#include "core/base/quote.h"
+#include "core/protocol/acl.h"
 #include "raft/metadata/record_version.h"
 
 namespace squall::raft {

@@ -1,9 +1,9 @@
 // CreateAcls, DeleteAcls and DescribeAcls on the metadata image. Callers check the client's permission first.
 #pragma once
 
-#include "protocol/messages/create_acls.h"
-#include "protocol/messages/delete_acls.h"
-#include "protocol/messages/describe_acls.h"
+#include "core/protocol/messages/create_acls.h"
+#include "core/protocol/messages/delete_acls.h"
+#include "core/protocol/messages/describe_acls.h"
 #include "raft/controller/decision.h"
 
 namespace squall::raft {

@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <set>
 
-#include "base/assert.h"
-#include "base/reached.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 #include "raft/controller/leadership.h"
 #include "raft/controller/partition_change.h"
 #include "raft/controller/partition_changes.h"

@@ -6,11 +6,11 @@
 // is silent for a session.
 #pragma once
 
-#include "protocol/messages/broker_heartbeat.h"
-#include "protocol/messages/broker_registration.h"
-#include "protocol/messages/controller_registration.h"
-#include "protocol/messages/unregister_broker.h"
-#include "protocol/messages/unregister_controller.h"
+#include "core/protocol/messages/broker_heartbeat.h"
+#include "core/protocol/messages/broker_registration.h"
+#include "core/protocol/messages/controller_registration.h"
+#include "core/protocol/messages/unregister_broker.h"
+#include "core/protocol/messages/unregister_controller.h"
 #include "raft/controller/decision.h"
 #include "raft/controller/sessions.h"
 

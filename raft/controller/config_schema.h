@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/messages/create_topics.h"
+#include "core/protocol/messages/create_topics.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::raft {

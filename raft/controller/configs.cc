@@ -7,9 +7,9 @@
 #include <map>
 #include <set>
 
-#include "base/config_text.h"
-#include "base/quote.h"
-#include "protocol/reader.h"
+#include "core/base/config_text.h"
+#include "core/base/quote.h"
+#include "core/protocol/reader.h"
 #include "raft/controller/links.h"
 #include "raft/controller/mirror_partitions.h"
 #include "raft/metadata/record_version.h"

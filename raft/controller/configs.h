@@ -1,8 +1,8 @@
 // Altering configurations of topics, brokers, groups and client metrics (KIP-339), and handing out producer ids.
 #pragma once
 
-#include "protocol/messages/allocate_producer_ids.h"
-#include "protocol/messages/incremental_alter_configs.h"
+#include "core/protocol/messages/allocate_producer_ids.h"
+#include "core/protocol/messages/incremental_alter_configs.h"
 #include "raft/controller/decision.h"
 
 namespace squall::raft {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 #include "raft/controller/brokers.h"
 #include "raft/controller/features.h"
 #include "raft/controller/partition_changes.h"

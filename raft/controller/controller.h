@@ -35,9 +35,9 @@
 #include <span>
 #include <string>
 
-#include "base/random.h"
-#include "base/time.h"
-#include "protocol/messages/forward.h"
+#include "core/base/random.h"
+#include "core/base/time.h"
+#include "core/protocol/messages/forward.h"
 #include "raft/controller/decision.h"
 #include "raft/controller/migration.h"
 #include "raft/controller/sessions.h"

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/config_text.h"
+#include "core/base/config_text.h"
 #include "raft/metadata/record_version.h"
 
 namespace squall::raft {

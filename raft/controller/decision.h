@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/random.h"
-#include "base/time.h"
-#include "protocol/error_code.h"
-#include "protocol/messages/metadata_records.h"
+#include "core/base/random.h"
+#include "core/base/time.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/messages/metadata_records.h"
 #include "raft/controller/config_schema.h"
 #include "raft/metadata/metadata_image.h"
 

@@ -1,7 +1,7 @@
 // In which directories of brokers replicas stand (KIP-858).
 #pragma once
 
-#include "protocol/messages/assign_replicas_to_dirs.h"
+#include "core/protocol/messages/assign_replicas_to_dirs.h"
 #include "raft/controller/decision.h"
 
 namespace squall::raft {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/quote.h"
+#include "core/base/quote.h"
 #include "raft/controller/decision.h"
 
 namespace squall::raft {

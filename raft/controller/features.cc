@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-#include "base/quote.h"
+#include "core/base/quote.h"
 #include "raft/controller/configs.h"
 #include "raft/controller/feature_support.h"
 #include "raft/metadata/record_version.h"

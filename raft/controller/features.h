@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "protocol/messages/update_features.h"
+#include "core/protocol/messages/update_features.h"
 #include "raft/controller/decision.h"
 
 namespace squall::raft {

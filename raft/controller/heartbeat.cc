@@ -10,8 +10,8 @@
 // Who may stop is fenced with the same answer.
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 #include "raft/controller/brokers.h"
 #include "raft/controller/leadership.h"
 #include "raft/metadata/record_version.h"

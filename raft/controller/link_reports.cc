@@ -6,10 +6,10 @@
 #include <iterator>
 #include <utility>
 
-#include "base/config_text.h"
-#include "base/quote.h"
-#include "base/reached.h"
-#include "protocol/mirror_notes.h"
+#include "core/base/config_text.h"
+#include "core/base/quote.h"
+#include "core/base/reached.h"
+#include "core/protocol/mirror_notes.h"
 #include "raft/controller/links.h"
 #include "raft/controller/mirror_states.h"
 #include "raft/controller/topics.h"

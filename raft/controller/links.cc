@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/config_text.h"
-#include "base/quote.h"
+#include "core/base/config_text.h"
+#include "core/base/quote.h"
 #include "raft/controller/mirror_partitions.h"
 #include "raft/controller/mirror_states.h"
 #include "raft/metadata/mirror_end.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "protocol/messages/incremental_alter_configs.h"
+#include "core/protocol/messages/incremental_alter_configs.h"
 #include "raft/controller/decision.h"
 #include "raft/metadata/links.h"
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <type_traits>
 
-#include "protocol/error_code.h"
-#include "protocol/messages/forward.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/messages/forward.h"
 #include "raft/controller/decision.h"
 
 namespace squall::raft {

@@ -7,8 +7,8 @@
 #include <utility>
 #include <variant>
 
-#include "base/config_text.h"
-#include "base/reached.h"
+#include "core/base/config_text.h"
+#include "core/base/reached.h"
 #include "raft/controller/mirror_states.h"
 #include "raft/metadata/image_records.h"
 #include "raft/metadata/mirror_end.h"

@@ -8,9 +8,9 @@
 #include <map>
 #include <string>
 
-#include "protocol/messages/incremental_alter_configs.h"
-#include "protocol/mirror_notes.h"
-#include "protocol/mirror_report.h"
+#include "core/protocol/messages/incremental_alter_configs.h"
+#include "core/protocol/mirror_notes.h"
+#include "core/protocol/mirror_report.h"
 #include "raft/controller/decision.h"
 
 namespace squall::raft {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 
 namespace squall::raft {
 

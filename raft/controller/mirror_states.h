@@ -1,4 +1,4 @@
-// The records that change a mirror topic's state. protocol/cluster_link.h shows the legal transitions.
+// The records that change a mirror topic's state. core/protocol/cluster_link.h shows the legal transitions.
 #pragma once
 
 #include <optional>

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
-#include "base/reassignment.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/base/reassignment.h"
 #include "raft/metadata/image_builder.h"
 
 namespace squall::raft {

@@ -1,10 +1,10 @@
 // What is asked of single partitions: changes of the ISR, elections, reassignments.
 #pragma once
 
-#include "protocol/messages/alter_partition.h"
-#include "protocol/messages/alter_partition_reassignments.h"
-#include "protocol/messages/elect_leaders.h"
-#include "protocol/messages/list_partition_reassignments.h"
+#include "core/protocol/messages/alter_partition.h"
+#include "core/protocol/messages/alter_partition_reassignments.h"
+#include "core/protocol/messages/elect_leaders.h"
+#include "core/protocol/messages/list_partition_reassignments.h"
 #include "raft/controller/decision.h"
 
 namespace squall::raft {

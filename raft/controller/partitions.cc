@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "base/quote.h"
+#include "core/base/quote.h"
 #include "raft/controller/partition_change.h"
 #include "raft/controller/placement.h"
 #include "raft/controller/topics.h"

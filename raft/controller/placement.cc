@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 
 namespace squall::raft {
 namespace {

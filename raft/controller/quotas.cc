@@ -8,8 +8,8 @@
 #include <map>
 #include <set>
 
-#include "base/ip_address.h"
-#include "base/quote.h"
+#include "core/base/ip_address.h"
+#include "core/base/quote.h"
 
 namespace squall::raft {
 namespace quota_rules {

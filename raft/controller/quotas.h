@@ -1,8 +1,8 @@
 // Changing and describing client quotas (KIP-546). The rules and messages are Kafka's.
 #pragma once
 
-#include "protocol/messages/alter_client_quotas.h"
-#include "protocol/messages/describe_client_quotas.h"
+#include "core/protocol/messages/alter_client_quotas.h"
+#include "core/protocol/messages/describe_client_quotas.h"
 #include "raft/controller/decision.h"
 
 namespace squall::raft {

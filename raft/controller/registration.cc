@@ -3,9 +3,9 @@
 
 #include <set>
 
-#include "base/assert.h"
-#include "base/quote.h"
-#include "base/reached.h"
+#include "core/base/assert.h"
+#include "core/base/quote.h"
+#include "core/base/reached.h"
 #include "raft/controller/brokers.h"
 #include "raft/controller/leadership.h"
 #include "raft/controller/migration.h"

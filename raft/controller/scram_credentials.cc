@@ -5,7 +5,7 @@
 #include <map>
 #include <utility>
 
-#include "base/quote.h"
+#include "core/base/quote.h"
 #include "raft/metadata/record_version.h"
 
 namespace squall::raft {

@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "protocol/messages/alter_user_scram_credentials.h"
-#include "protocol/messages/describe_user_scram_credentials.h"
-#include "protocol/sasl/scram.h"
+#include "core/protocol/messages/alter_user_scram_credentials.h"
+#include "core/protocol/messages/describe_user_scram_credentials.h"
+#include "core/protocol/sasl/scram.h"
 #include "raft/controller/decision.h"
 
 namespace squall::raft {

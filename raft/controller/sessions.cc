@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/reached.h"
+#include "core/base/reached.h"
 
 namespace squall::raft {
 

@@ -9,8 +9,8 @@
 #include <map>
 #include <optional>
 
-#include "base/time.h"
-#include "base/types.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::raft {

@@ -1,7 +1,7 @@
 // Operations: each is decided by a pure function of its own file.
 #include <algorithm>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 #include "raft/controller/acls.h"
 #include "raft/controller/brokers.h"
 #include "raft/controller/configs.h"

@@ -8,7 +8,7 @@
 #include <set>
 #include <utility>
 
-#include "base/quote.h"
+#include "core/base/quote.h"
 #include "raft/controller/placement.h"
 #include "raft/metadata/image_builder.h"
 #include "raft/metadata/metadata_topic.h"

@@ -1,9 +1,9 @@
 // Making and deleting topics, and adding partitions.
 #pragma once
 
-#include "protocol/messages/create_partitions.h"
-#include "protocol/messages/create_topics.h"
-#include "protocol/messages/delete_topics.h"
+#include "core/protocol/messages/create_partitions.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/protocol/messages/delete_topics.h"
 #include "raft/controller/decision.h"
 
 namespace squall::raft {

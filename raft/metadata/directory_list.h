@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/uuid.h"
+#include "core/base/uuid.h"
 #include "raft/metadata/shared_node.h"
 
 namespace squall::raft {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/types.h"
+#include "core/base/types.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::raft {

@@ -1,6 +1,6 @@
 #include "raft/metadata/image_records.h"
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 #include "raft/metadata/record_version.h"
 
 namespace squall::raft {

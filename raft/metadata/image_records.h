@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "protocol/messages/metadata_records.h"
+#include "core/protocol/messages/metadata_records.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::raft {

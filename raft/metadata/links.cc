@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/config_text.h"
+#include "core/base/config_text.h"
 
 namespace squall::raft {
 namespace {

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/types.h"
-#include "base/uuid.h"
-#include "protocol/cluster_link.h"
+#include "core/base/types.h"
+#include "core/base/uuid.h"
+#include "core/protocol/cluster_link.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::raft {

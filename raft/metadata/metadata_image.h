@@ -17,10 +17,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/rare.h"
-#include "base/types.h"
-#include "base/uuid.h"
-#include "protocol/messages/metadata_records.h"
+#include "core/base/rare.h"
+#include "core/base/types.h"
+#include "core/base/uuid.h"
+#include "core/protocol/messages/metadata_records.h"
 #include "raft/metadata/directory_list.h"
 #include "raft/metadata/node_list.h"
 #include "raft/metadata/partition_index.h"

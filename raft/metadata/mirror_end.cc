@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/config_text.h"
+#include "core/base/config_text.h"
 
 namespace squall::raft {
 

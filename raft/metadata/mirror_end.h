@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/types.h"
+#include "core/base/types.h"
 
 namespace squall::raft {
 

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/types.h"
+#include "core/base/types.h"
 
 namespace squall::raft {
 

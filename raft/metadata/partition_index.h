@@ -14,8 +14,8 @@
 #include <map>
 #include <utility>
 
-#include "base/types.h"
-#include "base/uuid.h"
+#include "core/base/types.h"
+#include "core/base/uuid.h"
 #include "raft/metadata/persistent_map.h"
 
 namespace squall::raft {

@@ -15,7 +15,7 @@
 #include <iterator>
 #include <utility>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 #include "raft/metadata/shared_node.h"
 
 namespace squall::raft {

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 #include "raft/metadata/shared_node.h"
 
 namespace squall::raft {

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "protocol/messages/metadata_records.h"
+#include "core/protocol/messages/metadata_records.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::raft {

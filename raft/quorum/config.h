@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "base/time.h"
+#include "core/base/time.h"
 #include "raft/quorum/types.h"
 
 namespace squall::raft {

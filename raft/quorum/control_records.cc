@@ -2,11 +2,11 @@
 
 #include <utility>
 
-#include "base/assert.h"
-#include "protocol/messages/control_records.h"
-#include "protocol/reader.h"
-#include "protocol/record_batch_builder.h"
-#include "protocol/writer.h"
+#include "core/base/assert.h"
+#include "core/protocol/messages/control_records.h"
+#include "core/protocol/reader.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/protocol/writer.h"
 
 namespace squall::raft {
 namespace {

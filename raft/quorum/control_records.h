@@ -10,9 +10,9 @@
 #include <variant>
 #include <vector>
 
-#include "base/bytes.h"
-#include "protocol/record.h"
-#include "protocol/record_batch.h"
+#include "core/base/bytes.h"
+#include "core/protocol/record.h"
+#include "core/protocol/record_batch.h"
 #include "raft/quorum/effects.h"
 
 namespace squall::raft {

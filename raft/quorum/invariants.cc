@@ -3,8 +3,8 @@
 
 #include <iterator>
 
-#include "base/assert.h"
-#include "base/format_to.h"
+#include "core/base/assert.h"
+#include "core/base/format_to.h"
 #include "raft/quorum/quorum.h"
 
 namespace squall::raft {

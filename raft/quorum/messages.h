@@ -10,8 +10,8 @@
 #include <variant>
 #include <vector>
 
-#include "base/time.h"
-#include "protocol/error_code.h"
+#include "core/base/time.h"
+#include "core/protocol/error_code.h"
 #include "raft/quorum/types.h"
 #include "raft/quorum/voter_set.h"
 

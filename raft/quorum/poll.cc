@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 #include "raft/quorum/quorum.h"
 
 namespace squall::raft {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/overloaded.h"
-#include "base/reached.h"
+#include "core/base/assert.h"
+#include "core/base/overloaded.h"
+#include "core/base/reached.h"
 
 namespace squall::raft {
 namespace {

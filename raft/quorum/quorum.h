@@ -18,7 +18,7 @@
 #include <string>
 #include <vector>
 
-#include "base/random.h"
+#include "core/base/random.h"
 #include "raft/quorum/config.h"
 #include "raft/quorum/effects.h"
 #include "raft/quorum/events.h"

@@ -6,10 +6,10 @@
 #include <optional>
 #include <set>
 
-#include "base/assert.h"
-#include "base/bytes.h"
-#include "base/crc32c.h"
-#include "base/json.h"
+#include "core/base/assert.h"
+#include "core/base/bytes.h"
+#include "core/base/crc32c.h"
+#include "core/base/json.h"
 
 namespace squall::raft {
 namespace {

@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "base/time.h"
+#include "core/base/time.h"
 #include "raft/quorum/types.h"
 
 namespace squall::raft {

@@ -15,7 +15,7 @@
 #include <variant>
 #include <vector>
 
-#include "base/time.h"
+#include "core/base/time.h"
 #include "raft/quorum/voter_set.h"
 
 namespace squall::raft {

@@ -3,8 +3,8 @@
 #include <limits>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 #include "raft/quorum/quorum.h"
 
 namespace squall::raft {

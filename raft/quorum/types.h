@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "base/types.h"
-#include "base/uuid.h"
+#include "core/base/types.h"
+#include "core/base/uuid.h"
 
 namespace squall::raft {
 

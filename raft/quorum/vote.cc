@@ -1,8 +1,8 @@
 // Vote, with and without pre-vote (KIP-595, KIP-853, KIP-996).
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 #include "raft/quorum/quorum.h"
 
 namespace squall::raft {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/format_to.h"
+#include "core/base/format_to.h"
 
 namespace squall::raft {
 

@@ -5,17 +5,17 @@
 #include <algorithm>
 #include <type_traits>
 
-#include "base/reached.h"
+#include "core/base/reached.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/events.h"
+#include "core/runtime/news.h"
+#include "core/runtime/wait_group.h"
 #include "raft/controller/controller.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/controller_requests.h"
 #include "raft/shell/log_follower.h"
 #include "raft/shell/metadata_observer.h"
-#include "runtime/condition.h"
-#include "runtime/cost.h"
-#include "runtime/events.h"
-#include "runtime/news.h"
-#include "runtime/wait_group.h"
 
 namespace squall::raft {
 namespace {

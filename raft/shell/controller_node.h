@@ -11,10 +11,10 @@
 #include <memory>
 #include <string>
 
-#include "protocol/error_code.h"
+#include "core/protocol/error_code.h"
+#include "core/runtime/world.h"
 #include "raft/controller/decision.h"
 #include "raft/shell/record_batches.h"
-#include "runtime/world.h"
 
 namespace squall::raft {
 

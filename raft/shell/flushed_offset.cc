@@ -4,11 +4,11 @@
 #include <array>
 #include <utility>
 
-#include "base/bytes.h"
-#include "base/crc32c.h"
-#include "log/files.h"
+#include "core/base/bytes.h"
+#include "core/base/crc32c.h"
+#include "core/log/files.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_topic.h"
-#include "runtime/events.h"
 
 namespace squall::raft {
 namespace {

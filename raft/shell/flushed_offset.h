@@ -14,10 +14,10 @@
 #include <string>
 #include <string_view>
 
-#include "base/bytes.h"
+#include "core/base/bytes.h"
+#include "core/runtime/world.h"
 #include "raft/quorum/types.h"
 #include "raft/shell/snapshot_file.h"
-#include "runtime/world.h"
 
 namespace squall::raft {
 

@@ -4,7 +4,7 @@
 
 #include <variant>
 
-#include "log/files.h"
+#include "core/log/files.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/metadata/record_version.h"
 #include "raft/quorum/quorum_state.h"

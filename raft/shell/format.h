@@ -10,9 +10,9 @@
 #include <string>
 #include <string_view>
 
+#include "core/runtime/world.h"
 #include "raft/controller/decision.h"
 #include "raft/shell/snapshot_file.h"
-#include "runtime/world.h"
 
 namespace squall::raft {
 

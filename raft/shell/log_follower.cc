@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/reached.h"
+#include "core/base/reached.h"
 #include "raft/metadata/image_builder.h"
 #include "raft/shell/metadata_log.h"
 

@@ -4,8 +4,14 @@
 #include <set>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
+#include "core/runtime/news.h"
+#include "core/runtime/wait_group.h"
 #include "raft/controller/feature_support.h"
 #include "raft/metadata/image_builder.h"
 #include "raft/metadata/image_records.h"
@@ -13,12 +19,6 @@
 #include "raft/quorum/quorum.h"
 #include "raft/shell/log_follower.h"
 #include "raft/shell/metadata_log.h"
-#include "runtime/condition.h"
-#include "runtime/cost.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
-#include "runtime/news.h"
-#include "runtime/wait_group.h"
 
 namespace squall::raft {
 namespace {

@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "base/time.h"
-#include "base/types.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
+#include "core/runtime/world.h"
 #include "raft/shell/metadata_retention.h"
-#include "runtime/world.h"
 
 namespace squall::raft {
 

@@ -6,19 +6,19 @@
 #include <mutex>
 #include <utility>
 
-#include "base/assert.h"
-#include "log/damage/damage.h"
-#include "log/files.h"
-#include "log/segment/batch_scanner.h"
-#include "protocol/framing.h"
-#include "protocol/record_batch.h"
+#include "core/base/assert.h"
+#include "core/log/damage/damage.h"
+#include "core/log/files.h"
+#include "core/log/segment/batch_scanner.h"
+#include "core/protocol/framing.h"
+#include "core/protocol/record_batch.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum_state.h"
 #include "raft/shell/last_vote.h"
 #include "raft/shell/metadata_log_state.h"
 #include "raft/shell/record_batches.h"
-#include "runtime/cost.h"
-#include "runtime/events.h"
 
 namespace squall::raft {
 namespace {

@@ -24,14 +24,14 @@
 #include <string>
 #include <vector>
 
-#include "base/bytes.h"
-#include "base/time.h"
-#include "log/log.h"
-#include "protocol/messages/metadata_records.h"
+#include "core/base/bytes.h"
+#include "core/base/time.h"
+#include "core/log/log.h"
+#include "core/protocol/messages/metadata_records.h"
+#include "core/runtime/world.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/metadata_retention.h"
 #include "raft/shell/snapshot_file.h"
-#include "runtime/world.h"
 
 namespace squall::raft {
 

@@ -9,12 +9,12 @@
 #include <string_view>
 #include <vector>
 
-#include "log/files.h"
+#include "core/log/files.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/mutex.h"
 #include "raft/shell/flushed_offset.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/restore.h"
-#include "runtime/condition.h"
-#include "runtime/mutex.h"
 
 namespace squall::raft {
 

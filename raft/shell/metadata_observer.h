@@ -2,7 +2,7 @@
 // A node has no observer in production. No method may wait or change the node. Times are on the node's own clock.
 #pragma once
 
-#include "base/time.h"
+#include "core/base/time.h"
 #include "raft/controller/decision.h"
 #include "raft/quorum/effects.h"
 #include "raft/quorum/events.h"

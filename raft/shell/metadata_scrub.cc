@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/reached.h"
-#include "log/damage/scrub.h"
+#include "core/base/reached.h"
+#include "core/log/damage/scrub.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/shell/metadata_log_state.h"
-#include "runtime/events.h"
 
 namespace squall::raft {
 namespace {

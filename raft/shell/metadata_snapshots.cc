@@ -4,8 +4,8 @@
 #include <mutex>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 #include "raft/metadata/record_version.h"
 #include "raft/shell/metadata_log_state.h"
 

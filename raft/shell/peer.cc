@@ -5,14 +5,14 @@
 #include <type_traits>
 #include <utility>
 
-#include "base/overloaded.h"
-#include "client/connector.h"
+#include "core/base/overloaded.h"
+#include "core/client/connector.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
+#include "core/runtime/gate.h"
+#include "core/runtime/peer_call.h"
 #include "raft/shell/wire.h"
-#include "runtime/condition.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
-#include "runtime/gate.h"
-#include "runtime/peer_call.h"
 
 namespace squall::raft {
 namespace {

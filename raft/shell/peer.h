@@ -4,7 +4,7 @@
 // broken, for an answer could not be told from a late one, and nothing that is left of the older request is told. So that a
 // peer that takes no connections holds nothing up, the fiber that waits for it is given up with it. That no connection could be
 // made is told by `voter-unreachable`, at most once a minute. Over a slow link, the connection and its set-up outlive the
-// request (client/connector.h).
+// request (core/client/connector.h).
 #pragma once
 
 #include <functional>
@@ -12,9 +12,9 @@
 #include <optional>
 #include <string>
 
-#include "base/bytes.h"
+#include "core/base/bytes.h"
+#include "core/runtime/world.h"
 #include "raft/quorum/effects.h"
-#include "runtime/world.h"
 
 namespace squall::client {
 class Security;

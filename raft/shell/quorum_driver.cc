@@ -2,17 +2,17 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/overloaded.h"
-#include "base/reached.h"
-#include "log/files.h"
-#include "protocol/record_batch.h"
+#include "core/base/assert.h"
+#include "core/base/overloaded.h"
+#include "core/base/reached.h"
+#include "core/log/files.h"
+#include "core/protocol/record_batch.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/control_records.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/metadata_observer.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
 
 namespace squall::raft {
 namespace {

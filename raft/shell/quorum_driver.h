@@ -14,14 +14,14 @@
 #include <utility>
 #include <vector>
 
+#include "core/runtime/condition.h"
+#include "core/runtime/news.h"
+#include "core/runtime/wait_group.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/peer.h"
 #include "raft/shell/quorum_node.h"
 #include "raft/shell/resend_check.h"
-#include "runtime/condition.h"
-#include "runtime/news.h"
-#include "runtime/wait_group.h"
 
 namespace squall::raft {
 

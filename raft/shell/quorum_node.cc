@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
-#include "protocol/record_batch.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/protocol/record_batch.h"
+#include "core/runtime/deadline.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/quorum_driver.h"
-#include "runtime/deadline.h"
 
 namespace squall::raft {
 

@@ -16,10 +16,10 @@
 #include <string>
 #include <vector>
 
-#include "log/file_range.h"
+#include "core/log/file_range.h"
+#include "core/runtime/world.h"
 #include "raft/quorum/config.h"
 #include "raft/quorum/messages.h"
-#include "runtime/world.h"
 
 namespace squall::client {
 class Security;

@@ -1,8 +1,8 @@
 #include "raft/shell/record_batches.h"
 
-#include "protocol/framing.h"
-#include "protocol/record_batch_builder.h"
-#include "protocol/writer.h"
+#include "core/protocol/framing.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/protocol/writer.h"
 
 namespace squall::raft {
 namespace {

@@ -7,9 +7,9 @@
 #include <span>
 #include <vector>
 
-#include "base/bytes.h"
-#include "protocol/error_code.h"
-#include "protocol/messages/metadata_records.h"
+#include "core/base/bytes.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/messages/metadata_records.h"
 #include "raft/controller/decision.h"
 #include "raft/metadata/record_version.h"
 

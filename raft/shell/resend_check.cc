@@ -1,6 +1,6 @@
 #include "raft/shell/resend_check.h"
 
-#include "protocol/record_batch.h"
+#include "core/protocol/record_batch.h"
 
 namespace squall::raft {
 

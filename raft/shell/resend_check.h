@@ -5,7 +5,7 @@
 #include <map>
 #include <optional>
 
-#include "base/bytes.h"
+#include "core/base/bytes.h"
 #include "raft/quorum/log_index.h"
 
 namespace squall::raft {

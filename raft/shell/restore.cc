@@ -6,14 +6,14 @@
 #include <optional>
 #include <utility>
 
-#include "base/reached.h"
-#include "log/damage/damage.h"
-#include "log/files.h"
-#include "protocol/record_batch.h"
+#include "core/base/reached.h"
+#include "core/log/damage/damage.h"
+#include "core/log/files.h"
+#include "core/protocol/record_batch.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/control_records.h"
 #include "raft/quorum/quorum_state.h"
-#include "runtime/events.h"
 
 namespace squall::raft {
 namespace {

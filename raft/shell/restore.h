@@ -10,10 +10,10 @@
 #include <string_view>
 #include <vector>
 
-#include "log/log.h"
+#include "core/log/log.h"
+#include "core/runtime/world.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/metadata_log.h"
-#include "runtime/world.h"
 
 namespace squall::raft {
 

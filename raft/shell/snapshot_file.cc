@@ -7,13 +7,13 @@
 #include <charconv>
 #include <utility>
 
-#include "base/assert.h"
-#include "log/files.h"
-#include "protocol/framing.h"
-#include "protocol/writer.h"
+#include "core/base/assert.h"
+#include "core/log/files.h"
+#include "core/protocol/framing.h"
+#include "core/protocol/writer.h"
+#include "core/runtime/cost.h"
 #include "raft/quorum/control_records.h"
 #include "raft/shell/record_batches.h"
-#include "runtime/cost.h"
 
 namespace squall::raft {
 namespace {

@@ -14,13 +14,13 @@
 #include <string>
 #include <string_view>
 
-#include "base/bytes.h"
-#include "protocol/messages/metadata_records.h"
-#include "protocol/record_batch.h"
-#include "protocol/record_batch_builder.h"
+#include "core/base/bytes.h"
+#include "core/protocol/messages/metadata_records.h"
+#include "core/protocol/record_batch.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/runtime/world.h"
 #include "raft/quorum/types.h"
 #include "raft/quorum/voter_set.h"
-#include "runtime/world.h"
 
 namespace squall::raft {
 

@@ -9,16 +9,16 @@
 #include <string>
 #include <string_view>
 
-#include "base/bytes.h"
-#include "protocol/messages/add_raft_voter.h"
-#include "protocol/messages/api_versions.h"
-#include "protocol/messages/begin_quorum_epoch.h"
-#include "protocol/messages/end_quorum_epoch.h"
-#include "protocol/messages/fetch.h"
-#include "protocol/messages/fetch_snapshot.h"
-#include "protocol/messages/remove_raft_voter.h"
-#include "protocol/messages/update_raft_voter.h"
-#include "protocol/messages/vote.h"
+#include "core/base/bytes.h"
+#include "core/protocol/messages/add_raft_voter.h"
+#include "core/protocol/messages/api_versions.h"
+#include "core/protocol/messages/begin_quorum_epoch.h"
+#include "core/protocol/messages/end_quorum_epoch.h"
+#include "core/protocol/messages/fetch.h"
+#include "core/protocol/messages/fetch_snapshot.h"
+#include "core/protocol/messages/remove_raft_voter.h"
+#include "core/protocol/messages/update_raft_voter.h"
+#include "core/protocol/messages/vote.h"
 #include "raft/quorum/messages.h"
 
 namespace squall::raft {

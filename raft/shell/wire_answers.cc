@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "protocol/record_batch.h"
+#include "core/protocol/record_batch.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/metadata/record_version.h"
 #include "raft/quorum/control_records.h"

@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "base/json.h"
-#include "harness/scenario/language/value.h"
+#include "core/base/json.h"
+#include "sim/scenario/language/value.h"
 
 namespace squall::reports {
 

@@ -1,6 +1,6 @@
 #include "reports/commands/error.h"
 
-#include "base/json.h"
+#include "core/base/json.h"
 
 namespace squall::reports {
 

@@ -2,11 +2,11 @@
 
 #include <fmt/core.h>
 
-#include "base/plural.h"
-#include "base/text.h"
-#include "harness/verdict/timeline.h"
+#include "core/base/plural.h"
+#include "core/base/text.h"
 #include "reports/run/diagnosis.h"
 #include "reports/run/json.h"
+#include "sim/verdict/timeline.h"
 
 namespace squall::reports {
 namespace {

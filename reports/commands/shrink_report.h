@@ -4,10 +4,10 @@
 #include <cstddef>
 #include <string>
 
-#include "base/json.h"
-#include "base/time.h"
-#include "harness/search/shrink/chain.h"
-#include "harness/search/shrink/shrink.h"
+#include "core/base/json.h"
+#include "core/base/time.h"
+#include "sim/search/shrink/chain.h"
+#include "sim/search/shrink/shrink.h"
 
 namespace squall::reports {
 

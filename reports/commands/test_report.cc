@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <sstream>
 
-#include "base/plural.h"
-#include "base/text.h"
+#include "core/base/plural.h"
+#include "core/base/text.h"
 #include "reports/database/reader.h"
 #include "reports/run/diagnosis.h"
 #include "reports/sweep/junit.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/json.h"
+#include "core/base/json.h"
 
 namespace squall::reports {
 

@@ -6,8 +6,8 @@
 #include <cmath>
 #include <optional>
 
-#include "base/plural.h"
-#include "base/text.h"
+#include "core/base/plural.h"
+#include "core/base/text.h"
 #include "reports/compare/comparison.h"
 
 namespace squall::reports {

@@ -6,9 +6,9 @@
 #include <array>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/plural.h"
-#include "base/text.h"
+#include "core/base/assert.h"
+#include "core/base/plural.h"
+#include "core/base/text.h"
 #include "reports/html/templates.h"
 
 namespace squall::reports {

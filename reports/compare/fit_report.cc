@@ -6,7 +6,7 @@
 #include <chrono>
 #include <cmath>
 
-#include "base/text.h"
+#include "core/base/text.h"
 #include "reports/compare/comparison.h"
 
 namespace squall::reports {

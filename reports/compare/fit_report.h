@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/time.h"
+#include "core/base/time.h"
 #include "reports/compare/client_times.h"
 
 namespace squall::reports {

@@ -101,7 +101,7 @@ class Database {
   [[nodiscard]] std::expected<void, std::string> merge(const std::string& path);
   [[nodiscard]] std::expected<void, std::string> commit();
 
-  // The marked places of the code (base/reached.h), by name, and how many runs of this program came there.
+  // The marked places of the code (core/base/reached.h), by name, and how many runs of this program came there.
   [[nodiscard]] std::vector<std::pair<std::string, std::int64_t>> reached();
   // By fault, then by what it struck, of the runs of this program.
   [[nodiscard]] std::vector<StruckRow> struck();

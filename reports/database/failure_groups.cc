@@ -9,9 +9,9 @@
 #include <map>
 #include <set>
 
-#include "base/bytes.h"
-#include "base/crc32c.h"
-#include "base/text.h"
+#include "core/base/bytes.h"
+#include "core/base/crc32c.h"
+#include "core/base/text.h"
 
 namespace squall::reports {
 namespace {

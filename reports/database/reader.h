@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/json.h"
+#include "core/base/json.h"
 #include "reports/database/database.h"
 
 namespace squall::reports {

@@ -2,7 +2,7 @@
 
 #include <sqlite3.h>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 
 namespace squall::reports {
 

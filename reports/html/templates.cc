@@ -1,7 +1,7 @@
 #include "reports/html/templates.h"
 
-#include "base/assert.h"
-#include "base/text.h"
+#include "core/base/assert.h"
+#include "core/base/text.h"
 
 namespace squall::reports {
 

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "base/json.h"
-#include "harness/features/applications/traffic/application_report.h"
+#include "core/base/json.h"
+#include "sim/features/applications/traffic/application_report.h"
 
 namespace squall::scenarios {
 

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/json.h"
-#include "harness/verdict/impact/cluster_impact.h"
+#include "core/base/json.h"
+#include "sim/verdict/impact/cluster_impact.h"
 
 namespace squall::scenarios {
 

@@ -1,9 +1,9 @@
 #include <fmt/format.h>
 
-#include "base/plural.h"
-#include "base/sort.h"
-#include "harness/verdict/impact/impact.h"
+#include "core/base/plural.h"
+#include "core/base/sort.h"
 #include "reports/run/cluster_report.h"
+#include "sim/verdict/impact/impact.h"
 
 namespace squall::scenarios {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "base/plural.h"
-#include "base/text.h"
+#include "core/base/plural.h"
+#include "core/base/text.h"
 
 namespace squall::scenarios {
 

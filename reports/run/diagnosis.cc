@@ -6,13 +6,13 @@
 #include <ranges>
 #include <vector>
 
-#include "base/assert.h"
-#include "base/text.h"
-#include "harness/features/applications/outcome/outcome_report.h"
-#include "harness/features/applications/result/applications_result.h"
-#include "harness/features/applications/traffic/application_report.h"
-#include "harness/verdict/catalogue.h"
-#include "harness/verdict/impact/explain.h"
+#include "core/base/assert.h"
+#include "core/base/text.h"
+#include "sim/features/applications/outcome/outcome_report.h"
+#include "sim/features/applications/result/applications_result.h"
+#include "sim/features/applications/traffic/application_report.h"
+#include "sim/verdict/catalogue.h"
+#include "sim/verdict/impact/explain.h"
 
 namespace squall::scenarios {
 namespace {

@@ -5,13 +5,13 @@
 #include <set>
 #include <tuple>
 
-#include "base/plural.h"
-#include "base/sort.h"
-#include "base/text.h"
-#include "harness/verdict/timeline.h"
+#include "core/base/plural.h"
+#include "core/base/sort.h"
+#include "core/base/text.h"
 #include "reports/run/cluster_report.h"
 #include "reports/run/impact_report.h"
 #include "reports/run/waiver_report.h"
+#include "sim/verdict/timeline.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,8 +1,8 @@
 // Times as they appear in the JSON output of all commands.
 #pragma once
 
-#include "base/json.h"
-#include "base/time.h"
+#include "core/base/json.h"
+#include "core/base/time.h"
 
 namespace squall::scenarios {
 

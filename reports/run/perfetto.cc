@@ -1,9 +1,9 @@
 // The file of `squall run --trace`, in Chrome's trace event format.
 #include <algorithm>
 
-#include "base/json.h"
+#include "core/base/json.h"
+#include "core/runtime/events.h"
 #include "reports/run/report.h"
-#include "runtime/events.h"
 
 namespace squall::scenarios {
 namespace {

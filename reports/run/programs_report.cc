@@ -6,12 +6,12 @@
 #include <array>
 #include <utility>
 
-#include "base/plural.h"
-#include "harness/features/applications/outcome/outcome_report.h"
-#include "harness/features/applications/result/applications_result.h"
+#include "core/base/plural.h"
 #include "reports/run/application_output.h"
 #include "reports/run/diagnosis.h"
 #include "reports/run/json.h"
+#include "sim/features/applications/outcome/outcome_report.h"
+#include "sim/features/applications/result/applications_result.h"
 
 namespace squall::scenarios {
 namespace {

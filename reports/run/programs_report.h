@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "base/json.h"
+#include "core/base/json.h"
 #include "reports/run/report.h"
 
 namespace squall::scenarios {

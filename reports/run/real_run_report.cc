@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/text.h"
-#include "harness/runner/hosted_result.h"
+#include "core/base/text.h"
 #include "reports/run/json.h"
+#include "sim/runner/hosted_result.h"
 
 namespace squall::scenarios {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/json.h"
-#include "harness/runner/runner.h"
+#include "core/base/json.h"
+#include "sim/runner/runner.h"
 
 namespace squall::scenarios {
 

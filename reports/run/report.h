@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/json.h"
-#include "harness/engine/faults/struck.h"
-#include "harness/runner/runner.h"
+#include "core/base/json.h"
+#include "sim/engine/faults/struck.h"
+#include "sim/runner/runner.h"
 
 namespace squall::scenarios {
 

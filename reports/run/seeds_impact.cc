@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/plural.h"
+#include "core/base/plural.h"
 #include "reports/run/report.h"
 
 namespace squall::tools {

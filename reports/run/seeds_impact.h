@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/runner/runner.h"
+#include "sim/runner/runner.h"
 
 namespace squall::tools {
 

@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/plural.h"
-#include "base/text.h"
-#include "harness/runner/hosted_result.h"
+#include "core/base/plural.h"
+#include "core/base/text.h"
 #include "reports/run/json.h"
+#include "sim/runner/hosted_result.h"
 
 namespace squall::scenarios {
 namespace {

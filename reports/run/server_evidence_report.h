@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "base/json.h"
-#include "harness/runner/runner.h"
+#include "core/base/json.h"
+#include "sim/runner/runner.h"
 
 namespace squall::scenarios {
 

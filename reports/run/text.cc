@@ -1,4 +1,4 @@
-#include "base/text.h"
+#include "core/base/text.h"
 
 #include <fmt/format.h>
 
@@ -10,9 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/plural.h"
-#include "harness/verdict/catalogue.h"
-#include "harness/verdict/impact/explain.h"
+#include "core/base/plural.h"
 #include "reports/run/component_report.h"
 #include "reports/run/diagnosis.h"
 #include "reports/run/impact_report.h"
@@ -21,6 +19,8 @@
 #include "reports/run/report.h"
 #include "reports/run/server_evidence_report.h"
 #include "reports/run/tier_report.h"
+#include "sim/verdict/catalogue.h"
+#include "sim/verdict/impact/explain.h"
 
 namespace squall::scenarios {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <fmt/core.h>
 
-#include "base/plural.h"
-#include "harness/scenario/language/value.h"
+#include "core/base/plural.h"
 #include "reports/run/json.h"
+#include "sim/scenario/language/value.h"
 
 namespace squall::scenarios {
 

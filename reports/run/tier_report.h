@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "base/json.h"
-#include "harness/targets/tier_inspector.h"
+#include "core/base/json.h"
+#include "sim/targets/tier_inspector.h"
 
 namespace squall::scenarios {
 

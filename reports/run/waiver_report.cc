@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "base/plural.h"
-#include "base/text.h"
+#include "core/base/plural.h"
+#include "core/base/text.h"
 #include "reports/run/json.h"
 #include "reports/run/report.h"
 

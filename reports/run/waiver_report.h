@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "base/json.h"
-#include "harness/verdict/impact/impact.h"
+#include "core/base/json.h"
+#include "sim/verdict/impact/impact.h"
 
 namespace squall::scenarios {
 

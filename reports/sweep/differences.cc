@@ -8,7 +8,7 @@
 #include <set>
 #include <tuple>
 
-#include "base/text.h"
+#include "core/base/text.h"
 #include "reports/database/reader.h"
 
 namespace squall::reports {

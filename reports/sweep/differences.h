@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/json.h"
+#include "core/base/json.h"
 
 namespace squall::reports {
 

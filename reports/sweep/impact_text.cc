@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/plural.h"
-#include "base/sort.h"
-#include "base/text.h"
+#include "core/base/plural.h"
+#include "core/base/sort.h"
+#include "core/base/text.h"
 #include "reports/run/cluster_report.h"
 
 namespace squall::reports {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "base/text.h"
+#include "core/base/text.h"
 
 namespace squall::reports {
 

@@ -7,8 +7,8 @@
 #include <span>
 #include <utility>
 
-#include "base/plural.h"
-#include "base/text.h"
+#include "core/base/plural.h"
+#include "core/base/text.h"
 
 namespace squall::reports {
 namespace {

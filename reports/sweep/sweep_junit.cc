@@ -1,11 +1,11 @@
 // The file of `squall sweep --junit`.
 #include <set>
 
-#include "harness/scenario/plan/real_run_id.h"
 #include "reports/sweep/impact_summary.h"
 #include "reports/sweep/impact_text.h"
 #include "reports/sweep/junit.h"
 #include "reports/sweep/sweep_report.h"
+#include "sim/scenario/plan/real_run_id.h"
 
 namespace squall::reports {
 namespace {

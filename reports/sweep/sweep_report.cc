@@ -6,13 +6,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plural.h"
-#include "base/text.h"
-#include "harness/scenario/language/value.h"
+#include "core/base/plural.h"
+#include "core/base/text.h"
 #include "reports/run/real_run_report.h"
 #include "reports/run/report.h"
 #include "reports/sweep/impact_summary.h"
 #include "reports/sweep/impact_text.h"
+#include "sim/scenario/language/value.h"
 
 namespace squall::reports {
 namespace {

@@ -8,13 +8,13 @@
 #include <string>
 #include <vector>
 
-#include "harness/engine/faults/struck.h"
 #include "reports/database/failure_groups.h"
 #include "reports/database/reader.h"
+#include "sim/engine/faults/struck.h"
 
 namespace squall::reports {
 
-// Marked places of the code (base/reached.h).
+// Marked places of the code (core/base/reached.h).
 struct Reached {
   std::uint64_t points = 0;
   std::vector<std::string> never;

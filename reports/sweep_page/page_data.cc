@@ -7,15 +7,15 @@
 #include <utility>
 #include <vector>
 
-#include "base/plural.h"
-#include "base/text.h"
-#include "harness/scenario/plan/real_run_id.h"
+#include "core/base/plural.h"
+#include "core/base/text.h"
 #include "reports/database/failure_groups.h"
 #include "reports/database/impact_schema.h"
 #include "reports/run/real_run_report.h"
 #include "reports/sweep/impact_summary.h"
 #include "reports/sweep/impact_text.h"
 #include "reports/sweep/shards.h"
+#include "sim/scenario/plan/real_run_id.h"
 
 namespace squall::reports {
 namespace {

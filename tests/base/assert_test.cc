@@ -1,4 +1,4 @@
-#include "base/assert.h"
+#include "core/base/assert.h"
 
 #include <gtest/gtest.h>
 

@@ -1,8 +1,8 @@
-#include "base/crc32c.h"
+#include "core/base/crc32c.h"
 
 #include <gtest/gtest.h>
 
-#include "base/random.h"
+#include "core/base/random.h"
 
 namespace squall {
 namespace {

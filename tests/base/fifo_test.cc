@@ -1,4 +1,4 @@
-#include "base/fifo.h"
+#include "core/base/fifo.h"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <deque>
 #include <memory>
 
-#include "base/random.h"
+#include "core/base/random.h"
 
 namespace squall {
 namespace {

@@ -1,8 +1,8 @@
-#include "base/json.h"
+#include "core/base/json.h"
 
 #include <gtest/gtest.h>
 
-#include "base/types.h"
+#include "core/base/types.h"
 
 namespace squall {
 namespace {

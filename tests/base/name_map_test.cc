@@ -1,12 +1,12 @@
-#include "base/name_map.h"
+#include "core/base/name_map.h"
 
 #include <gtest/gtest.h>
 
 #include <map>
 #include <string>
 
-#include "base/random.h"
-#include "base/short_text.h"
+#include "core/base/random.h"
+#include "core/base/short_text.h"
 
 namespace squall {
 namespace {

@@ -1,4 +1,4 @@
-#include "base/partition_map.h"
+#include "core/base/partition_map.h"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/random.h"
+#include "core/base/random.h"
 
 namespace squall {
 namespace {

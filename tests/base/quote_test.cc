@@ -1,4 +1,4 @@
-#include "base/quote.h"
+#include "core/base/quote.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "base/rare.h"
+#include "core/base/rare.h"
 
 #include <gtest/gtest.h>
 

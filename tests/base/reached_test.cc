@@ -1,4 +1,4 @@
-#include "base/reached.h"
+#include "core/base/reached.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
-#include "base/types.h"
+#include "core/base/types.h"
 
 #include <gtest/gtest.h>
 
 #include <type_traits>
 
-#include "base/bytes.h"
+#include "core/base/bytes.h"
 
 namespace squall {
 namespace {

@@ -1,8 +1,8 @@
-#include "base/uuid.h"
+#include "core/base/uuid.h"
 
 #include <gtest/gtest.h>
 
-#include "base/random.h"
+#include "core/base/random.h"
 
 namespace squall {
 namespace {

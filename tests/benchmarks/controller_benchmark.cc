@@ -10,10 +10,10 @@
 
 #include <map>
 
-#include "base/assert.h"
-#include "protocol/messages/alter_partition.h"
-#include "protocol/messages/broker_heartbeat.h"
-#include "protocol/messages/broker_registration.h"
+#include "core/base/assert.h"
+#include "core/protocol/messages/alter_partition.h"
+#include "core/protocol/messages/broker_heartbeat.h"
+#include "core/protocol/messages/broker_registration.h"
 #include "raft/controller/features.h"
 #include "tests/raft/controller/fixture.h"
 

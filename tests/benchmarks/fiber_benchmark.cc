@@ -3,9 +3,9 @@
 
 #include <mutex>
 
-#include "base/crc32c.h"
-#include "runtime/fiber.h"
-#include "runtime/mutex.h"
+#include "core/base/crc32c.h"
+#include "core/runtime/fiber.h"
+#include "core/runtime/mutex.h"
 #include "tests/runtime/test_world.h"
 
 namespace squall::runtime {

@@ -14,7 +14,7 @@ import time
 
 from confluent_kafka import Consumer, Producer
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "bindings/python"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tools/bindings/python"))
 from squall_kafka import Broker, Cluster  # noqa: E402
 
 START_MS_MAX = 100

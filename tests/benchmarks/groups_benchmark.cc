@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "base/assert.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "core/base/assert.h"
 
 namespace squall::broker {
 namespace {

@@ -9,10 +9,10 @@
 #include <string>
 #include <thread>
 
-#include "base/assert.h"
-#include "runtime/linux/linux_world.h"
-#include "runtime/linux/resolve.h"
-#include "runtime/task.h"
+#include "core/base/assert.h"
+#include "core/runtime/linux/linux_world.h"
+#include "core/runtime/linux/resolve.h"
+#include "core/runtime/task.h"
 #include "tests/runtime/scratch_dir.h"
 
 namespace squall::runtime {

@@ -7,9 +7,9 @@
 #include <chrono>
 #include <string>
 
-#include "log/log_manager.h"
-#include "protocol/record_batch_builder.h"
-#include "runtime/linux/linux_world.h"
+#include "core/log/log_manager.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/runtime/linux/linux_world.h"
 #include "tests/runtime/scratch_dir.h"
 
 namespace squall::log {

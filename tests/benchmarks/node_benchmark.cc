@@ -9,7 +9,7 @@
 #include <sstream>
 #include <string>
 
-#include "harness/targets/sim/run_scenario.h"
+#include "sim/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

@@ -2,11 +2,11 @@
 // send them.
 #include <benchmark/benchmark.h>
 
-#include "protocol/messages/fetch.h"
-#include "protocol/messages/metadata.h"
-#include "protocol/messages/produce.h"
-#include "protocol/reader.h"
-#include "protocol/writer.h"
+#include "core/protocol/messages/fetch.h"
+#include "core/protocol/messages/metadata.h"
+#include "core/protocol/messages/produce.h"
+#include "core/protocol/reader.h"
+#include "core/protocol/writer.h"
 
 namespace squall::protocol {
 namespace {

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/bytes.h"
+#include "core/base/bytes.h"
 
 namespace squall::benchmarks {
 

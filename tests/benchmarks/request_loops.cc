@@ -27,7 +27,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/cost.h"
+#include "core/runtime/cost.h"
 #include "tests/benchmarks/child_process.h"
 #include "tests/benchmarks/raw_socket.h"
 
@@ -90,7 +90,7 @@ class Server {
   std::uint64_t place_ = 0;
 };
 
-// As runtime/linux does: each call is tried first, and epoll waited for when it would block.
+// As core/runtime/linux does: each call is tried first, and epoll waited for when it would block.
 class EpollServer final : public Server {
  public:
   using Server::Server;

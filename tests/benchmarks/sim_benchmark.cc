@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "runtime/cost.h"
-#include "runtime/io.h"
-#include "sim/simulation.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/io.h"
+#include "sim/world/simulation.h"
 
 namespace squall::sim {
 namespace {

@@ -18,7 +18,7 @@ import tempfile
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 PROGRAM = pathlib.Path(os.environ.get("SQUALL_BUILD", TOP / "build")) / "tools" / "squall"
-CHECKS = {name for path in TOP.glob("harness/features/*/history/*.h") for name in re.findall(r"^class (\w+) [^;]", path.read_text(), re.M)}
+CHECKS = {name for path in TOP.glob("sim/features/*/history/*.h") for name in re.findall(r"^class (\w+) [^;]", path.read_text(), re.M)}
 WATCHERS = {"ClusterWatch", "GroupWatch", "EnsembleWatch", "Atlas", "NewestView", "Reader::observe", "Cluster::could_serve", "write_payload",
             "QuorumWatch", "check_", "ClusterRun::on_event"}  # the last has the function that hands events to the others
 OF_SCENARIOS = r"squall::scenarios::(\(anonymous namespace\)::)?"

@@ -21,12 +21,12 @@
 #include <string_view>
 #include <vector>
 
-#include "base/random.h"
-#include "protocol/messages/create_topics.h"
-#include "protocol/messages/fetch.h"
-#include "protocol/messages/produce.h"
-#include "protocol/record_batch_builder.h"
-#include "protocol/writer.h"
+#include "core/base/random.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/protocol/messages/fetch.h"
+#include "core/protocol/messages/produce.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/protocol/writer.h"
 #include "tests/benchmarks/child_process.h"
 #include "tests/benchmarks/raw_socket.h"
 

@@ -6,10 +6,10 @@
 #include <type_traits>
 #include <vector>
 
-#include "base/random.h"
 #include "broker/config/authorizer_settings.h"
 #include "broker/security/acl/acl_index.h"
-#include "client/admin.h"
+#include "core/base/random.h"
+#include "core/client/admin.h"
 #include "tests/broker/fixture.h"
 
 namespace squall::broker {

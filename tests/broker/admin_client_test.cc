@@ -1,8 +1,8 @@
 // Every call of the administrator's client, against a whole broker in the virtual world.
 #include <algorithm>
 
-#include "client/admin.h"
-#include "client/producer.h"
+#include "core/client/admin.h"
+#include "core/client/producer.h"
 #include "raft/metadata/metadata_image.h"
 #include "tests/broker/fixture.h"
 

@@ -13,8 +13,8 @@
 #include "broker/config/properties.h"
 #include "broker/config/quorum_addresses.h"
 #include "broker/config/topic_config.h"
-#include "protocol/compression.h"
-#include "protocol/error_code.h"
+#include "core/protocol/compression.h"
+#include "core/protocol/error_code.h"
 #include "raft/controller/configs.h"
 
 namespace squall::broker {

@@ -5,9 +5,9 @@
 
 #include "broker/control/lifecycle.h"
 #include "broker/control/producer_ids.h"
-#include "protocol/messages/allocate_producer_ids.h"
-#include "protocol/messages/principal.h"
-#include "protocol/reader.h"
+#include "core/protocol/messages/allocate_producer_ids.h"
+#include "core/protocol/messages/principal.h"
+#include "core/protocol/reader.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/quorum_node.h"
 #include "tests/raft/shell/controller_cluster.h"

@@ -6,9 +6,9 @@
 #include <optional>
 
 #include "broker/coordinator/request_shard.h"
-#include "log/log_manager.h"
-#include "runtime/deadline.h"
-#include "sim/simulation.h"
+#include "core/log/log_manager.h"
+#include "core/runtime/deadline.h"
+#include "sim/world/simulation.h"
 
 namespace squall::broker {
 namespace coordinator_shard_test {

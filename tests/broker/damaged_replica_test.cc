@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "broker/partition/core/repair_state.h"
-#include "log/damage/damage.h"
-#include "log/damage/repair.h"
+#include "core/log/damage/damage.h"
+#include "core/log/damage/repair.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::broker {

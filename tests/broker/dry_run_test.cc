@@ -1,7 +1,7 @@
 // The copy-on-write world in which a start is tried out.
 #include "broker/storage/dry_run_world.h"
-#include "log/files.h"
-#include "runtime/deadline.h"
+#include "core/log/files.h"
+#include "core/runtime/deadline.h"
 #include "tests/broker/fixture.h"
 
 namespace squall::broker {

@@ -1,6 +1,6 @@
 // Every change of voters with something breaking in the middle of it: nothing acknowledged is lost, there is one voter set in
 // the end, and service returns.
-#include "runtime/deadline.h"
+#include "core/runtime/deadline.h"
 #include "tests/broker/voter_cluster.h"
 
 namespace squall::broker {

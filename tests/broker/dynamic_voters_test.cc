@@ -1,9 +1,9 @@
 // Voters that change while the cluster runs (KIP-853, KIP-1186), on whole nodes.
-#include "log/files.h"
-#include "protocol/messages/api_versions.h"
+#include "core/log/files.h"
+#include "core/protocol/messages/api_versions.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_image.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
 #include "tests/broker/voter_cluster.h"
 
 namespace squall::broker {

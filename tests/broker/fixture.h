@@ -10,13 +10,13 @@
 
 #include "broker/broker.h"
 #include "broker/network/api_table.h"
-#include "protocol/api.h"
-#include "protocol/error_code.h"
-#include "protocol/reader.h"
-#include "protocol/record_batch_builder.h"
-#include "protocol/writer.h"
-#include "runtime/wait_queue.h"
-#include "sim/simulation.h"
+#include "core/protocol/api.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/reader.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/protocol/writer.h"
+#include "core/runtime/wait_queue.h"
+#include "sim/world/simulation.h"
 #include "tests/support/frame.h"
 
 namespace squall::broker {

@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "log/directory/meta_properties.h"
-#include "log/files.h"
+#include "core/log/directory/meta_properties.h"
+#include "core/log/files.h"
 #include "raft/metadata/record_version.h"
 #include "raft/shell/format.h"
 #include "tests/broker/voter_cluster.h"

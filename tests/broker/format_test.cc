@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "log/files.h"
+#include "core/log/files.h"
 #include "tests/broker/fixture.h"
 
 namespace squall::broker {

@@ -1,7 +1,7 @@
 // What clients ask of brokers, and the controller decides (KIP-590).
-#include "protocol/messages/create_topics.h"
-#include "protocol/messages/delete_topics.h"
-#include "protocol/messages/describe_quorum.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/protocol/messages/delete_topics.h"
+#include "core/protocol/messages/describe_quorum.h"
 #include "tests/broker/replica_fixture.h"
 
 namespace squall::broker {

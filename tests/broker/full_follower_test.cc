@@ -1,8 +1,8 @@
-// A follower of a tiered topic whose appends are rejected on a nearly full disk (log/directory/space_guard.h).
+// A follower of a tiered topic whose appends are rejected on a nearly full disk (core/log/directory/space_guard.h).
 #include <string>
 
-#include "protocol/messages/delete_records.h"
-#include "runtime/events.h"
+#include "core/protocol/messages/delete_records.h"
+#include "core/runtime/events.h"
 #include "tests/broker/replica_fixture.h"
 
 namespace squall::broker {

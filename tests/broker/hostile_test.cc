@@ -1,9 +1,9 @@
 // Frames that nobody should send, and versions: each is closed on or answered with an error, and the broker goes on.
 #include <gtest/gtest.h>
 
-#include "protocol/error_code.h"
-#include "protocol/messages/api_versions.h"
-#include "protocol/messages/metadata.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/messages/api_versions.h"
+#include "core/protocol/messages/metadata.h"
 #include "tests/broker/fixture.h"
 
 namespace squall::broker {

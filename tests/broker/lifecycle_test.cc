@@ -9,12 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "protocol/messages/broker_heartbeat.h"
-#include "protocol/messages/broker_registration.h"
+#include "core/protocol/messages/broker_heartbeat.h"
+#include "core/protocol/messages/broker_registration.h"
+#include "core/runtime/condition.h"
 #include "raft/metadata/image_builder.h"
 #include "raft/metadata/record_version.h"
-#include "runtime/condition.h"
-#include "sim/simulation.h"
+#include "sim/world/simulation.h"
 
 namespace squall::broker {
 namespace {

@@ -1,7 +1,7 @@
 // A node that is its own cluster, on a disk that fills up or rots, or killed.
-#include "protocol/messages/create_topics.h"
-#include "protocol/messages/metadata.h"
-#include "runtime/events.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/protocol/messages/metadata.h"
+#include "core/runtime/events.h"
 #include "tests/broker/fixture.h"
 
 namespace squall::broker {

@@ -33,7 +33,7 @@ subdir('mirror')
 subdir('replication')
 subdir('transactions')
 test('migration', executable('migration_test',
-  files('../../harness/components/zookeeper/znode_tree.cc', 'zk_mode/migration/migration_test.cc', 'zk_mode/migration/quorum_model.cc'),
+  files('../../sim/components/zookeeper/znode_tree.cc', 'zk_mode/migration/migration_test.cc', 'zk_mode/migration/quorum_model.cc'),
   implicit_include_directories: false, override_options: test_options, dependencies: [migration, gtest, gmock]), suite: 'unit')
 test('zookeeper_mode', executable('zookeeper_mode_test',
   files('zk_mode/metadata_updates_test.cc', 'zk_mode/replica_repair_test.cc', 'zk_mode/late_request_test.cc',

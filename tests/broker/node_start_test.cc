@@ -2,13 +2,13 @@
 #include <optional>
 
 #include "broker/storage/format.h"
-#include "log/directory/checkpoint_text.h"
-#include "log/directory/log_dir.h"
-#include "log/files.h"
-#include "protocol/messages/create_topics.h"
-#include "protocol/messages/describe_quorum.h"
-#include "runtime/deadline.h"
-#include "runtime/task.h"
+#include "core/log/directory/checkpoint_text.h"
+#include "core/log/directory/log_dir.h"
+#include "core/log/files.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/protocol/messages/describe_quorum.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/task.h"
 #include "tests/broker/fixture.h"
 
 namespace squall::broker {

@@ -1,6 +1,6 @@
 // Several Produce requests in flight on one connection. Broker 0 leads every topic.
-#include "protocol/messages/produce.h"
-#include "runtime/events.h"
+#include "core/protocol/messages/produce.h"
+#include "core/runtime/events.h"
 #include "tests/broker/replica_fixture.h"
 
 namespace squall::broker {

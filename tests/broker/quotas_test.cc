@@ -7,13 +7,13 @@
 #include <vector>
 
 #include "broker/quotas/quota_table.h"
-#include "protocol/messages/alter_client_quotas.h"
-#include "protocol/messages/create_partitions.h"
-#include "protocol/messages/create_topics.h"
-#include "protocol/messages/delete_topics.h"
-#include "protocol/messages/describe_client_quotas.h"
-#include "protocol/messages/metadata.h"
-#include "protocol/messages/metadata_records.h"
+#include "core/protocol/messages/alter_client_quotas.h"
+#include "core/protocol/messages/create_partitions.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/protocol/messages/delete_topics.h"
+#include "core/protocol/messages/describe_client_quotas.h"
+#include "core/protocol/messages/metadata.h"
+#include "core/protocol/messages/metadata_records.h"
 #include "tests/broker/fixture.h"
 
 namespace squall::broker {

@@ -1,8 +1,8 @@
 #include "tests/broker/replica_fixture.h"
 
 #include "broker/storage/format.h"
-#include "protocol/messages/create_topics.h"
-#include "protocol/messages/produce.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/protocol/messages/produce.h"
 
 namespace squall::broker {
 

@@ -8,10 +8,10 @@
 
 #include "broker/security/tls/node_tls.h"
 #include "broker/security/tls/principal_mapper.h"
-#include "runtime/deadline.h"
-#include "runtime/task.h"
-#include "sim/simulation.h"
-#include "sim/tls_store.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/task.h"
+#include "sim/world/simulation.h"
+#include "sim/world/tls_store.h"
 
 namespace squall::broker {
 namespace {

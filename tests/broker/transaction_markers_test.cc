@@ -1,12 +1,12 @@
 // The transaction coordinator in a cluster: markers reach every partition through failovers and topic deletion.
-#include "protocol/messages/add_partitions_to_txn.h"
-#include "protocol/messages/delete_topics.h"
-#include "protocol/messages/describe_transactions.h"
-#include "protocol/messages/end_txn.h"
-#include "protocol/messages/find_coordinator.h"
-#include "protocol/messages/init_producer_id.h"
-#include "protocol/messages/list_transactions.h"
-#include "runtime/events.h"
+#include "core/protocol/messages/add_partitions_to_txn.h"
+#include "core/protocol/messages/delete_topics.h"
+#include "core/protocol/messages/describe_transactions.h"
+#include "core/protocol/messages/end_txn.h"
+#include "core/protocol/messages/find_coordinator.h"
+#include "core/protocol/messages/init_producer_id.h"
+#include "core/protocol/messages/list_transactions.h"
+#include "core/runtime/events.h"
 #include "tests/broker/replica_fixture.h"
 
 namespace squall::broker {

@@ -1,13 +1,13 @@
 // The partition's side of transactions, on three brokers. Broker 0 leads the topic "t".
-#include "protocol/messages/add_partitions_to_txn.h"
-#include "protocol/messages/end_txn.h"
-#include "protocol/messages/find_coordinator.h"
-#include "protocol/messages/init_producer_id.h"
-#include "protocol/messages/offset_fetch.h"
-#include "protocol/messages/produce.h"
-#include "protocol/messages/txn_offset_commit.h"
-#include "protocol/messages/write_txn_markers.h"
-#include "runtime/together.h"
+#include "core/protocol/messages/add_partitions_to_txn.h"
+#include "core/protocol/messages/end_txn.h"
+#include "core/protocol/messages/find_coordinator.h"
+#include "core/protocol/messages/init_producer_id.h"
+#include "core/protocol/messages/offset_fetch.h"
+#include "core/protocol/messages/produce.h"
+#include "core/protocol/messages/txn_offset_commit.h"
+#include "core/protocol/messages/write_txn_markers.h"
+#include "core/runtime/together.h"
 #include "tests/broker/replica_fixture.h"
 
 namespace squall::broker {

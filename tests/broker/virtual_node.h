@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "broker/broker.h"
-#include "sim/simulation.h"
+#include "sim/world/simulation.h"
 
 namespace squall::broker {
 

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_image.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
 
 namespace squall::broker {
 namespace {

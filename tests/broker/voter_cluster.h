@@ -15,14 +15,14 @@
 
 #include "broker/broker.h"
 #include "broker/storage/format.h"
-#include "client/connection.h"
-#include "protocol/messages/add_raft_voter.h"
-#include "protocol/messages/create_topics.h"
-#include "protocol/messages/describe_quorum.h"
-#include "protocol/messages/remove_raft_voter.h"
-#include "protocol/messages/update_features.h"
+#include "core/client/connection.h"
+#include "core/protocol/messages/add_raft_voter.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/protocol/messages/describe_quorum.h"
+#include "core/protocol/messages/remove_raft_voter.h"
+#include "core/protocol/messages/update_features.h"
 #include "raft/quorum/voter_set.h"
-#include "sim/simulation.h"
+#include "sim/world/simulation.h"
 #include "tests/broker/virtual_node.h"
 
 namespace squall::broker {

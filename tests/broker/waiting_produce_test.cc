@@ -1,4 +1,4 @@
-#include "protocol/messages/produce.h"
+#include "core/protocol/messages/produce.h"
 #include "tests/broker/replica_fixture.h"
 
 namespace squall::broker {

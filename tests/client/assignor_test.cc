@@ -1,11 +1,11 @@
-#include "client/assignor.h"
+#include "core/client/assignor.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
-#include "base/random.h"
-#include "client/consumer_protocol.h"
+#include "core/base/random.h"
+#include "core/client/consumer_protocol.h"
 
 namespace squall::client {
 namespace {

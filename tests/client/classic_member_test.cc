@@ -1,4 +1,4 @@
-#include "client/classic_member.h"
+#include "core/client/classic_member.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
-#include "client/connection.h"
+#include "core/client/connection.h"
 
-#include "client/admin.h"
-#include "protocol/messages/describe_cluster.h"
-#include "protocol/messages/metadata.h"
-#include "protocol/messages/produce.h"
-#include "runtime/task.h"
+#include "core/client/admin.h"
+#include "core/protocol/messages/describe_cluster.h"
+#include "core/protocol/messages/metadata.h"
+#include "core/protocol/messages/produce.h"
+#include "core/runtime/task.h"
 #include "tests/client/fixture.h"
 
 namespace squall::client {

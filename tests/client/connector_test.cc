@@ -1,8 +1,8 @@
-#include "client/connector.h"
+#include "core/client/connector.h"
 
-#include "protocol/messages/metadata.h"
-#include "runtime/deadline.h"
-#include "runtime/task.h"
+#include "core/protocol/messages/metadata.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/task.h"
 #include "tests/client/fixture.h"
 
 namespace squall::client {

@@ -5,7 +5,7 @@
 #include <deque>
 #include <set>
 
-#include "client/consumer_member.h"
+#include "core/client/consumer_member.h"
 #include "tests/broker/groups/consumer_fixture.h"
 
 namespace squall::client {

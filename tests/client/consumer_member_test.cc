@@ -1,4 +1,4 @@
-#include "client/consumer_member.h"
+#include "core/client/consumer_member.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
-#include "client/consumer.h"
+#include "core/client/consumer.h"
 
-#include "protocol/record_batch_builder.h"
+#include "core/protocol/record_batch_builder.h"
 #include "tests/client/fixture.h"
 
 namespace squall::client {

@@ -11,17 +11,17 @@
 #include <string>
 #include <vector>
 
-#include "base/bytes.h"
-#include "base/types.h"
-#include "base/uuid.h"
-#include "client/versions.h"
-#include "protocol/error_code.h"
-#include "protocol/messages/fetch.h"
-#include "protocol/messages/headers.h"
-#include "protocol/record_batch.h"
-#include "protocol/request.h"
-#include "protocol/writer.h"
-#include "runtime/world.h"
+#include "core/base/bytes.h"
+#include "core/base/types.h"
+#include "core/base/uuid.h"
+#include "core/client/versions.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/messages/fetch.h"
+#include "core/protocol/messages/headers.h"
+#include "core/protocol/record_batch.h"
+#include "core/protocol/request.h"
+#include "core/protocol/writer.h"
+#include "core/runtime/world.h"
 #include "tests/client/fake_group.h"
 
 namespace squall::client {

@@ -1,7 +1,7 @@
 #include "tests/client/fake_group.h"
 
-#include "client/consumer_protocol.h"
-#include "runtime/deadline.h"
+#include "core/client/consumer_protocol.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::client {
 

@@ -5,14 +5,14 @@
 #include <string>
 #include <utility>
 
-#include "protocol/messages/find_coordinator.h"
-#include "protocol/messages/heartbeat.h"
-#include "protocol/messages/join_group.h"
-#include "protocol/messages/leave_group.h"
-#include "protocol/messages/offset_commit.h"
-#include "protocol/messages/offset_fetch.h"
-#include "protocol/messages/sync_group.h"
-#include "runtime/world.h"
+#include "core/protocol/messages/find_coordinator.h"
+#include "core/protocol/messages/heartbeat.h"
+#include "core/protocol/messages/join_group.h"
+#include "core/protocol/messages/leave_group.h"
+#include "core/protocol/messages/offset_commit.h"
+#include "core/protocol/messages/offset_fetch.h"
+#include "core/protocol/messages/sync_group.h"
+#include "core/runtime/world.h"
 #include "tests/client/model_coordinator.h"
 
 namespace squall::client {

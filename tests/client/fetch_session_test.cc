@@ -1,4 +1,4 @@
-#include "client/fetch_session.h"
+#include "core/client/fetch_session.h"
 
 #include <gtest/gtest.h>
 

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cluster.h"
-#include "client/producer.h"
-#include "sim/simulation.h"
+#include "core/client/cluster.h"
+#include "core/client/producer.h"
+#include "sim/world/simulation.h"
 #include "tests/client/fake_broker.h"
 
 namespace squall::client {

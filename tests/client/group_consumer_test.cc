@@ -1,6 +1,6 @@
-#include "client/group_consumer.h"
+#include "core/client/group_consumer.h"
 
-#include "protocol/record_batch_builder.h"
+#include "core/protocol/record_batch_builder.h"
 #include "tests/client/fixture.h"
 
 namespace squall::client {

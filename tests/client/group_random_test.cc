@@ -6,8 +6,8 @@
 #include <deque>
 #include <set>
 
-#include "client/classic_member.h"
-#include "client/consumer_protocol.h"
+#include "core/client/classic_member.h"
+#include "core/client/consumer_protocol.h"
 #include "tests/client/model_coordinator.h"
 
 namespace squall::client {

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/assignor.h"
-#include "client/group_member.h"
+#include "core/client/assignor.h"
+#include "core/client/group_member.h"
 
 namespace squall::client {
 

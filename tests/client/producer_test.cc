@@ -1,8 +1,8 @@
-#include "client/producer.h"
+#include "core/client/producer.h"
 
 #include <map>
 
-#include "client/partitioner.h"
+#include "core/client/partitioner.h"
 #include "tests/client/fixture.h"
 
 namespace squall::client {

@@ -1,8 +1,8 @@
 // The promises of an idempotent producer and of a consumer under faults that are drawn from a seed.
 #include <array>
 
-#include "base/random.h"
-#include "client/consumer.h"
+#include "core/base/random.h"
+#include "core/client/consumer.h"
 #include "tests/client/fixture.h"
 
 namespace squall::client {

@@ -1,12 +1,12 @@
-#include "client/token_source.h"
+#include "core/client/token_source.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
 
-#include "runtime/linux/linux_world.h"
-#include "runtime/task.h"
+#include "core/runtime/linux/linux_world.h"
+#include "core/runtime/task.h"
 
 namespace squall::client {
 namespace {

@@ -1,5 +1,5 @@
 // The requests and error states of the transactional producer, against a scripted coordinator.
-#include "client/transactional_producer.h"
+#include "core/client/transactional_producer.h"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "protocol/record_batch.h"
+#include "core/protocol/record_batch.h"
 #include "tests/client/fixture.h"
 
 namespace squall::client {

@@ -44,7 +44,7 @@ class Example(unittest.TestCase):
 
 class Pytest(Example):
     def test_the_example_passes(self):
-        output = self.output_of("pytest", "env", f"PYTHONPATH={EXAMPLES.parent}/bindings/python", f"SQUALL_BROKER={BUILD}/tools/squall-broker",
+        output = self.output_of("pytest", "env", f"PYTHONPATH={EXAMPLES.parent}/tools/bindings/python", f"SQUALL_BROKER={BUILD}/tools/squall-broker",
                                 sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-p", "squall_kafka.pytest_plugin",
                                 "-o", f"squall_bundles={self.folder}")
         self.assertIn(" 4 passed", output)
@@ -52,7 +52,7 @@ class Pytest(Example):
     def test_a_copy_of_the_released_conftest_still_works_beside_the_plugin(self):
         copy = shutil.copytree(EXAMPLES.parent / "tests/compatibility/copied_fixture", pathlib.Path(self.folder) / "copy")
         (copy / "test_orders.py").write_text(FLAWED)
-        output = self.output_of(copy, "env", f"PYTHONPATH={EXAMPLES.parent}/bindings/python", sys.executable, "-m", "pytest",
+        output = self.output_of(copy, "env", f"PYTHONPATH={EXAMPLES.parent}/tools/bindings/python", sys.executable, "-m", "pytest",
                                 "-p", "squall_kafka.pytest_plugin", f"--basetemp={self.folder}/tests", code=1)
         self.assertIn("= 2 failed in", output)
         self.assertRegex(output, r"test_duplicate _+\nFAILED: retry_duplicates")

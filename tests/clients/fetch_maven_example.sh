@@ -6,7 +6,7 @@ root=$(realpath "$(dirname "$0")/../..")
 example=$root/examples/$2
 mkdir -p "$1"
 cd "$1"
-poms() { cat "$root/bindings/java/pom.xml" "$example/pom.xml"; }
+poms() { cat "$root/tools/bindings/java/pom.xml" "$example/pom.xml"; }
 if poms | cmp -s - complete; then exit 0; fi
 maven() {
   if MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" mvn -B -q -U "-Dmaven.repo.local=$PWD/repository" "$@" >mvn.log 2>&1; then return; fi
@@ -15,7 +15,7 @@ maven() {
   exit 1
 }
 rm -rf complete binding example
-cp -r "$root/bindings/java" binding
+cp -r "$root/tools/bindings/java" binding
 cp -r "$example" example
 version=$(sed -n '/<artifactId>squall-junit</{n;s/ *<[^>]*>//gp}' example/pom.xml)
 sed -i "s/unversioned/$version/" binding/pom.xml

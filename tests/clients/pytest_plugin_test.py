@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The package in bindings/python: its pytest plugin, its classes and its clean-up."""
+"""The package in tools/bindings/python: its pytest plugin, its classes and its clean-up."""
 
 import contextlib
 import os
@@ -17,7 +17,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource
 from harness import BUILD
 
 HERE = pathlib.Path(__file__).resolve().parent
-PACKAGE = str(HERE.parents[1] / "bindings/python")
+PACKAGE = str(HERE.parents[1] / "tools/bindings/python")
 sys.path.insert(0, PACKAGE)
 from squall_kafka import Broker, Cluster, RunFailed, SquallError, Topic  # noqa: E402
 

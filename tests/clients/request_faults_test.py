@@ -13,7 +13,7 @@ from wire_batches import batch
 from wire_codec import Client, squall_messages
 
 MESSAGES = squall_messages()
-API_LIST = pathlib.Path(__file__).resolve().parents[2] / "harness/scenario/language/client_apis.h"
+API_LIST = pathlib.Path(__file__).resolve().parents[2] / "sim/scenario/language/client_apis.h"
 SINGLE = 'title = "one node"\ntopic = [{ name = "orders" }]\n'
 POLICY_VIOLATION = 44
 # The APIs whose clients read the error from the top level. Those of the others read it from each partition, topic, group or resource.

@@ -1,6 +1,6 @@
 """Encodes and decodes Kafka's requests and responses as dictionaries, with field names in snake case.
 
-The schemas come from protocol/schemas, or from Kafka's own jar, which makes the codec independent of Squall's.
+The schemas come from core/protocol/schemas, or from Kafka's own jar, which makes the codec independent of Squall's.
 A missing field has its default value. A UUID is 16 bytes.
 """
 
@@ -14,7 +14,7 @@ import struct
 import sys
 import zipfile
 
-PROTOCOL = pathlib.Path(__file__).resolve().parents[2] / "protocol"
+PROTOCOL = pathlib.Path(__file__).resolve().parents[2] / "core/protocol"
 sys.path.append(str(PROTOCOL))
 
 import schema  # noqa: E402
@@ -60,7 +60,7 @@ def span(bounds):
 
 
 def squall_messages():
-    """{"MetadataRequest": Message, ...} from protocol/schemas."""
+    """{"MetadataRequest": Message, ...} from core/protocol/schemas."""
     def fields(owner):
         return [Field(one.name, one.type, one.is_array, span(one.versions), span(one.nullable), one.tag, one.inflexible, one.default,
                       one.struct and fields(one.struct)) for one in owner.fields]

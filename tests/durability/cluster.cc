@@ -10,7 +10,7 @@
 #include "broker/storage/format.h"
 #include "broker/storage/repair_metadata.h"
 #include "raft/metadata/metadata_image.h"
-#include "sim/object_store.h"
+#include "sim/world/object_store.h"
 
 namespace squall::durability {
 namespace {

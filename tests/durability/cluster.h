@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "broker/run_node.h"
-#include "client/cluster.h"
-#include "sim/simulation.h"
+#include "core/client/cluster.h"
+#include "sim/world/simulation.h"
 
 namespace squall::durability {
 

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include "base/assert.h"
-#include "protocol/record_batch.h"
+#include "core/base/assert.h"
+#include "core/protocol/record_batch.h"
 #include "tests/durability/cluster.h"
 
 namespace squall::durability {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "base/bytes.h"
-#include "sim/disk.h"
+#include "core/base/bytes.h"
+#include "sim/world/disk.h"
 
 namespace squall::durability {
 

@@ -15,8 +15,8 @@
 #include <string>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/random.h"
+#include "core/base/assert.h"
+#include "core/base/random.h"
 #include "tests/durability/experiment.h"
 
 namespace squall::durability {

@@ -5,9 +5,9 @@
 #include <tuple>
 #include <utility>
 
-#include "client/admin.h"
-#include "runtime/events.h"
-#include "sim/s3_bucket.h"
+#include "core/client/admin.h"
+#include "core/runtime/events.h"
+#include "sim/world/s3_bucket.h"
 
 namespace squall::durability {
 namespace {

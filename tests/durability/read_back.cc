@@ -7,11 +7,11 @@
 #include <map>
 #include <optional>
 
-#include "client/connection.h"
-#include "protocol/messages/describe_configs.h"
-#include "protocol/messages/fetch.h"
-#include "protocol/messages/list_offsets.h"
-#include "protocol/record_batch.h"
+#include "core/client/connection.h"
+#include "core/protocol/messages/describe_configs.h"
+#include "core/protocol/messages/fetch.h"
+#include "core/protocol/messages/list_offsets.h"
+#include "core/protocol/record_batch.h"
 
 namespace squall::durability {
 namespace {

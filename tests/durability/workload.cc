@@ -6,9 +6,9 @@
 #include <iterator>
 #include <vector>
 
-#include "client/admin.h"
-#include "client/producer.h"
-#include "client/transactional_producer.h"
+#include "core/client/admin.h"
+#include "core/client/producer.h"
+#include "core/client/transactional_producer.h"
 
 namespace squall::durability {
 namespace {

@@ -1,8 +1,8 @@
 // Any bytes as the host of an ACL and as the principal of an Envelope. What is accepted must survive a round trip.
 #include <cstdlib>
 
-#include "base/ip_address.h"
 #include "broker/control/controller_channel.h"
+#include "core/base/ip_address.h"
 #include "tests/fuzz/target.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -1,8 +1,8 @@
 // Any text as server.properties: a configuration or one clear line, never anything else.
 #include <cstdlib>
 
-#include "base/bytes.h"
 #include "broker/config/config.h"
+#include "core/base/bytes.h"
 #include "tests/fuzz/target.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

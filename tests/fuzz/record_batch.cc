@@ -1,11 +1,11 @@
 // Any bytes as the records of a produce request: stepped over, validated, decompressed and walked.
 //
 // The first byte chooses: odd, and the checksum of each batch is made right first, so that what lies behind it is reached.
-#include "protocol/record_batch.h"
+#include "core/protocol/record_batch.h"
 
 #include <cstdlib>
 
-#include "base/crc32c.h"
+#include "core/base/crc32c.h"
 #include "tests/fuzz/target.h"
 
 namespace squall::protocol {

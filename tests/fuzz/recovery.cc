@@ -8,11 +8,11 @@
 #include <string_view>
 #include <vector>
 
-#include "base/bytes.h"
-#include "log/log.h"
-#include "log/log_manager.h"
-#include "protocol/record_batch_builder.h"
-#include "sim/simulation.h"
+#include "core/base/bytes.h"
+#include "core/log/log.h"
+#include "core/log/log_manager.h"
+#include "core/protocol/record_batch_builder.h"
+#include "sim/world/simulation.h"
 #include "tests/fuzz/target.h"
 
 namespace squall {

@@ -1,10 +1,10 @@
 // Any bytes as a record of __remote_log_metadata, as an object's name or content, and as a segment to upload.
 #include <cstdlib>
 
-#include "base/crc32c.h"
 #include "broker/tiered/metadata/metadata_records.h"
 #include "broker/tiered/upload/segment_scanner.h"
-#include "log/tiering/tiering.h"
+#include "core/base/crc32c.h"
+#include "core/log/tiering/tiering.h"
 #include "tests/fuzz/target.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "base/bytes.h"
-#include "base/random.h"
+#include "core/base/bytes.h"
+#include "core/base/random.h"
 #include "tests/fuzz/target.h"
 
 namespace {

@@ -2,11 +2,11 @@
 #include <cstdlib>
 #include <string>
 
-#include "base/bytes.h"
 #include "broker/security/sasl/token_validation.h"
 #include "broker/storage/scram_option.h"
-#include "protocol/sasl/crypto.h"
-#include "protocol/sasl/scram.h"
+#include "core/base/bytes.h"
+#include "core/protocol/sasl/crypto.h"
+#include "core/protocol/sasl/scram.h"
 #include "tests/fuzz/target.h"
 
 namespace {

@@ -1,10 +1,10 @@
 // Any text as a scenario file: a scenario or one line that says where it is wrong.
-#include "harness/scenario/language/scenario.h"
+#include "sim/scenario/language/scenario.h"
 
 #include <cstdlib>
 
-#include "base/bytes.h"
-#include "harness/scenario/language/error.h"
+#include "core/base/bytes.h"
+#include "sim/scenario/language/error.h"
 #include "tests/fuzz/target.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

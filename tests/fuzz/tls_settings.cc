@@ -2,10 +2,10 @@
 #include <cstdlib>
 #include <string>
 
-#include "base/bytes.h"
 #include "broker/security/tls/principal_mapper.h"
-#include "runtime/linux/tls/certificate.h"
-#include "runtime/linux/tls/stores.h"
+#include "core/base/bytes.h"
+#include "core/runtime/linux/tls/certificate.h"
+#include "core/runtime/linux/tls/stores.h"
 #include "tests/fuzz/target.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

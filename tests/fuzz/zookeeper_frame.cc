@@ -3,8 +3,8 @@
 // Decoding must stay within the bytes, and what it understood must survive being written and read again.
 #include <cstdlib>
 
+#include "broker/zookeeper/wire/frame.h"
 #include "tests/fuzz/target.h"
-#include "zookeeper/wire/frame.h"
 
 namespace squall::zookeeper {
 namespace {

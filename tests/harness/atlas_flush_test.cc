@@ -3,7 +3,7 @@
 
 #include <chrono>
 
-#include "harness/model/atlas.h"
+#include "sim/model/atlas.h"
 #include "tests/harness/fake_view.h"
 #include "tests/harness/operator/incident.h"
 

@@ -3,8 +3,8 @@
 
 #include <chrono>
 
-#include "harness/engine/faults/power_cut_survey.h"
-#include "harness/model/atlas.h"
+#include "sim/engine/faults/power_cut_survey.h"
+#include "sim/model/atlas.h"
 #include "tests/harness/fake_view.h"
 
 namespace squall::scenarios {

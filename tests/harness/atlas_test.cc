@@ -1,5 +1,5 @@
 // What the atlas still demands after a fault, with replicas elsewhere and without.
-#include "harness/model/atlas.h"
+#include "sim/model/atlas.h"
 
 #include <gtest/gtest.h>
 
@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/features/groups/history/group_checks.h"
-#include "harness/model/atlas_waivers.h"
+#include "sim/features/groups/history/group_checks.h"
+#include "sim/model/atlas_waivers.h"
 #include "tests/harness/fake_view.h"
 
 namespace squall::scenarios {

@@ -1,8 +1,8 @@
 // The scope of each waiver that the fault atlas opens.
 #include <gtest/gtest.h>
 
-#include "harness/model/atlas.h"
-#include "harness/verdict/check.h"
+#include "sim/model/atlas.h"
+#include "sim/verdict/check.h"
 #include "tests/harness/fake_view.h"
 #include "tests/harness/operator/incident.h"
 

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <set>
 
-#include "harness/model/payload.h"
+#include "sim/model/payload.h"
 #include "tests/harness/clients/record_fixture.h"
 
 namespace squall::scenarios {

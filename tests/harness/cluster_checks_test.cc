@@ -4,8 +4,8 @@
 
 #include <chrono>
 
-#include "harness/features/replication/cluster_watch.h"
-#include "harness/model/atlas_waivers.h"
+#include "sim/features/replication/cluster_watch.h"
+#include "sim/model/atlas_waivers.h"
 
 namespace squall::scenarios {
 namespace {

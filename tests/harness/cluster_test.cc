@@ -4,10 +4,10 @@
 
 #include <set>
 
-#include "harness/features/records/history/history_checks.h"
-#include "harness/model/cluster_view.h"
-#include "harness/scenario/plan/node_config.h"
-#include "harness/scenario/plan/plan.h"
+#include "sim/features/records/history/history_checks.h"
+#include "sim/model/cluster_view.h"
+#include "sim/scenario/plan/node_config.h"
+#include "sim/scenario/plan/plan.h"
 
 namespace squall::scenarios {
 namespace {

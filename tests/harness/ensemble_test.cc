@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "harness/runner/runner.h"
-#include "harness/scenario/language/print.h"
-#include "harness/scenario/plan/ensemble_config.h"
+#include "sim/runner/runner.h"
+#include "sim/scenario/language/print.h"
+#include "sim/scenario/plan/ensemble_config.h"
 
 namespace squall::scenarios {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/scenario/language/scenario.h"
-#include "runtime/events.h"
+#include "core/runtime/events.h"
+#include "sim/scenario/language/scenario.h"
 #include "tools/squall/compare/client_failover.h"
 #include "tools/squall/compare/grid.h"
 #include "tools/squall/compare/phases.h"

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "harness/model/atlas.h"
+#include "sim/model/atlas.h"
 
 namespace squall::scenarios {
 

@@ -1,8 +1,8 @@
 // Rare fault patterns change the workloads that other parts of the generator have added.
 #include <gtest/gtest.h>
 
-#include "harness/runner/generator/generator.h"
-#include "harness/scenario/language/scenario.h"
+#include "sim/runner/generator/generator.h"
+#include "sim/scenario/language/scenario.h"
 
 namespace squall::generator {
 namespace {

@@ -12,12 +12,12 @@
 #include <vector>
 
 #include "broker/config/config_keys.h"
-#include "harness/runner/generator/generator.h"
-#include "harness/scenario/language/client_profile.h"
-#include "harness/scenario/language/key_reference.h"
-#include "harness/scenario/language/keys.h"
-#include "harness/scenario/plan/server_config.h"
-#include "harness/scenario/plan/step_settings.h"
+#include "sim/runner/generator/generator.h"
+#include "sim/scenario/language/client_profile.h"
+#include "sim/scenario/language/key_reference.h"
+#include "sim/scenario/language/keys.h"
+#include "sim/scenario/plan/server_config.h"
+#include "sim/scenario/plan/step_settings.h"
 
 namespace squall::generator::completeness {
 namespace {

@@ -1,4 +1,4 @@
-#include "harness/runner/generator/generator.h"
+#include "sim/runner/generator/generator.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/scenario/language/scenario.h"
-#include "harness/search/feedback/corpus.h"
+#include "sim/scenario/language/scenario.h"
+#include "sim/search/feedback/corpus.h"
 #include "tools/squall/sweep/scenario_runs.h"
 
 namespace squall::generator {

@@ -1,5 +1,5 @@
 // The checks of consumer groups: each is shown a violation of its property, and what looks like one and is none.
-#include "harness/features/groups/history/group_checks.h"
+#include "sim/features/groups/history/group_checks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <chrono>
 #include <optional>
 
-#include "harness/features/api/history/api_waivers.h"
+#include "sim/features/api/history/api_waivers.h"
 
 namespace squall::scenarios {
 namespace {

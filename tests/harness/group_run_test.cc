@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "harness/targets/sim/run_scenario.h"
 #include "reports/run/report.h"
+#include "sim/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

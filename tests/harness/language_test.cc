@@ -3,11 +3,11 @@
 
 #include <map>
 
-#include "harness/scenario/language/print.h"
-#include "harness/scenario/language/scenario.h"
-#include "harness/targets/sim/hardware.h"
-#include "runtime/events.h"
-#include "sim/prices.h"
+#include "core/runtime/events.h"
+#include "sim/scenario/language/print.h"
+#include "sim/scenario/language/scenario.h"
+#include "sim/targets/sim/hardware.h"
+#include "sim/world/prices.h"
 
 namespace squall::scenarios {
 namespace {

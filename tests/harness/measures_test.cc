@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "harness/features/replication/partition_health.h"
-#include "harness/targets/sim/run_scenario.h"
-#include "harness/verdict/histogram.h"
-#include "harness/verdict/series.h"
+#include "sim/features/replication/partition_health.h"
+#include "sim/targets/sim/run_scenario.h"
+#include "sim/verdict/histogram.h"
+#include "sim/verdict/series.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,4 +1,4 @@
-#include "harness/targets/sim/message_log.h"
+#include "sim/targets/sim/message_log.h"
 
 #include <gtest/gtest.h>
 

@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <array>
 
-#include "harness/features/quorum/nodes/quorum_invariants.h"
-#include "harness/features/zookeeper/nodes/zookeeper_invariants.h"
-#include "harness/features/zookeeper/znode_reporter.h"
 #include "raft/metadata/metadata_topic.h"
+#include "sim/features/quorum/nodes/quorum_invariants.h"
+#include "sim/features/zookeeper/nodes/zookeeper_invariants.h"
+#include "sim/features/zookeeper/znode_reporter.h"
 #include "tests/harness/operator/incident.h"
 #include "tests/harness/service/loaded_run.h"
 

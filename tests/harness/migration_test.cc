@@ -6,9 +6,9 @@
 #include <string>
 #include <tuple>
 
-#include "harness/scenario/language/scenario.h"
-#include "harness/scenario/plan/node_config.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "sim/scenario/language/scenario.h"
+#include "sim/scenario/plan/node_config.h"
+#include "sim/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

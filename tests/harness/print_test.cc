@@ -1,5 +1,5 @@
 // Scenarios as text again: what is printed reads the same, and runs the same.
-#include "harness/scenario/language/print.h"
+#include "sim/scenario/language/print.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,8 +11,8 @@
 #include <set>
 #include <sstream>
 
-#include "harness/scenario/plan/freeze.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "sim/scenario/plan/freeze.h"
+#include "sim/targets/sim/run_scenario.h"
 #include "tests/harness/scenario_file.h"
 #include "tests/support/sampling.h"
 

@@ -1,14 +1,14 @@
 // The checks on metadata and on the quorum: each accepts a correct history, and reports a violation.
-#include "harness/features/quorum/nodes/quorum_checks.h"
+#include "sim/features/quorum/nodes/quorum_checks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
 
-#include "harness/features/quorum/history/metadata_durable.h"
-#include "harness/features/quorum/history/metadata_linearizable.h"
 #include "raft/metadata/image_builder.h"
+#include "sim/features/quorum/history/metadata_durable.h"
+#include "sim/features/quorum/history/metadata_linearizable.h"
 
 namespace squall::scenarios::quorum_checks_test {
 namespace {

@@ -1,7 +1,7 @@
 // Whole runs with the scenario keys that provoke rare states.
 #include <algorithm>
 
-#include "base/reached.h"
+#include "core/base/reached.h"
 #include "tests/harness/operator/incident.h"
 
 namespace squall::scenarios {

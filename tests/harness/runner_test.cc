@@ -11,14 +11,14 @@
 #include <sstream>
 #include <string_view>
 
-#include "harness/engine/cluster_run.h"
-#include "harness/engine/engine_checks.h"
-#include "harness/runner/gates.h"
-#include "harness/scenario/plan/server_config.h"
-#include "harness/targets/node_inspector.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "core/runtime/events.h"
 #include "reports/run/report.h"
-#include "runtime/events.h"
+#include "sim/engine/cluster_run.h"
+#include "sim/engine/engine_checks.h"
+#include "sim/runner/gates.h"
+#include "sim/scenario/plan/server_config.h"
+#include "sim/targets/node_inspector.h"
+#include "sim/targets/sim/run_scenario.h"
 #include "tests/harness/scenario_file.h"
 #include "tests/support/sampling.h"
 

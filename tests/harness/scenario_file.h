@@ -5,7 +5,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "harness/scenario/language/properties.h"
+#include "sim/scenario/language/properties.h"
 
 namespace squall::scenarios {
 

@@ -5,13 +5,13 @@
 #include <map>
 #include <set>
 
-#include "base/reached.h"
-#include "harness/runner/generator/generator.h"
-#include "harness/search/feedback/corpus.h"
-#include "harness/search/feedback/corpus_file.h"
-#include "harness/search/feedback/distiller.h"
-#include "harness/search/feedback/feature_time.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "core/base/reached.h"
+#include "sim/runner/generator/generator.h"
+#include "sim/search/feedback/corpus.h"
+#include "sim/search/feedback/corpus_file.h"
+#include "sim/search/feedback/distiller.h"
+#include "sim/search/feedback/feature_time.h"
+#include "sim/targets/sim/run_scenario.h"
 
 namespace squall::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "harness/scenario/language/selector.h"
+#include "sim/scenario/language/selector.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

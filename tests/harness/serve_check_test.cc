@@ -1,4 +1,4 @@
-#include "harness/engine/serve_check.h"
+#include "sim/engine/serve_check.h"
 
 #include <gtest/gtest.h>
 

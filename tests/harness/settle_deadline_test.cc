@@ -1,5 +1,5 @@
 // The default deadline of `groups_settle` restarts when the sessions of dead members are renewed, and still expires.
-#include "harness/features/groups/settle_deadline.h"
+#include "sim/features/groups/settle_deadline.h"
 
 #include <chrono>
 #include <string>

@@ -1,13 +1,13 @@
 // Smaller scenarios: with a stand-in for runs that says of each scenario at once whether it fails.
-#include "harness/search/shrink/shrink.h"
+#include "sim/search/shrink/shrink.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
-#include "harness/scenario/language/print.h"
-#include "harness/scenario/plan/freeze.h"
+#include "sim/scenario/language/print.h"
+#include "sim/scenario/plan/freeze.h"
 
 namespace squall::scenarios {
 namespace {

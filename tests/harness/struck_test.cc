@@ -1,4 +1,4 @@
-#include "harness/engine/faults/struck.h"
+#include "sim/engine/faults/struck.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "harness/features/compaction/history/table_checks.h"
+#include "sim/features/compaction/history/table_checks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "harness/model/atlas_waivers.h"
-#include "harness/scenario/language/parse.h"
+#include "sim/model/atlas_waivers.h"
+#include "sim/scenario/language/parse.h"
 
 namespace squall::scenarios {
 namespace {

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "harness/scenario/language/parse.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "sim/scenario/language/parse.h"
+#include "sim/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

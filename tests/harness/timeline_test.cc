@@ -1,5 +1,5 @@
 // What the timeline keeps of a run, and which of it the text report shows.
-#include "harness/verdict/timeline.h"
+#include "sim/verdict/timeline.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "core/runtime/events.h"
 #include "reports/run/report.h"
-#include "runtime/events.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,4 +1,4 @@
-#include "harness/scenario/language/value.h"
+#include "sim/scenario/language/value.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

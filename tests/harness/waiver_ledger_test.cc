@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
-#include "harness/runner/runner.h"
-#include "harness/verdict/check.h"
+#include "sim/runner/runner.h"
+#include "sim/verdict/check.h"
 
 namespace squall::scenarios {
 namespace {

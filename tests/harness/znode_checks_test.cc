@@ -1,5 +1,5 @@
 // The checks of an ensemble: each is shown what is right, and a violation made for it, which it must report.
-#include "harness/features/zookeeper/history/znode_checks.h"
+#include "sim/features/zookeeper/history/znode_checks.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

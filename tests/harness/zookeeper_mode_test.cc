@@ -1,11 +1,11 @@
 // Brokers that keep their metadata in an ensemble: what a scenario says of them, and a run.
-#include "harness/scenario/plan/zookeeper_mode.h"
+#include "sim/scenario/plan/zookeeper_mode.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/scenario/plan/node_config.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "sim/scenario/plan/node_config.h"
+#include "sim/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
-#include "log/directory/checkpoint_text.h"
-#include "log/directory/meta_properties.h"
-#include "log/files.h"
+#include "core/log/directory/checkpoint_text.h"
+#include "core/log/directory/meta_properties.h"
+#include "core/log/files.h"
 
 namespace squall::log {
 namespace {

@@ -7,8 +7,8 @@
 #include <set>
 #include <sstream>
 
-#include "log/cleaner/batch_rewrite.h"
-#include "log/partition/validation.h"
+#include "core/log/cleaner/batch_rewrite.h"
+#include "core/log/partition/validation.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {

@@ -1,9 +1,9 @@
 // Compares a compacted log with a model of everything that was appended, across cleaning, concurrent reads and power cuts.
 #include <gtest/gtest.h>
 
-#include "log/damage/scrub.h"
-#include "log/verify/verify.h"
-#include "runtime/events.h"
+#include "core/log/damage/scrub.h"
+#include "core/log/verify/verify.h"
+#include "core/runtime/events.h"
 #include "tests/log/cleaner_fixture.h"
 
 namespace squall::log {

@@ -1,12 +1,12 @@
 #include <gtest/gtest.h>
 
-#include "log/cleaner/pause.h"
-#include "log/cleaner/plan.h"
-#include "log/damage/damage.h"
-#include "log/directory/headroom.h"
-#include "log/move/log_move.h"
-#include "runtime/events.h"
-#include "runtime/task.h"
+#include "core/log/cleaner/pause.h"
+#include "core/log/cleaner/plan.h"
+#include "core/log/damage/damage.h"
+#include "core/log/directory/headroom.h"
+#include "core/log/move/log_move.h"
+#include "core/runtime/events.h"
+#include "core/runtime/task.h"
 #include "tests/log/cleaner_fixture.h"
 
 namespace squall::log {

@@ -1,12 +1,12 @@
 // A replay must not build producer state from a corrupt batch, because that state would outlast the batch's repair.
 #include <gtest/gtest.h>
 
-#include "log/damage/repair.h"
-#include "log/damage/scrub.h"
-#include "log/producers/producer_reset.h"
-#include "log/producers/producer_snapshot.h"
-#include "log/tiering/tiering.h"
-#include "runtime/events.h"
+#include "core/log/damage/repair.h"
+#include "core/log/damage/scrub.h"
+#include "core/log/producers/producer_reset.h"
+#include "core/log/producers/producer_snapshot.h"
+#include "core/log/tiering/tiering.h"
+#include "core/runtime/events.h"
 #include "tests/log/cleaner_fixture.h"
 #include "tests/log/memory_source.h"
 

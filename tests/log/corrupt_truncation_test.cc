@@ -1,8 +1,8 @@
 // Truncation of a log that has a corrupt batch.
 #include <gtest/gtest.h>
 
-#include "log/damage/damage.h"
-#include "runtime/events.h"
+#include "core/log/damage/damage.h"
+#include "core/runtime/events.h"
 #include "tests/log/scrub_fixture.h"
 
 namespace squall::log {

@@ -1,12 +1,12 @@
-#include "log/damage/damage.h"
+#include "core/log/damage/damage.h"
 
 #include <gtest/gtest.h>
 
-#include "log/damage/scrub.h"
-#include "log/partition/log_state.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
-#include "runtime/task.h"
+#include "core/log/damage/scrub.h"
+#include "core/log/partition/log_state.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
+#include "core/runtime/task.h"
 #include "tests/log/log_fixture.h"
 #include "tests/log/memory_source.h"
 

@@ -1,8 +1,8 @@
-#include "log/segment/indexes.h"
+#include "core/log/segment/indexes.h"
 
 #include <gtest/gtest.h>
 
-#include "base/random.h"
+#include "core/base/random.h"
 
 namespace squall::log {
 namespace {

@@ -1,10 +1,10 @@
-#include "log/partition/leader_epochs.h"
+#include "core/log/partition/leader_epochs.h"
 
 #include <gtest/gtest.h>
 
 #include <map>
 
-#include "base/random.h"
+#include "core/base/random.h"
 
 namespace squall::log {
 namespace {

@@ -5,7 +5,7 @@
 #include <fstream>
 #include <string>
 
-#include "runtime/linux/linux_world.h"
+#include "core/runtime/linux/linux_world.h"
 #include "tests/log/log_fixture.h"
 #include "tests/runtime/scratch_dir.h"
 

@@ -8,13 +8,13 @@
 #include <string>
 #include <vector>
 
-#include "log/files.h"
-#include "log/log.h"
-#include "log/log_manager.h"
-#include "log/manifest/manifest.h"
-#include "log/partition/log_state.h"
-#include "protocol/record_batch.h"
-#include "protocol/record_batch_builder.h"
+#include "core/log/files.h"
+#include "core/log/log.h"
+#include "core/log/log_manager.h"
+#include "core/log/manifest/manifest.h"
+#include "core/log/partition/log_state.h"
+#include "core/protocol/record_batch.h"
+#include "core/protocol/record_batch_builder.h"
 #include "tests/support/memory_world.h"
 
 namespace squall::log {

@@ -1,11 +1,11 @@
 // Appending and reading.
-#include "log/log.h"
+#include "core/log/log.h"
 
 #include <gtest/gtest.h>
 
-#include "base/crc32c.h"
-#include "log/partition/validation.h"
-#include "runtime/events.h"
+#include "core/base/crc32c.h"
+#include "core/log/partition/validation.h"
+#include "core/runtime/events.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {

@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <array>
 
-#include "log/directory/meta_properties.h"
-#include "log/log_manager.h"
-#include "runtime/cost.h"
-#include "runtime/events.h"
-#include "runtime/task.h"
+#include "core/log/directory/meta_properties.h"
+#include "core/log/log_manager.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/events.h"
+#include "core/runtime/task.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {

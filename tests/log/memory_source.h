@@ -3,8 +3,8 @@
 
 #include <functional>
 
-#include "log/damage/repair.h"
-#include "protocol/record_batch.h"
+#include "core/log/damage/repair.h"
+#include "core/protocol/record_batch.h"
 
 namespace squall::log {
 

@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "log/directory/headroom.h"
-#include "log/move/log_move.h"
-#include "runtime/events.h"
-#include "runtime/task.h"
+#include "core/log/directory/headroom.h"
+#include "core/log/move/log_move.h"
+#include "core/runtime/events.h"
+#include "core/runtime/task.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {

@@ -3,7 +3,7 @@
 // appended.
 #include <gtest/gtest.h>
 
-#include "base/random.h"
+#include "core/base/random.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {

@@ -1,12 +1,12 @@
-#include "log/producers/producer_state.h"
+#include "core/log/producers/producer_state.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <limits>
 
-#include "base/random.h"
-#include "log/producers/producer_snapshot.h"
+#include "core/base/random.h"
+#include "core/log/producers/producer_snapshot.h"
 
 namespace squall::log {
 namespace {

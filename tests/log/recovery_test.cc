@@ -1,13 +1,13 @@
-// Every row of the table in log/recovery/recovery.h: the state is made, the log is loaded, and the row is seen to apply.
-#include "log/recovery/recovery.h"
+// Every row of the table in core/log/recovery/recovery.h: the state is made, the log is loaded, and the row is seen to apply.
+#include "core/log/recovery/recovery.h"
 
 #include <gtest/gtest.h>
 
 #include <map>
 
-#include "log/damage/repair.h"
-#include "log/producers/producer_snapshot.h"
-#include "runtime/events.h"
+#include "core/log/damage/repair.h"
+#include "core/log/producers/producer_snapshot.h"
+#include "core/runtime/events.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {

@@ -1,5 +1,5 @@
 // Damaged segments and lost ends: they are not served, and are copied from another replica or given up.
-#include "log/damage/accepted_losses.h"
+#include "core/log/damage/accepted_losses.h"
 #include "tests/log/scrub_fixture.h"
 
 namespace squall::log {

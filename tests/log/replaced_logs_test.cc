@@ -9,10 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include "log/damage/damage.h"
-#include "log/log_manager.h"
-#include "log/move/log_move.h"
-#include "runtime/task.h"
+#include "core/log/damage/damage.h"
+#include "core/log/log_manager.h"
+#include "core/log/move/log_move.h"
+#include "core/runtime/task.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {

@@ -1,8 +1,8 @@
 // The cleaner of a log that has other replicas, a follower's check of its copy, and the consumers' view of a cleaned log.
-#include "log/cleaner/consumer_read.h"
-#include "log/cleaner/copy_check.h"
-#include "log/damage/damage.h"
-#include "log/files.h"
+#include "core/log/cleaner/consumer_read.h"
+#include "core/log/cleaner/copy_check.h"
+#include "core/log/damage/damage.h"
+#include "core/log/files.h"
 #include "tests/log/cleaner_fixture.h"
 
 namespace squall::log {

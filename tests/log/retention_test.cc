@@ -2,7 +2,7 @@
 
 #include <mutex>
 
-#include "runtime/events.h"
+#include "core/runtime/events.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {

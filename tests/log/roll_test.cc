@@ -3,7 +3,7 @@
 
 #include <limits>
 
-#include "base/random.h"
+#include "core/base/random.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {

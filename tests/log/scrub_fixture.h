@@ -3,11 +3,11 @@
 
 #include <gtest/gtest.h>
 
-#include "log/damage/scrub.h"
-#include "log/directory/log_dir.h"
-#include "log/tiering/tiering.h"
-#include "log/verify/verify.h"
-#include "runtime/events.h"
+#include "core/log/damage/scrub.h"
+#include "core/log/directory/log_dir.h"
+#include "core/log/tiering/tiering.h"
+#include "core/log/verify/verify.h"
+#include "core/runtime/events.h"
 #include "tests/log/log_fixture.h"
 #include "tests/log/memory_source.h"
 

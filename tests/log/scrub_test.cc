@@ -1,11 +1,11 @@
-#include "log/damage/scrub.h"
+#include "core/log/damage/scrub.h"
 
 #include <gtest/gtest.h>
 
-#include "log/damage/damage.h"
-#include "log/directory/log_dir.h"
-#include "log/verify/verify.h"
-#include "runtime/events.h"
+#include "core/log/damage/damage.h"
+#include "core/log/directory/log_dir.h"
+#include "core/log/verify/verify.h"
+#include "core/runtime/events.h"
 #include "tests/log/scrub_fixture.h"
 
 namespace squall::log {

@@ -1,10 +1,10 @@
 #include <gtest/gtest.h>
 
-#include "log/damage/repair.h"
-#include "log/damage/scrub.h"
-#include "log/damage/segment_relink.h"
-#include "log/verify/verify.h"
-#include "runtime/events.h"
+#include "core/log/damage/repair.h"
+#include "core/log/damage/scrub.h"
+#include "core/log/damage/segment_relink.h"
+#include "core/log/verify/verify.h"
+#include "core/runtime/events.h"
 #include "tests/log/cleaner_fixture.h"
 #include "tests/log/memory_source.h"
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "base/random.h"
-#include "log/directory/checkpoint_text.h"
+#include "core/base/random.h"
+#include "core/log/directory/checkpoint_text.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {

@@ -91,7 +91,7 @@ class Files(unittest.TestCase):
         for name, matchers in re.findall(r"\b(squall_\w+)(\{.*?\})?", ALERTS.read_text()):
             labels = catalogue[re.sub("_(sum|count|bucket)$", "", name)].split(", ")
             self.assertLessEqual(set(re.findall(r"(\w+)[=!]", matchers)), set(labels), name)
-        codes = (TOP / "protocol/error_code.cc").read_text()
+        codes = (TOP / "core/protocol/error_code.cc").read_text()
         for code in "|".join(re.findall(r'error=~?"(.*?)"', ALERTS.read_text())).split("|"):
             self.assertTrue(re.search(f'"{code}"', codes), code)
 

@@ -9,11 +9,11 @@
 #include <string_view>
 #include <vector>
 
-#include "base/bytes.h"
-#include "base/uuid.h"
-#include "protocol/message.h"
-#include "protocol/reader.h"
-#include "protocol/writer.h"
+#include "core/base/bytes.h"
+#include "core/base/uuid.h"
+#include "core/protocol/message.h"
+#include "core/protocol/reader.h"
+#include "core/protocol/writer.h"
 
 namespace squall::protocol {
 

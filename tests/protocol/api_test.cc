@@ -1,13 +1,13 @@
 // The table of APIs, request headers, and error codes.
-#include "protocol/api.h"
+#include "core/protocol/api.h"
 
 #include <gtest/gtest.h>
 
-#include "protocol/error_code.h"
-#include "protocol/messages/api_versions.h"
-#include "protocol/messages/produce.h"
-#include "protocol/request.h"
-#include "protocol/writer.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/messages/api_versions.h"
+#include "core/protocol/messages/produce.h"
+#include "core/protocol/request.h"
+#include "core/protocol/writer.h"
 
 namespace squall::protocol {
 namespace {

@@ -1,11 +1,11 @@
-#include "protocol/compression.h"
+#include "core/protocol/compression.h"
 
 #include <gtest/gtest.h>
 
 #include <array>
 #include <string>
 
-#include "base/random.h"
+#include "core/base/random.h"
 
 namespace squall::protocol {
 namespace {

@@ -1,9 +1,9 @@
 // Records of the internal topics, with what stands around them.
-#include "protocol/framing.h"
+#include "core/protocol/framing.h"
 
 #include <gtest/gtest.h>
 
-#include "protocol/messages/consumer_protocol.h"
+#include "core/protocol/messages/consumer_protocol.h"
 
 namespace squall::protocol {
 namespace {

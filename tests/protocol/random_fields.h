@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/random.h"
+#include "core/base/random.h"
 #include "tests/protocol/any_message.h"
 
 namespace squall::protocol {

@@ -1,11 +1,11 @@
 // The primitives: what is refused, and where the bytes of files go.
 #include <gtest/gtest.h>
 
-#include "protocol/messages/fetch.h"
-#include "protocol/messages/metadata.h"
-#include "protocol/messages/produce.h"
-#include "protocol/reader.h"
-#include "protocol/writer.h"
+#include "core/protocol/messages/fetch.h"
+#include "core/protocol/messages/metadata.h"
+#include "core/protocol/messages/produce.h"
+#include "core/protocol/reader.h"
+#include "core/protocol/writer.h"
 
 namespace squall::protocol {
 namespace {

@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "protocol/record_batch.h"
-#include "protocol/record_batch_builder.h"
+#include "core/protocol/record_batch.h"
+#include "core/protocol/record_batch_builder.h"
 
 namespace squall::protocol {
 namespace {

@@ -1,4 +1,4 @@
-#include "protocol/record_batch.h"
+#include "core/protocol/record_batch.h"
 
 #include <gtest/gtest.h>
 
@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "base/random.h"
-#include "base/varint.h"
-#include "protocol/record_batch_builder.h"
+#include "core/base/random.h"
+#include "core/base/varint.h"
+#include "core/protocol/record_batch_builder.h"
 
 namespace squall::protocol {
 namespace {

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Compares protocol/schemas with Kafka's message definitions: schema_facts_test.py [FACTS_FOLDER | JAR...]
+"""Compares core/protocol/schemas with Kafka's message definitions: schema_facts_test.py [FACTS_FOLDER | JAR...]
 
 With a folder of those definitions (JSON arrays of messages), compares field by field and, if all match, writes a digest of each message to
 verified_schemas.json. With Kafka's jars, does so only for the messages that have changed. Without arguments, checks that every message
@@ -18,7 +18,7 @@ import sys
 import zipfile
 
 HERE = pathlib.Path(__file__).resolve().parent
-PROTOCOL = HERE.parents[1] / 'protocol'
+PROTOCOL = HERE.parents[1] / 'core/protocol'
 VERIFIED = HERE / 'verified_schemas.json'
 OPEN = 1 << 15
 KINDS = {'request': 'request', 'response': 'response', 'metadata': 'record', 'coordinator-key': 'key',

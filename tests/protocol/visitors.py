@@ -32,7 +32,7 @@ def part(emit, model, generate, number, schemas):
     out = emit.Code()
     for schema in schemas:
         for name, _ in generate.headers(schema):
-            out(f'#include "protocol/messages/{name}"')
+            out(f'#include "core/protocol/messages/{name}"')
     out('#include "tests/protocol/any_message.h"')
     out()
     out.flat('namespace squall::protocol {')

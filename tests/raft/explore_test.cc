@@ -9,7 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "harness/components/quorum/cluster.h"
+#include "sim/components/quorum/cluster.h"
 #include "tests/raft/effort.h"
 
 namespace squall::raft::testing {

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "harness/components/quorum/cluster.h"
 #include "raft/quorum/quorum.h"
+#include "sim/components/quorum/cluster.h"
 
 namespace squall::raft::testing {
 

@@ -1,4 +1,4 @@
-#include "runtime/linux/event_log.h"
+#include "core/runtime/linux/event_log.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -8,8 +8,8 @@
 #include <cstdlib>
 #include <string>
 
-#include "runtime/events.h"
-#include "runtime/linux/unique_fd.h"
+#include "core/runtime/events.h"
+#include "core/runtime/linux/unique_fd.h"
 
 namespace squall::runtime {
 namespace {

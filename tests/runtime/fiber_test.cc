@@ -1,4 +1,4 @@
-#include "runtime/fiber.h"
+#include "core/runtime/fiber.h"
 
 #include <gtest/gtest.h>
 

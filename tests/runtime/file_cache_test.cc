@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "runtime/linux/file.h"
-#include "runtime/linux/linux_world.h"
-#include "runtime/task.h"
-#include "runtime/together.h"
+#include "core/runtime/linux/file.h"
+#include "core/runtime/linux/linux_world.h"
+#include "core/runtime/task.h"
+#include "core/runtime/together.h"
 #include "tests/runtime/scratch_dir.h"
 
 namespace squall::runtime {

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/linux/file.h"
-#include "runtime/linux/linux_world.h"
+#include "core/runtime/linux/file.h"
+#include "core/runtime/linux/linux_world.h"
 #include "tests/runtime/scratch_dir.h"
 #include "tests/runtime/thread_limits.h"
 

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/deadline.h"
-#include "runtime/linux/file.h"
-#include "runtime/linux/linux_world.h"
-#include "runtime/task.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/linux/file.h"
+#include "core/runtime/linux/linux_world.h"
+#include "core/runtime/task.h"
 #include "tests/runtime/scratch_dir.h"
 #include "tests/runtime/thread_limits.h"
 

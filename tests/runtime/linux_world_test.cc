@@ -1,4 +1,4 @@
-#include "runtime/linux/linux_world.h"
+#include "core/runtime/linux/linux_world.h"
 
 #include <gtest/gtest.h>
 
@@ -10,10 +10,10 @@
 #include <thread>
 #include <vector>
 
-#include "runtime/condition.h"
-#include "runtime/deadline.h"
-#include "runtime/linux/resolve.h"
-#include "runtime/task.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/linux/resolve.h"
+#include "core/runtime/task.h"
 
 namespace squall::runtime {
 namespace {

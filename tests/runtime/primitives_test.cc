@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/condition.h"
-#include "runtime/gate.h"
-#include "runtime/mutex.h"
-#include "runtime/news.h"
-#include "runtime/semaphore.h"
-#include "runtime/wait_group.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/gate.h"
+#include "core/runtime/mutex.h"
+#include "core/runtime/news.h"
+#include "core/runtime/semaphore.h"
+#include "core/runtime/wait_group.h"
 #include "tests/runtime/test_world.h"
 
 namespace squall::runtime {

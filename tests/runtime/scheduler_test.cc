@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/deadline.h"
+#include "core/runtime/deadline.h"
 #include "tests/runtime/test_world.h"
 
 namespace squall::runtime {

@@ -1,4 +1,4 @@
-#include "runtime/task.h"
+#include "core/runtime/task.h"
 
 #include <gtest/gtest.h>
 

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/scheduler.h"
-#include "runtime/world.h"
+#include "core/runtime/scheduler.h"
+#include "core/runtime/world.h"
 
 namespace squall::runtime {
 

@@ -3,7 +3,7 @@
 
 #include <cstdlib>
 
-#include "runtime/world.h"
+#include "core/runtime/world.h"
 
 namespace squall::runtime {
 

@@ -11,11 +11,11 @@
 #include <string>
 #include <vector>
 
-#include "runtime/job.h"
-#include "runtime/linux/linux_world.h"
-#include "runtime/metric_page.h"
-#include "runtime/task.h"
-#include "runtime/together.h"
+#include "core/runtime/job.h"
+#include "core/runtime/linux/linux_world.h"
+#include "core/runtime/metric_page.h"
+#include "core/runtime/task.h"
+#include "core/runtime/together.h"
 #include "tests/runtime/scratch_dir.h"
 
 namespace squall::runtime {

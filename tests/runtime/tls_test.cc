@@ -10,12 +10,12 @@
 #include <string>
 #include <utility>
 
-#include "runtime/deadline.h"
-#include "runtime/linux/linux_world.h"
-#include "runtime/linux/tls/credentials.h"
-#include "runtime/linux/tls/kernel.h"
-#include "runtime/linux/tls/session.h"
-#include "runtime/task.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/linux/linux_world.h"
+#include "core/runtime/linux/tls/credentials.h"
+#include "core/runtime/linux/tls/kernel.h"
+#include "core/runtime/linux/tls/session.h"
+#include "core/runtime/task.h"
 #include "tests/runtime/scratch_dir.h"
 #include "tests/runtime/thread_limits.h"
 

@@ -1,4 +1,4 @@
-#include "runtime/linux/tls/trust_roots.h"
+#include "core/runtime/linux/tls/trust_roots.h"
 
 #include <gtest/gtest.h>
 

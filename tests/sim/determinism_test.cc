@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/cost.h"
-#include "runtime/events.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/events.h"
 #include "tests/sim/fixture.h"
 
 namespace squall::sim {

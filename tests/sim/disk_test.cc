@@ -1,4 +1,4 @@
-#include "sim/disk.h"
+#include "sim/world/disk.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/device.h"
+#include "sim/world/device.h"
 #include "tests/sim/fixture.h"
 
 namespace squall::sim {

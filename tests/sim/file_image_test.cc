@@ -1,12 +1,12 @@
-#include "sim/file_image.h"
+#include "sim/world/file_image.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <string>
 
-#include "base/random.h"
-#include "sim/name.h"
+#include "core/base/random.h"
+#include "sim/world/name.h"
 
 namespace squall::sim {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "base/bytes.h"
-#include "runtime/io.h"
-#include "sim/simulation.h"
+#include "core/base/bytes.h"
+#include "core/runtime/io.h"
+#include "sim/world/simulation.h"
 
 namespace squall::sim {
 

@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "sim/network.h"
+#include "sim/world/network.h"
 #include "tests/sim/fixture.h"
 
 namespace squall::sim {

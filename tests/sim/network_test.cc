@@ -1,11 +1,11 @@
-#include "sim/network.h"
+#include "sim/world/network.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 #include <vector>
 
-#include "runtime/cost.h"
+#include "core/runtime/cost.h"
 #include "tests/sim/network_fixture.h"
 
 namespace squall::sim {

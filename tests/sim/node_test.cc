@@ -1,4 +1,4 @@
-#include "sim/node.h"
+#include "sim/world/node.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The simulated object store: when requests take effect, its faults, and its listings.
-#include "sim/object_store.h"
+#include "sim/world/object_store.h"
 
 #include <fmt/core.h>
 #include <gmock/gmock.h>

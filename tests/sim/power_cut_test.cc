@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/random.h"
-#include "sim/file_image.h"
+#include "core/base/random.h"
+#include "sim/world/file_image.h"
 
 namespace squall::sim {
 namespace {

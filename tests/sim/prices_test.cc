@@ -1,4 +1,4 @@
-#include "sim/prices.h"
+#include "sim/world/prices.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "sim/scheduler.h"
+#include "sim/world/scheduler.h"
 
 #include <gtest/gtest.h>
 
@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "runtime/cost.h"
-#include "sim/event_queue.h"
+#include "core/runtime/cost.h"
+#include "sim/world/event_queue.h"
 #include "tests/sim/fixture.h"
 
 namespace squall::sim {

@@ -4,9 +4,9 @@
 #include <set>
 #include <vector>
 
-#include "runtime/job.h"
-#include "runtime/task.h"
-#include "runtime/together.h"
+#include "core/runtime/job.h"
+#include "core/runtime/task.h"
+#include "core/runtime/together.h"
 #include "tests/sim/fixture.h"
 
 namespace squall::sim {

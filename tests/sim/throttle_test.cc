@@ -1,12 +1,12 @@
-#include "sim/throttle.h"
+#include "sim/world/throttle.h"
 
 #include <gtest/gtest.h>
 
 #include <array>
 #include <cstdint>
 
-#include "base/random.h"
-#include "base/uint128.h"
+#include "core/base/random.h"
+#include "core/base/uint128.h"
 
 namespace squall::sim {
 namespace {

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "supervisor/host.h"
+#include "sim/programs/host.h"
 
 namespace squall::supervisor {
 

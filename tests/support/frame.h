@@ -1,8 +1,8 @@
 // For servers of tests that speak Kafka's protocol.
 #pragma once
 
-#include "base/bytes.h"
-#include "runtime/io.h"
+#include "core/base/bytes.h"
+#include "core/runtime/io.h"
 
 namespace squall::tests {
 

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "base/bytes.h"
-#include "base/random.h"
-#include "base/time.h"
+#include "core/base/bytes.h"
+#include "core/base/random.h"
+#include "core/base/time.h"
 
 namespace squall::tests {
 

@@ -13,9 +13,9 @@
 #include <string>
 #include <vector>
 
-#include "runtime/cost.h"
-#include "runtime/scheduler.h"
-#include "runtime/world.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/scheduler.h"
+#include "core/runtime/world.h"
 #include "tests/support/memory_disk.h"
 
 namespace squall::tests {

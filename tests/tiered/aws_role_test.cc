@@ -5,9 +5,9 @@
 
 #include "broker/tiered/store/aws_credentials.h"
 #include "broker/tiered/store/s3_files.h"
-#include "runtime/events.h"
-#include "runtime/http.h"
-#include "runtime/together.h"
+#include "core/runtime/events.h"
+#include "core/runtime/http.h"
+#include "core/runtime/together.h"
 #include "tests/support/memory_world.h"
 
 namespace squall::broker::aws_role_test {

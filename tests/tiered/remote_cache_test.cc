@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <array>
 
-#include "base/crc32c.h"
 #include "broker/tiered/read/timestamp_search.h"
-#include "protocol/record_batch_builder.h"
+#include "core/base/crc32c.h"
+#include "core/protocol/record_batch_builder.h"
 
 namespace squall::broker {
 namespace {

@@ -5,7 +5,7 @@
 #include "broker/tiered/segment_layout.h"
 #include "broker/tiered/store/directory_store.h"
 #include "broker/tiered/store/store_settings.h"
-#include "log/producers/producer_snapshot.h"
+#include "core/log/producers/producer_snapshot.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::broker {

@@ -19,8 +19,8 @@
 
 #include "broker/tiered/store/object_store.h"
 #include "broker/tiered/store/store_settings.h"
-#include "runtime/linux/linux_world.h"
-#include "runtime/task.h"
+#include "core/runtime/linux/linux_world.h"
+#include "core/runtime/task.h"
 
 namespace squall::broker {
 namespace {

@@ -7,8 +7,8 @@
 #include <map>
 #include <utility>
 
-#include "base/crc32c.h"
-#include "log/producers/producer_snapshot.h"
+#include "core/base/crc32c.h"
+#include "core/log/producers/producer_snapshot.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::broker {

@@ -2,9 +2,9 @@
 
 #include <gmock/gmock.h>
 
-#include "runtime/deadline.h"
-#include "runtime/task.h"
-#include "sim/simulation.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/task.h"
+#include "sim/world/simulation.h"
 
 namespace squall::broker {
 namespace {

@@ -2,12 +2,12 @@
 #include <gtest/gtest.h>
 
 #include "broker/partition/partition.h"
-#include "log/damage/damage.h"
-#include "log/partition/log_start.h"
-#include "log/producers/producer_snapshot.h"
-#include "log/tiering/tiering.h"
-#include "runtime/deadline.h"
-#include "runtime/task.h"
+#include "core/log/damage/damage.h"
+#include "core/log/partition/log_start.h"
+#include "core/log/producers/producer_snapshot.h"
+#include "core/log/tiering/tiering.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/task.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::log {

@@ -2,12 +2,12 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
-#include "base/crc32c.h"
 #include "broker/config/tiered_settings.h"
 #include "broker/tiered/metadata/metadata_records.h"
 #include "broker/tiered/upload/remote_policy.h"
 #include "broker/tiered/upload/segment_scanner.h"
-#include "log/producers/producer_snapshot.h"
+#include "core/base/crc32c.h"
+#include "core/log/producers/producer_snapshot.h"
 #include "tests/log/log_fixture.h"
 
 namespace squall::broker {

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 #include "tools/squall/commands/commands.h"
 #include "tools/squall/commands/replay_source.h"
 

@@ -13,7 +13,7 @@ test('zookeeper_store', executable('zookeeper_store_test',
 test('zookeeper_node', executable('zookeeper_node_test',
   files('node/config_file_test.cc', 'node/ensemble.cc', 'node/node_test.cc'),
   implicit_include_directories: false, override_options: model_test_options, include_directories: root, dependencies: [zookeeper, sim, gtest]), suite: 'unit', timeout: 600)
-zookeeper_controller_model = files('controller/cluster_model.cc', '../../harness/components/zookeeper/znode_tree.cc')
+zookeeper_controller_model = files('controller/cluster_model.cc', '../../sim/components/zookeeper/znode_tree.cc')
 test('zookeeper_controller', executable('zookeeper_controller_test',
   zookeeper_controller_model,
   files('controller/controller_test.cc', 'controller/json_test.cc', 'controller/reassignment_test.cc',

@@ -3,11 +3,10 @@
 import pathlib
 import sys
 
-FOLDERS = ("base", "runtime", "protocol", "log", "raft", "zookeeper", "client", "broker", "sim", "supervisor", "harness", "reports",
-           "doctor", "tools", "tests")
+FOLDERS = ("core", "raft", "broker", "sim", "reports", "tools", "tests")
 # The commands of `squall`. Like tools/, they run outside a simulation and may use the host.
-COMMAND_FOLDERS = ("harness/serve/", "harness/targets/hosted/", "harness/targets/launch/", "harness/targets/process/",
-                   "harness/targets/scrape/", "doctor/sources/", "supervisor/")
+COMMAND_FOLDERS = ("sim/serve/", "sim/targets/hosted/", "sim/targets/launch/", "sim/targets/process/",
+                   "sim/targets/scrape/", "tools/doctor/sources/", "sim/programs/")
 CODE = {".h", ".cc"}
 SKIPPED_DIRECTORIES = {".git", "subprojects", "node_modules", "__pycache__"}
 

@@ -24,7 +24,7 @@ from mutant_build import ROOT, compile_program
 
 FOLDERS = ("log", "raft", "broker", "zookeeper", "client")
 BUILD = "build-coverage"
-CORPUS = Path("harness/search/feedback/built_in_corpus.inc")
+CORPUS = Path("sim/search/feedback/built_in_corpus.inc")
 CORPUS_RUNS = 200  # later runs add only a block or two each
 
 Lines = dict[str, dict[int, bool]]  # by file and line number: whether it ran

@@ -2,7 +2,7 @@
 """Layer check: each folder includes only what its meson.build allows, which is no more than docs/internals/architecture.md says.
 
 The `dependencies` of `FOLDER = declare_dependency(...)` in FOLDER/meson.build are the allowed folders and libraries. On top of that:
-the pure folders never include runtime/, and nothing but tools, tests and itself knows runtime/linux/.
+the pure folders never include core/runtime/, and nothing but tools, tests and itself knows core/runtime/linux/.
 Dependencies between subfolders are listed in layers.toml.
 """
 
@@ -18,15 +18,15 @@ PURE = ("base", "protocol", "raft")
 SHELLS = {"raft/shell": "raft_shell"}
 # Pure cores inside a folder that is not: they include themselves and these folders alone.
 PURE_PARTS = {
-    "broker/groups/core/": ("base/", "protocol/", "broker/coordinator/record.h"),
-    "broker/transactions/core/": ("base/", "protocol/", "broker/coordinator/record.h"),
-    "broker/zk_mode/migration/": ("base/", "protocol/", "raft/", "zookeeper/controller/", "zookeeper/wire/"),
-    "broker/link/mirror/core/": ("base/", "protocol/"),
-    "broker/partition/core/": ("base/", "protocol/"),
-    "broker/replication/core/": ("base/", "protocol/", "broker/partition/core/"),
-    "zookeeper/controller/": ("base/", "protocol/", "zookeeper/wire/"),
-    "zookeeper/ensemble/": ("base/", "zookeeper/wire/"),
-    "zookeeper/wire/": ("base/",),
+    "broker/groups/core/": ("core/base/", "core/protocol/", "broker/coordinator/record.h"),
+    "broker/transactions/core/": ("core/base/", "core/protocol/", "broker/coordinator/record.h"),
+    "broker/zk_mode/migration/": ("core/base/", "core/protocol/", "raft/", "broker/zookeeper/controller/", "broker/zookeeper/wire/"),
+    "broker/link/mirror/core/": ("core/base/", "core/protocol/"),
+    "broker/partition/core/": ("core/base/", "core/protocol/"),
+    "broker/replication/core/": ("core/base/", "core/protocol/", "broker/partition/core/"),
+    "broker/zookeeper/controller/": ("core/base/", "core/protocol/", "broker/zookeeper/wire/"),
+    "broker/zookeeper/ensemble/": ("core/base/", "broker/zookeeper/wire/"),
+    "broker/zookeeper/wire/": ("core/base/",),
 }
 # Which declared library an external include belongs to; headers of the language and of C are not listed and always allowed.
 LIBRARIES = {
@@ -38,9 +38,9 @@ LIBRARIES = {
 # The world outside: only the real world and the programs may see it.
 SYSTEM = re.compile(r"^(sys/(?!types)|unistd\.h|fcntl\.h|netdb\.h|netinet/|arpa/|poll\.h|pthread\.h|signal\.h|csignal|thread|"
                     r"condition_variable|future|semaphore|latch|barrier|filesystem|fstream|ctime|time\.h|random|linux/)")
-SYSTEM_ALLOWED = ("runtime/linux/", "tools/", "tests/", "reports/", "harness/features/applications/")
+SYSTEM_ALLOWED = ("core/runtime/linux/", "tools/", "tests/", "reports/", "sim/features/applications/")
 # Memory, not the outside: the pool of fiber stacks maps guard pages.
-SYSTEM_EXCEPTIONS = {("runtime/stack_pool.cc", "sys/mman.h"), ("runtime/stack_pool.cc", "unistd.h")}
+SYSTEM_EXCEPTIONS = {("core/runtime/stack_pool.cc", "sys/mman.h"), ("core/runtime/stack_pool.cc", "unistd.h")}
 INCLUDE = re.compile(r'^\s*#\s*include\s*[<"]([^">]+)[">]')
 
 
@@ -109,7 +109,7 @@ def check_include(path, include, folders, allowed):
     target = include.split("/")[0]
     shell = next((shell for shell in SHELLS if include.startswith(f"{shell}/")), None)
     if target in folders:
-        if include.startswith("runtime/linux/") and not name.startswith(("runtime/linux/", "tools/", "tests/")):
+        if include.startswith("core/runtime/linux/") and not name.startswith(("core/runtime/linux/", "tools/", "tests/")):
             return "only the programs know the real world"
         if folder in PURE and target == "runtime":
             return "a pure core never includes the seam"

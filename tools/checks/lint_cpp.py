@@ -9,7 +9,7 @@ from collections import defaultdict
 from pathlib import Path
 
 # Zab and the ZooKeeper controller each define `Tick`. The clash would cost several passes over the libraries.
-CLASHING = {"harness/features/zookeeper/nodes/zab_observer.cc"}
+CLASHING = {"sim/features/zookeeper/nodes/zab_observer.cc"}
 # A test program, or a preloaded library that replaces functions of the C library.
 OWN_PROGRAM = re.compile(r'^int main\(|^extern "C" \{', re.M)
 

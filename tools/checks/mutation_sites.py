@@ -14,16 +14,16 @@ from pathlib import Path
 import planting
 from hunks import TOKEN, Source
 
-INCLUDED = ("raft/", "broker/", "log/", "zookeeper/")
+INCLUDED = ("raft/", "broker/", "core/log/", "broker/zookeeper/")
 # Configuration parsing, metrics, files of assertions, and the ZooKeeper client and codec.
 OMITTED = ("broker/config/", "broker/metrics/", "broker/monitoring/", "broker/storage/format_options.",
            "raft/quorum/invariants.", "raft/metadata/image_checks.",
-           "zookeeper/client/", "zookeeper/wire/", "zookeeper/config_file.")
+           "broker/zookeeper/client/", "broker/zookeeper/wire/", "broker/zookeeper/config_file.")
 # Assertions, logging, coverage probes, metrics and cost accounting.
 OBSERVER = re.compile(r"SQUALL_ASSERT|static_assert|assert_failed|check_invariants|emit|reached|charge|metrics_?|counters?_?")
 SYNC = re.compile(r"sync(_\w+)?|flush(_until|_round)?")
 # Here a flush sends batched messages, and a sync is a SyncGroup request.
-WITHOUT_DISK = ("zookeeper/controller/", "broker/zk_mode/", "broker/groups/", "broker/handlers/", "broker/api_tables.")
+WITHOUT_DISK = ("broker/zookeeper/controller/", "broker/zk_mode/", "broker/groups/", "broker/handlers/", "broker/api_tables.")
 EPOCH = re.compile(r"(\w+_)?(epoch|generation)(_id|_)?")
 COMPARISONS = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 OPERATOR = re.compile(r"&&|\|\||<=>|<<=?|>>=|[<>=!+\-*/|&^%]=|->|\+\+|--|::")

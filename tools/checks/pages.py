@@ -28,7 +28,7 @@ def check_page(page: Path, text: str) -> list[str]:
 
 
 def check_tree(root: Path) -> tuple[list[str], int]:
-    pages = sorted(page for pattern in ("*.md", "docs/**/*.md", "examples/*/*.md", "bindings/*/*.md") for page in root.glob(pattern))
+    pages = sorted(page for pattern in ("*.md", "docs/**/*.md", "examples/*/*.md", "tools/bindings/*/*.md") for page in root.glob(pattern))
     return [finding for page in pages for finding in check_page(page.relative_to(root), page.read_text(encoding="utf-8"))], len(pages)
 
 

@@ -12,7 +12,7 @@ import re
 
 from hunks import apply_patch, read_sources, tokens_of
 
-SWITCH = "base/planted.h"
+SWITCH = "core/base/planted.h"
 SWITCH_TEXT = """#pragma once
 #include <cstdlib>
 #include <string_view>

@@ -13,7 +13,7 @@ import re
 import subprocess
 import sys
 
-LINUX_RUNTIME = "runtime/linux/libsquall_runtime_linux.a"
+LINUX_RUNTIME = "core/runtime/linux/libsquall_runtime_linux.a"
 SIMULATOR_FOLDERS = ("sim", "harness")
 BANNED = re.compile(
     r"^(clock_gettime|clock_getres|gettimeofday|time|localtime(_r)?|gmtime(_r)?|nanosleep|clock_nanosleep|usleep|sleep|"
@@ -59,7 +59,7 @@ def check_archives(build):
 def check_programs(build):
     simulator, broker = archives_of(build, "tools/squall"), archives_of(build, "tools/squall-broker")
     findings = [f"tools/squall does not link {name}" for name in sorted(broker - simulator - {LINUX_RUNTIME})]
-    findings += [f"tools/squall-broker links {name}" for name in broker if name.startswith(("sim/", "harness/"))]
+    findings += [f"tools/squall-broker links {name}" for name in broker if name.startswith(("sim/world/", "sim/"))]
     symbols = subprocess.run(["nm", "-C", str(build / "tools/squall-broker")], capture_output=True, text=True, check=True).stdout
     inside = sorted({line for line in symbols.splitlines() if re.search(r"\bsquall::(sim|scenarios)::", line)})
     findings += [f"tools/squall-broker contains {line}" for line in inside[:5]]

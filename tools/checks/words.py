@@ -10,7 +10,7 @@ import sys
 from common import CODE, COMMAND_FOLDERS, files, root_from_arguments, tell
 
 WAIVER = re.compile(r"//\s*allowed:\s*\S")
-REAL_WORLD = ("runtime/linux/", "tools/", "tests/", "reports/", *COMMAND_FOLDERS)
+REAL_WORLD = ("core/runtime/linux/", "tools/", "tests/", "reports/", *COMMAND_FOLDERS)
 
 # (pattern, why, path prefixes where it is allowed)
 RULES = [
@@ -22,9 +22,9 @@ RULES = [
     (r"std::\w+_distribution\b|std::shuffle\b", "a std distribution: its algorithm is unspecified", ("tools/",)),
     (r"\b(secure_)?getenv\b", "the environment: pass configuration in", REAL_WORLD),
     (r"std::hash\b", "std::hash: its values are unspecified", ("tools/", "tests/")),
-    (r"\b(is_?simulated|isSimulated|in_simulation)\b", "product code asks whether it is simulated", ("sim/", "tests/")),
+    (r"\b(is_?simulated|isSimulated|in_simulation)\b", "product code asks whether it is simulated", ("sim/world/", "tests/")),
     (r"\b(TODO|FIXME|XXX|HACK)\b|\b[Nn]ot implemented\b|\bfor now\b|\bGTEST_SKIP\(\)(?! << .SKIPPED: )|\bDISABLED_", "unfinished work", ()),
-    (r"\b(this_thread::sleep_\w+|usleep|nanosleep)\b", "a sleep", ("runtime/linux/", "supervisor/virtual/tracee.cc")),
+    (r"\b(this_thread::sleep_\w+|usleep|nanosleep)\b", "a sleep", ("core/runtime/linux/", "sim/programs/virtual/tracee.cc")),
 ]
 UNORDERED = re.compile(r"\bunordered_(?:flat_)?(?:map|set|multimap|multiset)<.*>\s*&?\s*(\w+)\s*[;={(]")
 

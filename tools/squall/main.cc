@@ -9,9 +9,9 @@
 #include <exception>
 #include <string_view>
 
-#include "base/version.h"
-#include "harness/scenario/language/error.h"
-#include "runtime/linux/installation.h"
+#include "core/base/version.h"
+#include "core/runtime/linux/installation.h"
+#include "sim/scenario/language/error.h"
 #include "tools/squall/calibrate/calibrate.h"
 #include "tools/squall/commands/commands.h"
 #include "tools/squall/commands/serve.h"

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "harness/scenario/language/value.h"
+#include "sim/scenario/language/value.h"
 #include "tools/squall/doctor/what_if/options.h"
 
 namespace squall::tools {

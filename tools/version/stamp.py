@@ -38,7 +38,7 @@ def source_state() -> tuple[str, str]:
 
 def main(version: str, output: pathlib.Path) -> None:
     commit, state = source_state()
-    text = ('#include "base/build_stamp.h"\n\n'
+    text = ('#include "core/base/build_stamp.h"\n\n'
             f'const squall::tools::BuildStamp squall::tools::build_stamp{{"{version}", "{commit}", SourceState::{state}}};\n')
     if not output.exists() or output.read_text() != text:
         output.write_text(text)

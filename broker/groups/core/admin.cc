@@ -1,6 +1,6 @@
 // Groups as administrators see them: listed, described, deleted.
-#include "base/assert.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "core/base/assert.h"
 
 namespace squall::broker {
 

@@ -4,7 +4,7 @@
 #include <tuple>
 #include <utility>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 
 namespace squall::broker {
 namespace {

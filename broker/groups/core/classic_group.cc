@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
-#include "protocol/framing.h"
-#include "protocol/messages/consumer_protocol.h"
+#include "core/base/assert.h"
+#include "core/protocol/framing.h"
+#include "core/protocol/messages/consumer_protocol.h"
 
 namespace squall::broker {
 

@@ -13,10 +13,10 @@
 #include <string_view>
 #include <vector>
 
-#include "base/bytes.h"
-#include "base/time.h"
 #include "broker/groups/core/types.h"
-#include "protocol/error_code.h"
+#include "core/base/bytes.h"
+#include "core/base/time.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

@@ -15,10 +15,10 @@
 #include <string_view>
 #include <vector>
 
-#include "base/time.h"
 #include "broker/groups/core/assignors.h"
 #include "broker/groups/core/partition_set.h"
-#include "protocol/messages/group_records.h"
+#include "core/base/time.h"
+#include "core/protocol/messages/group_records.h"
 
 namespace squall::broker {
 

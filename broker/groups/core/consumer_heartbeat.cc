@@ -2,8 +2,8 @@
 // leaves.
 #include <utility>
 
-#include "base/assert.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "core/base/assert.h"
 
 namespace squall::broker {
 

@@ -1,9 +1,9 @@
 // Members of the consumer protocol: who may speak for whom, and how they go.
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

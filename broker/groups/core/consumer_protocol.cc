@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
-#include "protocol/framing.h"
+#include "core/base/assert.h"
+#include "core/protocol/framing.h"
 
 namespace squall::broker {
 

@@ -8,7 +8,7 @@
 #include "broker/groups/core/classic_group.h"
 #include "broker/groups/core/partition_set.h"
 #include "broker/groups/core/types.h"
-#include "protocol/messages/consumer_protocol.h"
+#include "core/protocol/messages/consumer_protocol.h"
 
 namespace squall::broker {
 

@@ -1,6 +1,6 @@
 // What the records of a group of the consumer protocol mean.
-#include "base/overloaded.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "core/base/overloaded.h"
 
 namespace squall::broker {
 

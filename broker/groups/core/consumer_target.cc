@@ -2,10 +2,10 @@
 // member to it.
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/crc32c.h"
 #include "broker/groups/core/group_coordinator.h"
-#include "protocol/writer.h"
+#include "core/base/assert.h"
+#include "core/base/crc32c.h"
+#include "core/protocol/writer.h"
 
 namespace squall::broker {
 

@@ -2,10 +2,10 @@
 // one has left. Who has which partition stays as it is; members of the classic protocol are asked to join again.
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/groups/core/consumer_protocol.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

@@ -2,7 +2,7 @@
 
 #include <cstddef>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 
 namespace squall::broker {
 namespace {

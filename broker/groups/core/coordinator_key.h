@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "protocol/internal_topics.h"
+#include "core/protocol/internal_topics.h"
 
 namespace squall::broker {
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/bytes.h"
+#include "core/base/bytes.h"
 
 namespace squall::broker {
 

@@ -1,9 +1,9 @@
 // What time does to groups: sessions, rebalances and offsets come to their end.
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

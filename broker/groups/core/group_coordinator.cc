@@ -5,9 +5,9 @@
 #include <span>
 #include <tuple>
 
-#include "base/assert.h"
-#include "base/overloaded.h"
-#include "protocol/framing.h"
+#include "core/base/assert.h"
+#include "core/base/overloaded.h"
+#include "core/protocol/framing.h"
 
 namespace squall::broker {
 namespace {

@@ -17,11 +17,11 @@
 #include <utility>
 #include <vector>
 
-#include "base/random.h"
 #include "broker/groups/core/classic_group.h"
 #include "broker/groups/core/consumer_group.h"
 #include "broker/groups/core/types.h"
-#include "protocol/messages/group_records.h"
+#include "core/base/random.h"
+#include "core/protocol/messages/group_records.h"
 
 namespace squall::broker {
 

@@ -1,10 +1,10 @@
 // JoinGroup: who may come in, under which id, and who replaces whom (KIP-394, KIP-345, KIP-814).
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
-#include "base/uuid.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/base/uuid.h"
 
 namespace squall::broker {
 

@@ -1,10 +1,10 @@
 // What groups have committed: OffsetCommit, OffsetFetch, OffsetDelete.
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/groups/core/copied_offsets.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

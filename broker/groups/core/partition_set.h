@@ -7,7 +7,7 @@
 #include <iterator>
 #include <vector>
 
-#include "base/uuid.h"
+#include "core/base/uuid.h"
 
 namespace squall::broker {
 

@@ -1,9 +1,9 @@
 // A rebalance: members are asked to join again, and when all have, or the time is up, the next generation begins.
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
-#include "base/overloaded.h"
-#include "base/reached.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "core/base/overloaded.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

@@ -4,8 +4,8 @@
 #include <chrono>
 #include <ranges>
 
-#include "base/assert.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "core/base/assert.h"
 
 namespace squall::broker {
 namespace {

@@ -1,9 +1,9 @@
 // SyncGroup: the leader hands in who does what; that is written down, and only then told.
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/groups/core/group_coordinator.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

@@ -4,11 +4,11 @@
 // same record, so a reload gives the same result.
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/groups/core/copied_offsets.h"
 #include "broker/groups/core/group_coordinator.h"
-#include "protocol/record.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/protocol/record.h"
 
 namespace squall::broker {
 

@@ -10,21 +10,21 @@
 #include <variant>
 #include <vector>
 
-#include "base/bytes.h"
-#include "base/time.h"
-#include "base/uuid.h"
 #include "broker/coordinator/record.h"
-#include "protocol/messages/consumer_group_describe.h"
-#include "protocol/messages/consumer_group_heartbeat.h"
-#include "protocol/messages/delete_groups.h"
-#include "protocol/messages/describe_groups.h"
-#include "protocol/messages/heartbeat.h"
-#include "protocol/messages/join_group.h"
-#include "protocol/messages/leave_group.h"
-#include "protocol/messages/offset_commit.h"
-#include "protocol/messages/offset_delete.h"
-#include "protocol/messages/offset_fetch.h"
-#include "protocol/messages/sync_group.h"
+#include "core/base/bytes.h"
+#include "core/base/time.h"
+#include "core/base/uuid.h"
+#include "core/protocol/messages/consumer_group_describe.h"
+#include "core/protocol/messages/consumer_group_heartbeat.h"
+#include "core/protocol/messages/delete_groups.h"
+#include "core/protocol/messages/describe_groups.h"
+#include "core/protocol/messages/heartbeat.h"
+#include "core/protocol/messages/join_group.h"
+#include "core/protocol/messages/leave_group.h"
+#include "core/protocol/messages/offset_commit.h"
+#include "core/protocol/messages/offset_delete.h"
+#include "core/protocol/messages/offset_fetch.h"
+#include "core/protocol/messages/sync_group.h"
 
 namespace squall::broker {
 

@@ -7,7 +7,7 @@
 
 #include "broker/control/control_plane.h"
 #include "broker/handlers/authorization.h"
-#include "protocol/messages/alter_configs.h"
+#include "core/protocol/messages/alter_configs.h"
 
 namespace squall::broker {
 

@@ -1,5 +1,5 @@
 // DescribeQuorum: who votes, who follows, and how far each has come (KIP-595). Answered by the leader alone.
-#include "protocol/messages/describe_quorum.h"
+#include "core/protocol/messages/describe_quorum.h"
 
 #include "broker/control/quorum_member.h"
 #include "broker/handlers/controller/controller_handlers.h"

@@ -2,14 +2,14 @@
 //
 // While this node is not the active controller the envelope itself is answered with NOT_CONTROLLER, and the broker asks again
 // elsewhere: the client never hears of it.
-#include "protocol/messages/envelope.h"
+#include "core/protocol/messages/envelope.h"
 
-#include "base/ip_address.h"
 #include "broker/control/control_plane.h"
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/controller/controller_handlers.h"
-#include "protocol/api.h"
-#include "protocol/request.h"
+#include "core/base/ip_address.h"
+#include "core/protocol/api.h"
+#include "core/protocol/request.h"
 
 namespace squall::broker {
 namespace {

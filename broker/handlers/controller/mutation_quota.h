@@ -9,9 +9,9 @@
 #include <string>
 
 #include "broker/network/request_context.h"
-#include "protocol/messages/create_partitions.h"
-#include "protocol/messages/create_topics.h"
-#include "protocol/messages/delete_topics.h"
+#include "core/protocol/messages/create_partitions.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/protocol/messages/delete_topics.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::broker {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "runtime/events.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "broker/link/mirror/core/mirror_core.h"
 #include "broker/partition/partition.h"
-#include "runtime/condition.h"
-#include "runtime/gate.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/gate.h"
 
 namespace squall::broker {
 

@@ -8,10 +8,10 @@
 #include "broker/control/quorum_member.h"
 #include "broker/link/mirror/mirror_replica.h"
 #include "broker/link/mirror/source_link.h"
+#include "core/runtime/metric_page.h"
 #include "raft/controller/mirror_partitions.h"
 #include "raft/metadata/links.h"
 #include "raft/shell/metadata_loader.h"
-#include "runtime/metric_page.h"
 
 namespace squall::broker {
 namespace {

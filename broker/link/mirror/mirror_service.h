@@ -8,8 +8,8 @@
 #include <string>
 
 #include "broker/partition/partition_table.h"
-#include "runtime/metrics.h"
-#include "runtime/task.h"
+#include "core/runtime/metrics.h"
+#include "core/runtime/task.h"
 
 namespace squall::broker {
 

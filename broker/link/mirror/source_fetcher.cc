@@ -8,11 +8,11 @@
 #include <tuple>
 #include <utility>
 
-#include "base/config_text.h"
 #include "broker/link/mirror/source_link.h"
-#include "protocol/messages/describe_configs.h"
-#include "protocol/messages/list_offsets.h"
-#include "runtime/together.h"
+#include "core/base/config_text.h"
+#include "core/protocol/messages/describe_configs.h"
+#include "core/protocol/messages/list_offsets.h"
+#include "core/runtime/together.h"
 
 namespace squall::broker {
 namespace {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "broker/link/mirror/mirror_replica.h"
-#include "client/connection.h"
-#include "protocol/messages/fetch.h"
+#include "core/client/connection.h"
+#include "core/protocol/messages/fetch.h"
 
 namespace squall::broker {
 

@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <set>
 
-#include "base/quote.h"
-#include "base/reached.h"
 #include "broker/config/link_settings.h"
 #include "broker/link/mirror/source_fetcher.h"
 #include "broker/link/source.h"
-#include "runtime/events.h"
-#include "runtime/metric_page.h"
+#include "core/base/quote.h"
+#include "core/base/reached.h"
+#include "core/runtime/events.h"
+#include "core/runtime/metric_page.h"
 
 namespace squall::broker {
 namespace {

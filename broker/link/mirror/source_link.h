@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "broker/link/mirror/mirror_replica.h"
-#include "client/cluster.h"
+#include "core/client/cluster.h"
 #include "raft/metadata/links.h"
 
 namespace squall::broker {

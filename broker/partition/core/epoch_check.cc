@@ -1,6 +1,6 @@
 #include "broker/partition/core/epoch_check.h"
 
-#include "base/reached.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

@@ -3,8 +3,8 @@
 
 #include <cstdint>
 
-#include "base/types.h"
 #include "broker/partition/core/types.h"
+#include "core/base/types.h"
 
 namespace squall::broker {
 

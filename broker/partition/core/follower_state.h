@@ -18,11 +18,11 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/rare.h"
-#include "base/time.h"
-#include "base/types.h"
 #include "broker/partition/core/types.h"
-#include "protocol/error_code.h"
+#include "core/base/rare.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

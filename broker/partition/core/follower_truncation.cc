@@ -1,9 +1,9 @@
 // Where a follower's log parts from its leader's, and what is cut off for it.
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/partition/core/follower_state.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

@@ -1,9 +1,9 @@
 // Who is in sync: expanding, shrinking, and what the controller says of it.
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/partition/core/leader_state.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

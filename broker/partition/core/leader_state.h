@@ -17,11 +17,11 @@
 #include <span>
 #include <vector>
 
-#include "base/time.h"
-#include "base/types.h"
 #include "broker/partition/core/replica_progress.h"
 #include "broker/partition/core/types.h"
-#include "protocol/error_code.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

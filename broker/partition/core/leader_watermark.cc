@@ -1,8 +1,8 @@
 // What is committed: appends, fetches, the high watermark, and what it means for who waits for it.
 #include <algorithm>
 
-#include "base/assert.h"
 #include "broker/partition/core/leader_state.h"
+#include "core/base/assert.h"
 
 namespace squall::broker {
 

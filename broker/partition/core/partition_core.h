@@ -17,11 +17,11 @@
 #include <variant>
 #include <vector>
 
-#include "base/time.h"
-#include "base/types.h"
 #include "broker/partition/core/follower_state.h"
 #include "broker/partition/core/leader_state.h"
 #include "broker/partition/core/types.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
 
 namespace squall::broker {
 

@@ -5,8 +5,8 @@
 #include <span>
 #include <string_view>
 
-#include "base/types.h"
 #include "broker/partition/core/leader_state.h"
+#include "core/base/types.h"
 
 namespace squall::broker {
 

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <deque>
 
-#include "base/time.h"
+#include "core/base/time.h"
 
 namespace squall::broker {
 

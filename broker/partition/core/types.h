@@ -8,9 +8,9 @@
 #include <optional>
 #include <vector>
 
-#include "base/time.h"
-#include "base/types.h"
-#include "base/uuid.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
+#include "core/base/uuid.h"
 
 namespace squall::broker {
 

@@ -9,11 +9,11 @@
 #include <optional>
 #include <vector>
 
-#include "base/partition_map.h"
-#include "base/time.h"
-#include "base/types.h"
 #include "broker/partition/core/throttle.h"
 #include "broker/replication/core/fetch_source.h"
+#include "core/base/partition_map.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
 
 namespace squall::broker {
 

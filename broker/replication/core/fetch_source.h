@@ -13,12 +13,12 @@
 #include <utility>
 #include <vector>
 
-#include "base/partition_map.h"
-#include "base/time.h"
-#include "base/types.h"
-#include "base/uuid.h"
 #include "broker/partition/core/follower_state.h"
-#include "protocol/error_code.h"
+#include "core/base/partition_map.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
+#include "core/base/uuid.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

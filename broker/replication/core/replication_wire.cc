@@ -1,6 +1,6 @@
 #include "broker/replication/core/replication_wire.h"
 
-#include "protocol/error_code.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

@@ -3,12 +3,12 @@
 
 #include <cstdint>
 
-#include "base/types.h"
 #include "broker/partition/core/follower_state.h"
 #include "broker/partition/core/leader_state.h"
 #include "broker/replication/core/fetch_source.h"
-#include "protocol/messages/alter_partition.h"
-#include "protocol/messages/fetch.h"
+#include "core/base/types.h"
+#include "core/protocol/messages/alter_partition.h"
+#include "core/protocol/messages/fetch.h"
 
 namespace squall::broker {
 

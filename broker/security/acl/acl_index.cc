@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 
 namespace squall::broker {
 namespace acl_matching {

@@ -15,10 +15,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/ip_address.h"
 #include "broker/node/metadata_image.h"
 #include "broker/node/principal.h"
-#include "protocol/acl.h"
+#include "core/base/ip_address.h"
+#include "core/protocol/acl.h"
 
 namespace squall::broker {
 

@@ -5,8 +5,8 @@
 #include <array>
 #include <utility>
 
-#include "protocol/api.h"
-#include "runtime/events.h"
+#include "core/protocol/api.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 namespace audit_text {

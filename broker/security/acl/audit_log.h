@@ -13,10 +13,10 @@
 #include <string>
 #include <string_view>
 
-#include "base/time.h"
 #include "broker/security/acl/acl_index.h"
-#include "runtime/metrics.h"
-#include "runtime/world.h"
+#include "core/base/time.h"
+#include "core/runtime/metrics.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "runtime/events.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 

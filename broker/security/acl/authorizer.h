@@ -12,8 +12,8 @@
 #include "broker/security/acl/acl_index.h"
 #include "broker/security/acl/audit_log.h"
 #include "broker/security/acl/grant_cache.h"
-#include "runtime/metrics.h"
-#include "runtime/world.h"
+#include "core/runtime/metrics.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

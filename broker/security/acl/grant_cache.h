@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/uuid.h"
+#include "core/base/uuid.h"
 
 namespace squall::broker {
 

@@ -12,7 +12,7 @@
 #include <array>
 #include <utility>
 
-#include "protocol/sasl/crypto.h"
+#include "core/protocol/sasl/crypto.h"
 
 namespace squall::broker {
 namespace jwks {

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/sasl/jwt.h"
+#include "core/protocol/sasl/jwt.h"
 
 struct evp_pkey_st;
 

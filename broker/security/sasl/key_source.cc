@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/json.h"
 #include "broker/node/node_status.h"
 #include "broker/security/sasl/token_validation.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
-#include "runtime/job.h"
+#include "core/base/assert.h"
+#include "core/base/json.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
+#include "core/runtime/job.h"
 
 namespace squall::broker {
 

@@ -12,10 +12,10 @@
 
 #include "broker/config/sasl_settings.h"
 #include "broker/security/sasl/key_set.h"
-#include "protocol/sasl/oauthbearer.h"
-#include "runtime/task.h"
-#include "runtime/wait_queue.h"
-#include "runtime/world.h"
+#include "core/protocol/sasl/oauthbearer.h"
+#include "core/runtime/task.h"
+#include "core/runtime/wait_queue.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -6,10 +6,10 @@
 #include <list>
 #include <utility>
 
-#include "base/assert.h"
 #include "broker/security/sasl/sasl_gate.h"
-#include "client/security.h"
-#include "runtime/metric_page.h"
+#include "core/base/assert.h"
+#include "core/client/security.h"
+#include "core/runtime/metric_page.h"
 
 namespace squall::broker {
 namespace {

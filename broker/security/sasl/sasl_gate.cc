@@ -6,16 +6,16 @@
 #include <array>
 #include <functional>
 
-#include "base/assert.h"
 #include "broker/network/api_table.h"
 #include "broker/security/sasl/sasl_session.h"
 #include "broker/security/sasl/token_validation.h"
-#include "protocol/messages/api_versions.h"
-#include "protocol/messages/sasl_authenticate.h"
-#include "protocol/messages/sasl_handshake.h"
-#include "protocol/sasl/crypto.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
+#include "core/base/assert.h"
+#include "core/protocol/messages/api_versions.h"
+#include "core/protocol/messages/sasl_authenticate.h"
+#include "core/protocol/messages/sasl_handshake.h"
+#include "core/protocol/sasl/crypto.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 namespace {

@@ -9,7 +9,7 @@
 #include "broker/config/sasl_settings.h"
 #include "broker/network/connection_gate.h"
 #include "broker/security/sasl/key_source.h"
-#include "protocol/sasl/scram.h"
+#include "core/protocol/sasl/scram.h"
 
 namespace squall::broker {
 

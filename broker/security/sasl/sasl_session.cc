@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/quote.h"
-#include "protocol/messages/api_key.h"
-#include "runtime/deadline.h"
+#include "core/base/assert.h"
+#include "core/base/quote.h"
+#include "core/protocol/messages/api_key.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 

@@ -1,5 +1,5 @@
 // The order of requests on a SASL connection, and the session's expiry (KIP-43, KIP-152, KIP-368). A pure state machine with
-// the rules of Kafka's SaslServerAuthenticator; the mechanisms are in protocol/sasl/.
+// the rules of Kafka's SaslServerAuthenticator; the mechanisms are in core/protocol/sasl/.
 //
 // Invariant: `serve` is returned only for ApiVersions, or within a session that has not expired.
 // Invariant: the user and the mechanism of a connection never change after its first login.
@@ -9,9 +9,9 @@
 #include <optional>
 #include <string>
 
-#include "base/time.h"
-#include "protocol/sasl/exchange.h"
-#include "protocol/sasl/mechanism.h"
+#include "core/base/time.h"
+#include "core/protocol/sasl/exchange.h"
+#include "core/protocol/sasl/mechanism.h"
 
 namespace squall::broker {
 

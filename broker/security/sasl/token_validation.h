@@ -3,10 +3,10 @@
 
 #include <string_view>
 
-#include "base/time.h"
 #include "broker/config/sasl_settings.h"
 #include "broker/security/sasl/key_set.h"
-#include "protocol/sasl/oauthbearer.h"
+#include "core/base/time.h"
+#include "core/protocol/sasl/oauthbearer.h"
 
 namespace squall::broker {
 

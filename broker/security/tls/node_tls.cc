@@ -7,15 +7,15 @@
 #include <mutex>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/text.h"
 #include "broker/config/config_keys.h"
 #include "broker/config/sasl_settings.h"
 #include "broker/config/security_keys.h"
 #include "broker/security/tls/principal_mapper.h"
-#include "client/tls_properties.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
+#include "core/base/assert.h"
+#include "core/base/text.h"
+#include "core/client/tls_properties.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 namespace {

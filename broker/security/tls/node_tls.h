@@ -17,10 +17,10 @@
 #include "broker/config/config.h"
 #include "broker/node/node_status.h"
 #include "broker/node/principal.h"
-#include "runtime/gate.h"
-#include "runtime/mutex.h"
-#include "runtime/tls.h"
-#include "runtime/world.h"
+#include "core/runtime/gate.h"
+#include "core/runtime/mutex.h"
+#include "core/runtime/tls.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

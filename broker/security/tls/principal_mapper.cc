@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/config_text.h"
-#include "base/quote.h"
+#include "core/base/config_text.h"
+#include "core/base/quote.h"
 
 namespace squall::broker {
 namespace {

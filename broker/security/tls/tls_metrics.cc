@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "broker/security/tls/node_tls.h"
-#include "runtime/metric_page.h"
+#include "core/runtime/metric_page.h"
 
 namespace squall::broker {
 namespace {

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "runtime/events.h"
-#include "runtime/world.h"
+#include "core/runtime/events.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/reached.h"
 #include "broker/config/tiered_settings.h"
 #include "broker/tiered/metadata/metadata_topic.h"
-#include "log/partition/validation.h"
-#include "runtime/deadline.h"
-#include "runtime/task.h"
+#include "core/base/reached.h"
+#include "core/log/partition/validation.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/task.h"
 
 namespace squall::broker {
 namespace {

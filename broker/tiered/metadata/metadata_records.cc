@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <array>
 
-#include "base/overloaded.h"
-#include "base/reached.h"
-#include "client/partitioner.h"
-#include "protocol/reader.h"
-#include "protocol/writer.h"
+#include "core/base/overloaded.h"
+#include "core/base/reached.h"
+#include "core/client/partitioner.h"
+#include "core/protocol/reader.h"
+#include "core/protocol/writer.h"
 
 namespace squall::broker {
 namespace {

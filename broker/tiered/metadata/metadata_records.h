@@ -6,9 +6,9 @@
 #include <string_view>
 #include <variant>
 
-#include "base/bytes.h"
 #include "broker/partition/record_deletion.h"
 #include "broker/tiered/metadata/remote_partition.h"
+#include "core/base/bytes.h"
 
 namespace squall::broker {
 

@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <array>
 
-#include "base/reached.h"
 #include "broker/config/tiered_settings.h"
-#include "protocol/messages/produce.h"
-#include "protocol/record_batch_builder.h"
-#include "runtime/deadline.h"
+#include "core/base/reached.h"
+#include "core/protocol/messages/produce.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 namespace {

@@ -15,9 +15,9 @@
 #include "broker/tiered/metadata/failure_log.h"
 #include "broker/tiered/metadata/metadata_records.h"
 #include "broker/tiered/metadata/remote_metadata.h"
-#include "protocol/messages/fetch.h"
-#include "protocol/record_batch.h"
-#include "runtime/news.h"
+#include "core/protocol/messages/fetch.h"
+#include "core/protocol/record_batch.h"
+#include "core/runtime/news.h"
 
 namespace squall::broker {
 

@@ -4,8 +4,8 @@
 // retry, never to report OFFSET_OUT_OF_RANGE.
 #pragma once
 
-#include "base/time.h"
 #include "broker/tiered/metadata/remote_partition.h"
+#include "core/base/time.h"
 
 namespace squall::broker {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "base/types.h"
-#include "base/uuid.h"
-#include "log/log.h"
+#include "core/base/types.h"
+#include "core/base/uuid.h"
+#include "core/log/log.h"
 
 namespace squall::broker {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/crc32c.h"
-#include "protocol/record_batch.h"
+#include "core/base/assert.h"
+#include "core/base/crc32c.h"
+#include "core/protocol/record_batch.h"
 
 namespace squall::broker {
 namespace {

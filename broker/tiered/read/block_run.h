@@ -6,8 +6,8 @@
 #include <span>
 #include <vector>
 
-#include "base/bytes.h"
 #include "broker/tiered/segment_layout.h"
+#include "core/base/bytes.h"
 
 namespace squall::broker {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/reached.h"
 #include "broker/partition/topic_lookup.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 namespace {

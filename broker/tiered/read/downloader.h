@@ -11,8 +11,8 @@
 #include "broker/partition/partition.h"
 #include "broker/tiered/read/remote_cache.h"
 #include "broker/tiered/read/segment_loader.h"
-#include "runtime/condition.h"
-#include "runtime/task.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/task.h"
 
 namespace squall::broker {
 

@@ -4,8 +4,8 @@
 #include <iterator>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

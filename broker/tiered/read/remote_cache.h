@@ -23,11 +23,11 @@
 #include <string>
 #include <vector>
 
-#include "base/time.h"
 #include "broker/fetch/remote_download.h"
 #include "broker/tiered/metadata/remote_partition.h"
 #include "broker/tiered/read/block_run.h"
-#include "protocol/error_code.h"
+#include "core/base/time.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

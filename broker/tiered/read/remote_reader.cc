@@ -5,8 +5,8 @@
 #include <tuple>
 #include <utility>
 
-#include "base/reached.h"
-#include "runtime/events.h"
+#include "core/base/reached.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 namespace {

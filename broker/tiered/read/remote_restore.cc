@@ -3,10 +3,10 @@
 #include <tuple>
 #include <utility>
 
-#include "base/reached.h"
 #include "broker/tiered/read/remote_reader.h"
 #include "broker/tiered/upload/remote_policy.h"
-#include "runtime/deadline.h"
+#include "core/base/reached.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 namespace {

@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <numeric>
 
-#include "base/reached.h"
 #include "broker/tiered/read/remote_reader.h"
-#include "runtime/job.h"
+#include "core/base/reached.h"
+#include "core/runtime/job.h"
 
 namespace squall::broker {
 

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/reached.h"
-#include "runtime/events.h"
-#include "runtime/job.h"
+#include "core/base/reached.h"
+#include "core/runtime/events.h"
+#include "core/runtime/job.h"
 
 namespace squall::broker {
 namespace {

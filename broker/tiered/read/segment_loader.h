@@ -9,7 +9,7 @@
 #include "broker/tiered/metadata/remote_metadata.h"
 #include "broker/tiered/read/remote_cache.h"
 #include "broker/tiered/store/object_store.h"
-#include "runtime/world.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

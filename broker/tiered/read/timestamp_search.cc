@@ -1,6 +1,6 @@
 #include "broker/tiered/read/timestamp_search.h"
 
-#include "log/partition/validation.h"
+#include "core/log/partition/validation.h"
 
 namespace squall::broker {
 

@@ -6,9 +6,9 @@
 #include <optional>
 #include <utility>
 
-#include "base/bytes.h"
-#include "log/log.h"
-#include "protocol/record_batch.h"
+#include "core/base/bytes.h"
+#include "core/log/log.h"
+#include "core/protocol/record_batch.h"
 
 namespace squall::broker {
 

@@ -5,10 +5,10 @@
 #include <set>
 #include <utility>
 
-#include "base/reached.h"
 #include "broker/tiered/upload/remote_policy.h"
-#include "log/damage/damage.h"
-#include "log/producers/producer_snapshot.h"
+#include "core/base/reached.h"
+#include "core/log/damage/damage.h"
+#include "core/log/producers/producer_snapshot.h"
 
 namespace squall::broker {
 namespace {

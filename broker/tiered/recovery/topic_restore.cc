@@ -7,14 +7,14 @@
 #include <map>
 #include <utility>
 
-#include "base/crc32c.h"
 #include "broker/tiered/upload/remote_policy.h"
-#include "log/directory/checkpoint_text.h"
-#include "log/producers/producer_snapshot.h"
-#include "log/segment/batch_info.h"
-#include "protocol/record_batch.h"
-#include "protocol/record_batch_builder.h"
-#include "runtime/world.h"
+#include "core/base/crc32c.h"
+#include "core/log/directory/checkpoint_text.h"
+#include "core/log/producers/producer_snapshot.h"
+#include "core/log/segment/batch_info.h"
+#include "core/protocol/record_batch.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 namespace {

@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/config_text.h"
-#include "base/quote.h"
 #include "broker/tiered/store/role_requests.h"
 #include "broker/tiered/store/store_io.h"
-#include "runtime/world.h"
+#include "core/base/config_text.h"
+#include "core/base/quote.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 namespace {

@@ -7,10 +7,10 @@
 #include <string>
 #include <string_view>
 
-#include "base/time.h"
 #include "broker/tiered/store/object_store.h"
 #include "broker/tiered/store/role_credentials.h"
 #include "broker/tiered/store/store_settings.h"
+#include "core/base/time.h"
 
 namespace squall::broker {
 

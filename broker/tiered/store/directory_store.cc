@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/crc32c.h"
 #include "broker/tiered/store/store_io.h"
-#include "runtime/world.h"
+#include "core/base/crc32c.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 namespace {

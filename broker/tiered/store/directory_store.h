@@ -11,8 +11,8 @@
 
 #include "broker/tiered/store/object_store.h"
 #include "broker/tiered/store/store_settings.h"
-#include "runtime/io.h"
-#include "runtime/remote_files.h"
+#include "core/runtime/io.h"
+#include "core/runtime/remote_files.h"
 
 namespace squall::broker {
 

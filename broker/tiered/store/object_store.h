@@ -14,8 +14,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/bytes.h"
-#include "base/time.h"
+#include "core/base/bytes.h"
+#include "core/base/time.h"
 
 namespace squall::runtime {
 class World;

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "broker/tiered/store/role_requests.h"
-#include "runtime/events.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 

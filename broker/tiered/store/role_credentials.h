@@ -9,11 +9,11 @@
 #include <optional>
 #include <string>
 
-#include "base/random.h"
 #include "broker/tiered/store/object_store.h"
 #include "broker/tiered/store/store_settings.h"
-#include "runtime/task.h"
-#include "runtime/wait_queue.h"
+#include "core/base/random.h"
+#include "core/runtime/task.h"
+#include "core/runtime/wait_queue.h"
 
 namespace squall::broker {
 

@@ -6,17 +6,17 @@
 #include <string_view>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/config_text.h"
-#include "base/json.h"
-#include "base/quote.h"
-#include "base/text.h"
 #include "broker/tiered/store/s3_files.h"
 #include "broker/tiered/store/s3_xml.h"
 #include "broker/tiered/store/sigv4.h"
 #include "broker/tiered/store/store_io.h"
 #include "broker/tiered/store/store_urls.h"
-#include "runtime/http.h"
+#include "core/base/assert.h"
+#include "core/base/config_text.h"
+#include "core/base/json.h"
+#include "core/base/quote.h"
+#include "core/base/text.h"
+#include "core/runtime/http.h"
 
 namespace squall::broker {
 namespace aws_role {

@@ -5,9 +5,9 @@
 #include <expected>
 #include <string>
 
-#include "base/time.h"
 #include "broker/tiered/store/store_settings.h"
-#include "runtime/world.h"
+#include "core/base/time.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

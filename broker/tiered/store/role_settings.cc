@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <string>
 
-#include "base/config_text.h"
 #include "broker/tiered/store/store_urls.h"
+#include "core/base/config_text.h"
 
 namespace squall::broker {
 namespace {

@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/reached.h"
 #include "broker/tiered/store/s3_files.h"
 #include "broker/tiered/store/store_io.h"
-#include "runtime/job.h"
-#include "runtime/world.h"
+#include "core/base/reached.h"
+#include "core/runtime/job.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 namespace {

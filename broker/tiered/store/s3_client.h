@@ -7,15 +7,15 @@
 #include <string_view>
 #include <vector>
 
-#include "base/random.h"
 #include "broker/tiered/store/aws_credentials.h"
 #include "broker/tiered/store/object_store.h"
 #include "broker/tiered/store/s3_errors.h"
 #include "broker/tiered/store/s3_xml.h"
 #include "broker/tiered/store/sigv4.h"
 #include "broker/tiered/store/store_settings.h"
-#include "runtime/http.h"
-#include "runtime/semaphore.h"
+#include "core/base/random.h"
+#include "core/runtime/http.h"
+#include "core/runtime/semaphore.h"
 
 namespace squall::broker {
 

@@ -6,7 +6,7 @@
 #include <initializer_list>
 #include <string>
 
-#include "base/quote.h"
+#include "core/base/quote.h"
 
 namespace squall::broker {
 

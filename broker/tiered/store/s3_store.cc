@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/config_text.h"
-#include "base/reached.h"
 #include "broker/tiered/store/s3_upload.h"
 #include "broker/tiered/store/store_io.h"
-#include "runtime/together.h"
-#include "runtime/world.h"
+#include "core/base/config_text.h"
+#include "core/base/reached.h"
+#include "core/runtime/together.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 namespace {

@@ -7,12 +7,12 @@
 #include <utility>
 #include <vector>
 
-#include "base/assert.h"
-#include "base/crc32c.h"
-#include "base/reached.h"
 #include "broker/tiered/store/s3_verification.h"
 #include "broker/tiered/store/store_io.h"
-#include "runtime/task.h"
+#include "core/base/assert.h"
+#include "core/base/crc32c.h"
+#include "core/base/reached.h"
+#include "core/runtime/task.h"
 
 namespace squall::broker {
 namespace {

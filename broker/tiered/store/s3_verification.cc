@@ -10,12 +10,12 @@
 #include <optional>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/crc32c.h"
-#include "base/reached.h"
 #include "broker/tiered/store/store_io.h"
-#include "protocol/sasl/crypto.h"
-#include "runtime/job.h"
+#include "core/base/assert.h"
+#include "core/base/crc32c.h"
+#include "core/base/reached.h"
+#include "core/protocol/sasl/crypto.h"
+#include "core/runtime/job.h"
 
 namespace squall::broker {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/time.h"
+#include "core/base/time.h"
 
 namespace squall::broker {
 

@@ -4,7 +4,7 @@
 
 #include <chrono>
 
-#include "protocol/sasl/crypto.h"
+#include "core/protocol/sasl/crypto.h"
 
 namespace squall::broker {
 namespace {

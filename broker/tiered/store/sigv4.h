@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/time.h"
 #include "broker/tiered/store/store_settings.h"
+#include "core/base/time.h"
 
 namespace squall::broker {
 

@@ -4,8 +4,8 @@
 
 #include <utility>
 
-#include "base/text.h"
-#include "runtime/world.h"
+#include "core/base/text.h"
+#include "core/runtime/world.h"
 
 namespace squall::broker {
 

@@ -8,11 +8,11 @@
 #include <string_view>
 #include <utility>
 
-#include "base/config_text.h"
-#include "base/quote.h"
 #include "broker/tiered/store/role_settings.h"
 #include "broker/tiered/store/store_io.h"
 #include "broker/tiered/store/store_urls.h"
+#include "core/base/config_text.h"
+#include "core/base/quote.h"
 
 namespace squall::broker {
 namespace {

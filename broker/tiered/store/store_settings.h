@@ -9,7 +9,7 @@
 #include <map>
 #include <string>
 
-#include "base/time.h"
+#include "core/base/time.h"
 
 namespace squall::broker {
 

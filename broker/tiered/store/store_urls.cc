@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "base/config_text.h"
-#include "base/ip_address.h"
+#include "core/base/config_text.h"
+#include "core/base/ip_address.h"
 
 namespace squall::broker {
 namespace {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 
-#include "base/reached.h"
 #include "broker/tiered/upload/remote_policy.h"
-#include "runtime/deadline.h"
+#include "core/base/reached.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 namespace {

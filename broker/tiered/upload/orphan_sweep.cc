@@ -5,11 +5,11 @@
 #include <set>
 #include <utility>
 
-#include "base/reached.h"
 #include "broker/tiered/segment_layout.h"
 #include "broker/tiered/upload/copy_checks.h"
 #include "broker/tiered/upload/remote_cleaner.h"
-#include "runtime/deadline.h"
+#include "core/base/reached.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::broker {
 namespace {

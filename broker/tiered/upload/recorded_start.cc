@@ -4,10 +4,10 @@
 #include <array>
 #include <optional>
 
-#include "base/reached.h"
 #include "broker/partition/topic_lookup.h"
-#include "log/damage/damage.h"
-#include "log/partition/log_start.h"
+#include "core/base/reached.h"
+#include "core/log/damage/damage.h"
+#include "core/log/partition/log_start.h"
 
 namespace squall::broker {
 namespace {

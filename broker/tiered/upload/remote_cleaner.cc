@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/tiered/segment_layout.h"
 #include "broker/tiered/upload/recorded_start.h"
 #include "broker/tiered/upload/remote_policy.h"
-#include "log/tiering/tiering.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/log/tiering/tiering.h"
 
 namespace squall::broker {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/uint128.h"
+#include "core/base/uint128.h"
 
 namespace squall::broker {
 namespace {

@@ -7,9 +7,9 @@
 #include <tuple>
 #include <utility>
 
-#include "base/reached.h"
 #include "broker/tiered/upload/remote_cleaner.h"
 #include "broker/tiered/upload/stored_segment.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "base/crc32c.h"
-#include "log/damage/segment_check.h"
+#include "core/base/crc32c.h"
+#include "core/log/damage/segment_check.h"
 
 namespace squall::broker {
 

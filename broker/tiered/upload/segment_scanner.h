@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "broker/tiered/segment_layout.h"
-#include "log/damage/transaction_check.h"
-#include "log/partition/leader_epochs.h"
+#include "core/log/damage/transaction_check.h"
+#include "core/log/partition/leader_epochs.h"
 
 namespace squall::broker {
 

@@ -6,10 +6,10 @@
 #include <span>
 #include <utility>
 
-#include "base/crc32c.h"
 #include "broker/tiered/upload/remote_policy.h"
-#include "protocol/record_batch.h"
-#include "runtime/job.h"
+#include "core/base/crc32c.h"
+#include "core/protocol/record_batch.h"
+#include "core/runtime/job.h"
 
 namespace squall::broker {
 namespace {

@@ -2,10 +2,10 @@
 
 #include <vector>
 
-#include "base/assert.h"
-#include "client/backoff.h"
-#include "runtime/deadline.h"
-#include "runtime/task.h"
+#include "core/base/assert.h"
+#include "core/client/backoff.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/task.h"
 
 namespace squall::broker {
 

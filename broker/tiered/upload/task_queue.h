@@ -8,10 +8,10 @@
 #include <string_view>
 #include <utility>
 
-#include "base/random.h"
 #include "broker/config/tiered_settings.h"
 #include "broker/tiered/metadata/remote_segment.h"
-#include "runtime/news.h"
+#include "core/base/random.h"
+#include "core/runtime/news.h"
 
 namespace squall::broker {
 

@@ -5,13 +5,13 @@
 #include <optional>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/tiered/store/store_io.h"
 #include "broker/tiered/upload/remote_policy.h"
 #include "broker/tiered/upload/segment_scanner.h"
-#include "log/producers/producer_snapshot.h"
-#include "runtime/job.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/log/producers/producer_snapshot.h"
+#include "core/runtime/job.h"
 
 namespace squall::broker {
 namespace {

@@ -14,7 +14,7 @@
 #include "broker/tiered/segment_layout.h"
 #include "broker/tiered/upload/task_queue.h"
 #include "broker/tiered/upload/tiered_context.h"
-#include "log/tiering/tiering.h"
+#include "core/log/tiering/tiering.h"
 
 namespace squall::broker {
 

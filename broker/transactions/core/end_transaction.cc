@@ -1,9 +1,9 @@
 // Two-phase commit: the decision is stored (PrepareCommit or PrepareAbort), markers are written, and the transaction completes.
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/transactions/core/transaction_coordinator.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

@@ -2,9 +2,9 @@
 #include <limits>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/reached.h"
 #include "broker/transactions/core/transaction_coordinator.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 
-#include "base/assert.h"
-#include "protocol/framing.h"
-#include "protocol/writer.h"
+#include "core/base/assert.h"
+#include "core/protocol/framing.h"
+#include "core/protocol/writer.h"
 
 namespace squall::broker {
 namespace {

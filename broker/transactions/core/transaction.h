@@ -10,9 +10,9 @@
 #include <string>
 #include <string_view>
 
-#include "base/types.h"
 #include "broker/coordinator/record.h"
-#include "protocol/messages/transaction_records.h"
+#include "core/base/types.h"
+#include "core/protocol/messages/transaction_records.h"
 
 namespace squall::broker {
 

@@ -9,9 +9,9 @@
 #include <variant>
 #include <vector>
 
-#include "base/time.h"
 #include "broker/transactions/core/transaction.h"
-#include "protocol/error_code.h"
+#include "core/base/time.h"
+#include "core/protocol/error_code.h"
 
 namespace squall::broker {
 

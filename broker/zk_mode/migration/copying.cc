@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "broker/zk_mode/migration/migration.h"
-#include "zookeeper/controller/elections.h"
+#include "broker/zookeeper/controller/elections.h"
 
 namespace squall::broker {
 namespace {

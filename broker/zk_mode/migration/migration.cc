@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
 #include "broker/zk_mode/migration/migration_znodes.h"
+#include "core/base/assert.h"
 
 namespace squall::broker {
 

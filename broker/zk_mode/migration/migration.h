@@ -28,18 +28,18 @@
 #include <string_view>
 #include <vector>
 
-#include "base/time.h"
+#include "broker/zookeeper/controller/cluster.h"
+#include "broker/zookeeper/controller/control_batch.h"
+#include "broker/zookeeper/controller/effects.h"
+#include "broker/zookeeper/controller/work.h"
+#include "broker/zookeeper/controller/znodes.h"
+#include "core/base/time.h"
 #include "raft/controller/migration.h"
 #include "raft/metadata/metadata_image.h"
-#include "zookeeper/controller/cluster.h"
-#include "zookeeper/controller/control_batch.h"
-#include "zookeeper/controller/effects.h"
-#include "zookeeper/controller/work.h"
-#include "zookeeper/controller/znodes.h"
 
 namespace squall::broker {
 
-// ---- events; those of the ensemble are zookeeper/controller/effects.h's ----
+// ---- events; those of the ensemble are broker/zookeeper/controller/effects.h's ----
 
 // This node's controller decides. What images say that end before `from` may be older than what is in the znodes.
 struct QuorumLed {

@@ -1,6 +1,6 @@
 #include "broker/zk_mode/migration/migration_znodes.h"
 
-#include "zookeeper/controller/json.h"
+#include "broker/zookeeper/controller/json.h"
 
 namespace squall::broker {
 

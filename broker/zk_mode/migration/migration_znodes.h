@@ -11,9 +11,9 @@
 #include <optional>
 #include <string_view>
 
-#include "base/bytes.h"
-#include "base/time.h"
-#include "base/types.h"
+#include "core/base/bytes.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
 
 namespace squall::broker {
 

@@ -3,9 +3,9 @@
 #include <limits>
 #include <utility>
 
-#include "base/assert.h"
 #include "broker/zk_mode/migration/migration.h"
 #include "broker/zk_mode/migration/migration_znodes.h"
+#include "core/base/assert.h"
 
 namespace squall::broker {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/random.h"
+#include "core/base/random.h"
 
 namespace squall::broker {
 namespace {

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "broker/groups/core/group_coordinator.h"
-#include "protocol/error_code.h"
-#include "protocol/framing.h"
-#include "protocol/messages/consumer_protocol.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/framing.h"
+#include "core/protocol/messages/consumer_protocol.h"
 
 namespace squall::broker {
 

@@ -10,14 +10,14 @@
 
 #include "broker/partition/partition.h"
 #include "broker/storage/format.h"
-#include "client/admin.h"
-#include "client/producer.h"
-#include "log/damage/damage.h"
-#include "log/files.h"
+#include "broker/zookeeper/node.h"
+#include "core/client/admin.h"
+#include "core/client/producer.h"
+#include "core/log/damage/damage.h"
+#include "core/log/files.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_image.h"
-#include "runtime/events.h"
 #include "tests/broker/virtual_node.h"
-#include "zookeeper/node.h"
 
 namespace squall::broker {
 

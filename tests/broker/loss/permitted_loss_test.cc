@@ -1,6 +1,6 @@
 // Losses that the protocol permits are reported, and the others are prevented.
+#include "broker/zookeeper/client/session.h"
 #include "tests/broker/loss/loss_cluster.h"
-#include "zookeeper/client/session.h"
 
 namespace squall::broker {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "protocol/record_batch_builder.h"
+#include "core/protocol/record_batch_builder.h"
 
 namespace squall::broker {
 namespace {

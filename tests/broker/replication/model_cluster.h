@@ -13,8 +13,8 @@
 #include <variant>
 #include <vector>
 
-#include "base/random.h"
 #include "broker/partition/core/partition_core.h"
+#include "core/base/random.h"
 #include "tests/broker/replication/model_controller.h"
 #include "tests/broker/replication/model_log.h"
 

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/random.h"
 #include "broker/partition/core/types.h"
+#include "core/base/random.h"
 
 namespace squall::broker::model {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/transactions/core/transaction_coordinator.h"
-#include "protocol/framing.h"
+#include "core/protocol/framing.h"
 
 namespace squall::broker {
 namespace {

@@ -1,9 +1,9 @@
 // Delayed requests in ZooKeeper mode.
 #include <string>
 
-#include "client/connection.h"
-#include "protocol/messages/fetch.h"
-#include "protocol/messages/leader_and_isr.h"
+#include "core/client/connection.h"
+#include "core/protocol/messages/fetch.h"
+#include "core/protocol/messages/leader_and_isr.h"
 #include "raft/metadata/metadata_image.h"
 #include "tests/broker/zk_mode/znode_cluster.h"
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/messages/create_partitions.h"
+#include "core/protocol/messages/create_partitions.h"
 #include "raft/controller/topics.h"
 #include "raft/metadata/metadata_image.h"
 #include "tests/raft/controller/fixture.h"

@@ -2,11 +2,11 @@
 #include <string>
 
 #include "broker/partition/partition.h"
-#include "client/connection.h"
-#include "log/damage/damage.h"
-#include "protocol/messages/produce.h"
+#include "core/client/connection.h"
+#include "core/log/damage/damage.h"
+#include "core/protocol/messages/produce.h"
 #include "raft/metadata/metadata_image.h"
-#include "sim/disk.h"
+#include "sim/world/disk.h"
 #include "tests/broker/fixture.h"
 #include "tests/broker/zk_mode/znode_cluster.h"
 

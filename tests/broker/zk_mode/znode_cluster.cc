@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_image.h"
-#include "runtime/events.h"
 
 namespace squall::broker {
 

@@ -11,11 +11,11 @@
 #include <vector>
 
 #include "broker/broker.h"
-#include "client/admin.h"
-#include "client/producer.h"
-#include "sim/simulation.h"
+#include "broker/zookeeper/node.h"
+#include "core/client/admin.h"
+#include "core/client/producer.h"
+#include "sim/world/simulation.h"
 #include "tests/broker/virtual_node.h"
-#include "zookeeper/node.h"
 
 namespace squall::broker {
 

@@ -3,19 +3,19 @@
 #include <memory>
 #include <utility>
 
-#include "base/reached.h"
 #include "broker/zk_mode/control_sender.h"
 #include "broker/zk_mode/metadata_updates.h"
-#include "client/connection.h"
-#include "protocol/error_code.h"
-#include "protocol/messages/create_partitions.h"
-#include "protocol/messages/incremental_alter_configs.h"
+#include "broker/zookeeper/client/session.h"
+#include "broker/zookeeper/controller/znodes.h"
+#include "core/base/reached.h"
+#include "core/client/connection.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/messages/create_partitions.h"
+#include "core/protocol/messages/incremental_alter_configs.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_image.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
 #include "tests/broker/zk_mode/znode_cluster.h"
-#include "zookeeper/client/session.h"
-#include "zookeeper/controller/znodes.h"
 
 namespace squall::broker {
 namespace {

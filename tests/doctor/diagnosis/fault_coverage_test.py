@@ -39,7 +39,7 @@ class Tables(unittest.TestCase):
             self.assertIn("operator", actions[step])
 
     def test_every_cause_has_an_alert(self) -> None:
-        causes = set(re.findall(r'Cause\{\s*"(.*?)"', (TOP / "doctor/diagnosis/causes.cc").read_text()))
+        causes = set(re.findall(r'Cause\{\s*"(.*?)"', (TOP / "tools/doctor/diagnosis/causes.cc").read_text()))
         self.assertEqual(column("Alerts and metrics", 0), causes | {"disk-filling", "network-filling"})
         self.assertLessEqual(column("Faults", 1) | column("Operator steps", 1), causes)
         self.assertEqual([findings for findings, alerts, _ in table("Alerts and metrics") if not alerts], [])

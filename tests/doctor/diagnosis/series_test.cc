@@ -2,7 +2,7 @@
 
 #include <cmath>
 
-#include "doctor/model/series_set.h"
+#include "tools/doctor/model/series_set.h"
 
 namespace squall::doctor {
 namespace {

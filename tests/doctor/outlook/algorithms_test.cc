@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/random.h"
-#include "doctor/outlook/baseline.h"
-#include "doctor/outlook/forecast.h"
-#include "doctor/outlook/rebalance.h"
+#include "core/base/random.h"
+#include "tools/doctor/outlook/baseline.h"
+#include "tools/doctor/outlook/forecast.h"
+#include "tools/doctor/outlook/rebalance.h"
 
 namespace squall::doctor {
 namespace {

@@ -1,5 +1,5 @@
 // Findings about processes that are killed, paused and replicated, each beside a correct program with similar traffic.
-#include "protocol/messages/offset_fetch.h"
+#include "core/protocol/messages/offset_fetch.h"
 #include "tests/harness/application/traffic.h"
 
 namespace squall::scenarios::traffic {

@@ -1,4 +1,4 @@
-#include "harness/scenario/language/feed_records.h"
+#include "sim/scenario/language/feed_records.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/scenario/language/feed_file.h"
-#include "harness/scenario/language/print.h"
+#include "sim/scenario/language/feed_file.h"
+#include "sim/scenario/language/print.h"
 
 namespace squall::scenarios {
 namespace {

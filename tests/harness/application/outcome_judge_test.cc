@@ -1,4 +1,4 @@
-#include "harness/features/applications/outcome/outcome_judge.h"
+#include "sim/features/applications/outcome/outcome_judge.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "harness/features/applications/outcome/id_detection.h"
-#include "harness/features/applications/outcome/inference.h"
-#include "harness/features/applications/topics/partition_copy.h"
+#include "sim/features/applications/outcome/id_detection.h"
+#include "sim/features/applications/outcome/inference.h"
+#include "sim/features/applications/topics/partition_copy.h"
 
 namespace squall::scenarios {
 namespace {

@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
-#include "harness/features/applications/programs/output_log.h"
-#include "harness/scenario/language/print.h"
-#include "harness/scenario/overrides/override.h"
-#include "harness/scenario/plan/freeze.h"
+#include "sim/features/applications/programs/output_log.h"
+#include "sim/scenario/language/print.h"
+#include "sim/scenario/overrides/override.h"
+#include "sim/scenario/plan/freeze.h"
 
 namespace squall::scenarios {
 namespace {

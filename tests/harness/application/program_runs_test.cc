@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/features/applications/result/applications_result.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "sim/features/applications/result/applications_result.h"
+#include "sim/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

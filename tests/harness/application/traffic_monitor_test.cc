@@ -1,5 +1,5 @@
 // Each finding, and the correct applications whose traffic resembles it.
-#include "base/random.h"
+#include "core/base/random.h"
 #include "reports/run/application_output.h"
 #include "tests/harness/application/traffic.h"
 

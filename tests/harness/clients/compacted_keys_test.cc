@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/features/records/history/history_checks.h"
-#include "harness/model/atlas_waivers.h"
+#include "sim/features/records/history/history_checks.h"
+#include "sim/model/atlas_waivers.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,4 +1,4 @@
-#include "client/partitioner.h"
+#include "core/client/partitioner.h"
 
 #include <gtest/gtest.h>
 

@@ -2,12 +2,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/scenario/language/client_property_table.h"
-#include "harness/scenario/language/print.h"
-#include "harness/scenario/language/properties.h"
-#include "harness/scenario/overrides/override.h"
-#include "harness/scenario/plan/freeze.h"
-#include "harness/scenario/plan/plan.h"
+#include "sim/scenario/language/client_property_table.h"
+#include "sim/scenario/language/print.h"
+#include "sim/scenario/language/properties.h"
+#include "sim/scenario/overrides/override.h"
+#include "sim/scenario/plan/freeze.h"
+#include "sim/scenario/plan/plan.h"
 
 namespace squall::scenarios {
 namespace {

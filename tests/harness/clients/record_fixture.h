@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "harness/features/records/history/history_checks.h"
-#include "harness/model/atlas_waivers.h"
+#include "sim/features/records/history/history_checks.h"
+#include "sim/model/atlas_waivers.h"
 
 namespace squall::scenarios::record_fixture {
 

@@ -1,12 +1,12 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "harness/model/content/batch_catalog.h"
-#include "harness/scenario/plan/node_config.h"
-#include "harness/targets/sim/run_scenario.h"
-#include "protocol/record_batch_builder.h"
-#include "sim/object_store.h"
-#include "sim/simulation.h"
+#include "core/protocol/record_batch_builder.h"
+#include "sim/model/content/batch_catalog.h"
+#include "sim/scenario/plan/node_config.h"
+#include "sim/targets/sim/run_scenario.h"
+#include "sim/world/object_store.h"
+#include "sim/world/simulation.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,9 +1,9 @@
 #include <gtest/gtest.h>
 
-#include "base/random.h"
-#include "base/run_map.h"
-#include "harness/model/history.h"
-#include "harness/verdict/impact/record_ledger.h"
+#include "core/base/random.h"
+#include "core/base/run_map.h"
+#include "sim/model/history.h"
+#include "sim/verdict/impact/record_ledger.h"
 
 namespace squall::scenarios {
 namespace {

@@ -9,8 +9,8 @@
 #include <functional>
 #include <string_view>
 
-#include "harness/engine/cluster_run.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "sim/engine/cluster_run.h"
+#include "sim/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 

@@ -7,13 +7,13 @@
 #include <string>
 #include <vector>
 
-#include "harness/engine/faults/struck.h"
-#include "harness/scenario/language/print.h"
-#include "harness/scenario/language/trigger_words.h"
-#include "harness/targets/sim/run_scenario.h"
-#include "runtime/events.h"
-#include "sim/network.h"
-#include "sim/simulation.h"
+#include "core/runtime/events.h"
+#include "sim/engine/faults/struck.h"
+#include "sim/scenario/language/print.h"
+#include "sim/scenario/language/trigger_words.h"
+#include "sim/targets/sim/run_scenario.h"
+#include "sim/world/network.h"
+#include "sim/world/simulation.h"
 
 namespace squall::scenarios {
 namespace {

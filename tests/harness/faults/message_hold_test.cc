@@ -1,9 +1,9 @@
 // The message that message_hold selects, and the change that releases it.
 #include <gmock/gmock.h>
 
-#include "client/connection.h"
-#include "protocol/messages/heartbeat.h"
-#include "runtime/events.h"
+#include "core/client/connection.h"
+#include "core/protocol/messages/heartbeat.h"
+#include "core/runtime/events.h"
 #include "tests/harness/faults/composition.h"
 
 namespace squall::scenarios {

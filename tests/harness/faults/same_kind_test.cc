@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "client/connection.h"
-#include "protocol/messages/list_groups.h"
-#include "sim/object_store.h"
+#include "core/client/connection.h"
+#include "core/protocol/messages/list_groups.h"
+#include "sim/world/object_store.h"
 #include "tests/harness/faults/composition.h"
 
 namespace squall::scenarios {

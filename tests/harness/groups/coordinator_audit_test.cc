@@ -1,6 +1,6 @@
 // The audit of a real coordinator. A test makes the coordinator look wrong by changing its effects, its settings or its clock,
 // or by showing the audit another request.
-#include "harness/features/groups/nodes/coordinator_audit.h"
+#include "sim/features/groups/nodes/coordinator_audit.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,10 +1,10 @@
-#include "harness/features/groups/member_progress.h"
+#include "sim/features/groups/member_progress.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/engine/cluster_run.h"
-#include "harness/targets/sim/simulator_target.h"
+#include "sim/engine/cluster_run.h"
+#include "sim/targets/sim/simulator_target.h"
 
 namespace squall::scenarios {
 namespace member_progress_test {

@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
-#include "harness/verdict/impact/explain.h"
-#include "harness/verdict/impact/loss_cause.h"
-#include "harness/verdict/impact/metered_partition.h"
+#include "sim/verdict/impact/explain.h"
+#include "sim/verdict/impact/loss_cause.h"
+#include "sim/verdict/impact/metered_partition.h"
 
 namespace squall::scenarios {
 namespace {

@@ -5,11 +5,11 @@
 #include <cstdlib>
 #include <set>
 
-#include "harness/model/payload.h"
-#include "harness/scenario/plan/node_config.h"
-#include "harness/targets/sim/run_scenario.h"
-#include "protocol/record_batch.h"
-#include "sim/simulation.h"
+#include "core/protocol/record_batch.h"
+#include "sim/model/payload.h"
+#include "sim/scenario/plan/node_config.h"
+#include "sim/targets/sim/run_scenario.h"
+#include "sim/world/simulation.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,11 +1,11 @@
 #include <gtest/gtest.h>
 
-#include "harness/features/replication/degraded_clock.h"
-#include "harness/features/replication/rebuild_pace.h"
-#include "harness/features/replication/resource_meter.h"
-#include "harness/verdict/impact/commit_times.h"
-#include "harness/verdict/impact/journal.h"
-#include "harness/verdict/impact/operation_meter.h"
+#include "sim/features/replication/degraded_clock.h"
+#include "sim/features/replication/rebuild_pace.h"
+#include "sim/features/replication/resource_meter.h"
+#include "sim/verdict/impact/commit_times.h"
+#include "sim/verdict/impact/journal.h"
+#include "sim/verdict/impact/operation_meter.h"
 
 namespace squall::scenarios {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "harness/model/invariant_scope.h"
-#include "harness/model/logs/log_shape.h"
-#include "harness/verdict/check.h"
+#include "sim/model/invariant_scope.h"
+#include "sim/model/logs/log_shape.h"
+#include "sim/verdict/check.h"
 
 namespace squall::scenarios {
 

@@ -1,8 +1,8 @@
-#include "harness/features/quorum/nodes/lifecycle_monitor.h"
-#include "harness/features/quorum/nodes/quorum_message_monitor.h"
-#include "harness/features/zookeeper/nodes/znode_controller_observer.h"
+#include "broker/zookeeper/controller/znodes.h"
+#include "sim/features/quorum/nodes/lifecycle_monitor.h"
+#include "sim/features/quorum/nodes/quorum_message_monitor.h"
+#include "sim/features/zookeeper/nodes/znode_controller_observer.h"
 #include "tests/harness/invariants/fixture.h"
-#include "zookeeper/controller/znodes.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,10 +1,10 @@
-#include "harness/features/quorum/nodes/controller_monitor.h"
-#include "harness/features/storage/nodes/restart_check.h"
-#include "harness/targets/sim/observers/cluster_state.h"
-#include "protocol/messages/alter_partition.h"
-#include "protocol/messages/broker_heartbeat.h"
+#include "broker/zookeeper/controller/znodes.h"
+#include "core/protocol/messages/alter_partition.h"
+#include "core/protocol/messages/broker_heartbeat.h"
+#include "sim/features/quorum/nodes/controller_monitor.h"
+#include "sim/features/storage/nodes/restart_check.h"
+#include "sim/targets/sim/observers/cluster_state.h"
 #include "tests/harness/invariants/fixture.h"
-#include "zookeeper/controller/znodes.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,4 +1,4 @@
-#include "harness/features/replication/nodes/partition_monitor.h"
+#include "sim/features/replication/nodes/partition_monitor.h"
 #include "tests/harness/invariants/fixture.h"
 
 namespace squall::scenarios {

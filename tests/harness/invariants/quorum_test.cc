@@ -1,4 +1,4 @@
-#include "harness/features/quorum/nodes/quorum_monitor.h"
+#include "sim/features/quorum/nodes/quorum_monitor.h"
 #include "tests/harness/invariants/fixture.h"
 
 namespace squall::scenarios {

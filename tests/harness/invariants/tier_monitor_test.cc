@@ -1,16 +1,16 @@
-#include "harness/features/tiered/nodes/tier_monitor.h"
+#include "sim/features/tiered/nodes/tier_monitor.h"
 
 #include <array>
 #include <string>
 #include <vector>
 
-#include "base/crc32c.h"
 #include "broker/tiered/segment_layout.h"
-#include "harness/targets/sim/observers/cluster_state.h"
-#include "protocol/record_batch.h"
-#include "runtime/events.h"
-#include "sim/object_store.h"
-#include "sim/simulation.h"
+#include "core/base/crc32c.h"
+#include "core/protocol/record_batch.h"
+#include "core/runtime/events.h"
+#include "sim/targets/sim/observers/cluster_state.h"
+#include "sim/world/object_store.h"
+#include "sim/world/simulation.h"
 #include "tests/harness/invariants/fixture.h"
 
 namespace squall::scenarios {

@@ -1,7 +1,7 @@
 // Each rule of two-phase commit has a history that passes and one that fails.
-#include "harness/features/transactions/nodes/transaction_monitor.h"
+#include "sim/features/transactions/nodes/transaction_monitor.h"
 
-#include "sim/simulation.h"
+#include "sim/world/simulation.h"
 #include "tests/harness/invariants/fixture.h"
 
 namespace squall::scenarios {

@@ -1,4 +1,4 @@
-#include "harness/scenario/language/key_reference.h"
+#include "sim/scenario/language/key_reference.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -11,10 +11,10 @@
 #include <utility>
 #include <vector>
 
-#include "harness/scenario/language/keys.h"
-#include "harness/scenario/language/parse.h"
-#include "harness/scenario/language/print.h"
-#include "harness/scenario/plan/server_config.h"
+#include "sim/scenario/language/keys.h"
+#include "sim/scenario/language/parse.h"
+#include "sim/scenario/language/print.h"
+#include "sim/scenario/plan/server_config.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,10 +1,10 @@
-#include "harness/scenario/overrides/override.h"
+#include "sim/scenario/overrides/override.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/scenario/language/print.h"
-#include "harness/scenario/plan/plan.h"
+#include "sim/scenario/language/print.h"
+#include "sim/scenario/plan/plan.h"
 
 namespace squall::scenarios {
 namespace {

@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/scenario/language/scenario.h"
+#include "sim/scenario/language/scenario.h"
 
 namespace squall::scenarios {
 namespace {

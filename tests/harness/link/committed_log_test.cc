@@ -1,4 +1,4 @@
-#include "harness/features/link/committed_log.h"
+#include "sim/features/link/committed_log.h"
 
 #include <gtest/gtest.h>
 
@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "harness/features/link/cutover_rules.h"
-#include "log/cleaner/batch_rewrite.h"
-#include "protocol/record_batch_builder.h"
+#include "core/log/cleaner/batch_rewrite.h"
+#include "core/protocol/record_batch_builder.h"
+#include "sim/features/link/cutover_rules.h"
 
 namespace squall::scenarios {
 namespace {

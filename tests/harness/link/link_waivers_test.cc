@@ -1,10 +1,10 @@
-#include "harness/features/link/link_waivers.h"
+#include "sim/features/link/link_waivers.h"
 
 #include <gtest/gtest.h>
 
-#include "harness/features/link/link_checks.h"
-#include "harness/model/atlas_waivers.h"
-#include "harness/scenario/language/destination.h"
+#include "sim/features/link/link_checks.h"
+#include "sim/model/atlas_waivers.h"
+#include "sim/scenario/language/destination.h"
 
 namespace squall::scenarios {
 namespace {

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/targets/sim/run_scenario.h"
-#include "runtime/events.h"
+#include "core/runtime/events.h"
+#include "sim/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 

@@ -1,7 +1,7 @@
 // Operator steps and load keys: rejected combinations, printing and shrinking.
-#include "harness/scenario/language/print.h"
-#include "harness/scenario/plan/server_config.h"
-#include "harness/search/shrink/edits.h"
+#include "sim/scenario/language/print.h"
+#include "sim/scenario/plan/server_config.h"
+#include "sim/search/shrink/edits.h"
 #include "tests/harness/operator/incident.h"
 
 namespace squall::scenarios {

@@ -1,8 +1,8 @@
 // Rates, racks and slow partitions of workloads, and the shipped examples.
 #include <filesystem>
 
-#include "harness/scenario/plan/rate_schedule.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "sim/scenario/plan/rate_schedule.h"
+#include "sim/targets/sim/run_scenario.h"
 #include "tests/harness/operator/incident.h"
 #include "tests/harness/scenario_file.h"
 

@@ -1,4 +1,4 @@
-#include "harness/runner/scale/scale_down.h"
+#include "sim/runner/scale/scale_down.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -7,9 +7,9 @@
 
 #include <fstream>
 
-#include "harness/runner/scale/estimate.h"
-#include "harness/runner/scale/write_load.h"
-#include "harness/scenario/plan/plan.h"
+#include "sim/runner/scale/estimate.h"
+#include "sim/runner/scale/write_load.h"
+#include "sim/scenario/plan/plan.h"
 #include "tools/squall/host/memory_limit.h"
 
 namespace squall::scenarios {

@@ -1,9 +1,9 @@
 // The waivers for admin requests, security and the liveness of groups, in a running cluster.
-#include "harness/features/api/history/service_checks.h"
-#include "harness/features/api/topic_audit.h"
-#include "harness/features/security/security_waivers.h"
-#include "harness/scenario/plan/security.h"
-#include "runtime/events.h"
+#include "core/runtime/events.h"
+#include "sim/features/api/history/service_checks.h"
+#include "sim/features/api/topic_audit.h"
+#include "sim/features/security/security_waivers.h"
+#include "sim/scenario/plan/security.h"
 #include "tests/harness/service/loaded_run.h"
 
 namespace squall::scenarios {

@@ -5,10 +5,10 @@
 #include <functional>
 #include <string>
 
-#include "harness/engine/client_versions.h"
-#include "harness/features/api/conformance/exchanges.h"
-#include "harness/targets/sim/run_scenario.h"
-#include "protocol/messages/metadata.h"
+#include "core/protocol/messages/metadata.h"
+#include "sim/engine/client_versions.h"
+#include "sim/features/api/conformance/exchanges.h"
+#include "sim/targets/sim/run_scenario.h"
 #include "tests/harness/service/loaded_run.h"
 
 namespace squall::scenarios {

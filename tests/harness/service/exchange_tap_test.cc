@@ -1,4 +1,4 @@
-#include "harness/targets/sim/exchange_tap.h"
+#include "sim/targets/sim/exchange_tap.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/targets/sim/message_log.h"
-#include "protocol/api.h"
+#include "core/protocol/api.h"
+#include "sim/targets/sim/message_log.h"
 
 namespace squall::scenarios {
 namespace {

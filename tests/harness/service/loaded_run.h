@@ -6,10 +6,10 @@
 #include <string>
 #include <utility>
 
-#include "harness/engine/phases.h"
-#include "harness/runner/features.h"
-#include "harness/targets/sim/simulator_target.h"
-#include "harness/verdict/impact/meter.h"
+#include "sim/engine/phases.h"
+#include "sim/runner/features.h"
+#include "sim/targets/sim/simulator_target.h"
+#include "sim/verdict/impact/meter.h"
 
 namespace squall::scenarios {
 

@@ -1,4 +1,4 @@
-#include "harness/model/quiet_periods.h"
+#include "sim/model/quiet_periods.h"
 
 #include <gtest/gtest.h>
 

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <string>
 
-#include "harness/features/security/access_model.h"
-#include "harness/scenario/language/print.h"
-#include "harness/targets/sim/handshake_filter.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "sim/features/security/access_model.h"
+#include "sim/scenario/language/print.h"
+#include "sim/targets/sim/handshake_filter.h"
+#include "sim/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace security_test {

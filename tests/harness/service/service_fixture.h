@@ -7,15 +7,15 @@
 #include <string>
 
 #include "broker/config/config.h"
-#include "harness/features/api/service/exchange_watch.h"
-#include "harness/features/api/service/stability_watch.h"
-#include "harness/features/replication/cluster_watch.h"
-#include "harness/scenario/plan/server_config.h"
-#include "protocol/api.h"
-#include "protocol/messages/produce.h"
-#include "protocol/writer.h"
+#include "core/protocol/api.h"
+#include "core/protocol/messages/produce.h"
+#include "core/protocol/writer.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_image.h"
-#include "runtime/events.h"
+#include "sim/features/api/service/exchange_watch.h"
+#include "sim/features/api/service/stability_watch.h"
+#include "sim/features/replication/cluster_watch.h"
+#include "sim/scenario/plan/server_config.h"
 #include "tests/harness/service/loaded_run.h"
 
 namespace squall::scenarios {

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "harness/search/aimed/aimed_search.h"
-#include "harness/search/shrink/few_runs.h"
+#include "sim/search/aimed/aimed_search.h"
+#include "sim/search/shrink/few_runs.h"
 
 namespace squall::scenarios::aimed_tests {
 namespace {

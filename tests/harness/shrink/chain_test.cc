@@ -1,16 +1,16 @@
 // The event chain, from made-up events and violations.
-#include "harness/search/shrink/chain.h"
+#include "sim/search/shrink/chain.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/runner/runner.h"
-#include "harness/scenario/plan/plan.h"
-#include "harness/search/shrink/chain_events.h"
-#include "harness/search/shrink/chain_subject.h"
-#include "harness/search/shrink/chain_text.h"
-#include "harness/verdict/impact/explain.h"
-#include "runtime/events.h"
+#include "core/runtime/events.h"
+#include "sim/runner/runner.h"
+#include "sim/scenario/plan/plan.h"
+#include "sim/search/shrink/chain_events.h"
+#include "sim/search/shrink/chain_subject.h"
+#include "sim/search/shrink/chain_text.h"
+#include "sim/verdict/impact/explain.h"
 
 namespace squall::scenarios {
 namespace {

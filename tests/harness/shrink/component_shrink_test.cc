@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "harness/runner/component_scenario.h"
-#include "harness/scenario/language/print.h"
-#include "harness/search/shrink/shrink.h"
+#include "sim/runner/component_scenario.h"
+#include "sim/scenario/language/print.h"
+#include "sim/search/shrink/shrink.h"
 
 namespace squall::scenarios {
 namespace {

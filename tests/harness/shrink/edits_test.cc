@@ -1,14 +1,14 @@
 // Single edits: what refers to a removed thing follows it, and the exact edits keep the run.
-#include "harness/search/shrink/edits.h"
+#include "sim/search/shrink/edits.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
-#include "harness/scenario/language/print.h"
-#include "harness/targets/sim/run_scenario.h"
-#include "runtime/events.h"
+#include "core/runtime/events.h"
+#include "sim/scenario/language/print.h"
+#include "sim/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "harness/scenario/language/print.h"
-#include "harness/search/shrink/shrink.h"
+#include "sim/scenario/language/print.h"
+#include "sim/search/shrink/shrink.h"
 
 namespace squall::scenarios {
 namespace {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
 #include "broker/broker.h"
-#include "runtime/deadline.h"
+#include "core/base/assert.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::scenarios {
 namespace {

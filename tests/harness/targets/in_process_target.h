@@ -6,9 +6,9 @@
 #include <optional>
 #include <string>
 
-#include "harness/targets/polled/polled_view.h"
-#include "harness/targets/target.h"
-#include "runtime/world.h"
+#include "core/runtime/world.h"
+#include "sim/targets/polled/polled_view.h"
+#include "sim/targets/target.h"
 
 namespace squall::scenarios {
 

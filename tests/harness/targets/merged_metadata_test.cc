@@ -1,4 +1,4 @@
-#include "harness/targets/polled/merged_metadata.h"
+#include "sim/targets/polled/merged_metadata.h"
 
 #include <gtest/gtest.h>
 

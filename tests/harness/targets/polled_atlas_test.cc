@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "harness/model/atlas.h"
+#include "sim/model/atlas.h"
 
 namespace squall::scenarios {
 namespace {

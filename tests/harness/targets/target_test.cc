@@ -2,9 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "harness/runner/runner.h"
-#include "harness/scenario/language/parse.h"
-#include "runtime/linux/linux_world.h"
+#include "core/runtime/linux/linux_world.h"
+#include "sim/runner/runner.h"
+#include "sim/scenario/language/parse.h"
 #include "tests/harness/targets/in_process_target.h"
 #include "tests/runtime/scratch_dir.h"
 

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/features/transactions/history/transaction_checks.h"
-#include "harness/model/atlas_waivers.h"
+#include "sim/features/transactions/history/transaction_checks.h"
+#include "sim/model/atlas_waivers.h"
 
 namespace squall::scenarios {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "harness/scenario/language/print.h"
-#include "harness/scenario/language/scenario.h"
+#include "sim/scenario/language/print.h"
+#include "sim/scenario/language/scenario.h"
 
 namespace squall::scenarios {
 namespace {

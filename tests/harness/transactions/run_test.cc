@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <string>
 
-#include "harness/targets/sim/run_scenario.h"
 #include "reports/run/impact_report.h"
+#include "sim/targets/sim/run_scenario.h"
 
 namespace squall::scenarios {
 namespace {

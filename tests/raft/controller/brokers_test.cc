@@ -1,10 +1,10 @@
 // Registration, heartbeats, fencing, controlled shutdown (KIP-631, KIP-841).
-#include "protocol/messages/allocate_producer_ids.h"
-#include "protocol/messages/assign_replicas_to_dirs.h"
-#include "protocol/messages/broker_heartbeat.h"
-#include "protocol/messages/broker_registration.h"
-#include "protocol/messages/controller_registration.h"
-#include "protocol/messages/unregister_broker.h"
+#include "core/protocol/messages/allocate_producer_ids.h"
+#include "core/protocol/messages/assign_replicas_to_dirs.h"
+#include "core/protocol/messages/broker_heartbeat.h"
+#include "core/protocol/messages/broker_registration.h"
+#include "core/protocol/messages/controller_registration.h"
+#include "core/protocol/messages/unregister_broker.h"
 #include "tests/raft/controller/fixture.h"
 
 namespace squall::raft {

@@ -1,10 +1,10 @@
 // Who leads: clean, preferred and unclean elections, eligible leader replicas (KIP-966), AlterPartition (KIP-841, KIP-903).
 #include <set>
 
-#include "protocol/messages/alter_partition.h"
-#include "protocol/messages/elect_leaders.h"
-#include "protocol/messages/incremental_alter_configs.h"
-#include "protocol/messages/update_features.h"
+#include "core/protocol/messages/alter_partition.h"
+#include "core/protocol/messages/elect_leaders.h"
+#include "core/protocol/messages/incremental_alter_configs.h"
+#include "core/protocol/messages/update_features.h"
 #include "tests/raft/controller/fixture.h"
 
 namespace squall::raft {

@@ -1,7 +1,7 @@
 // Feature levels (KIP-584), activation, metadata transactions (KIP-868), and what happens when leadership is lost.
-#include "protocol/messages/delete_topics.h"
-#include "protocol/messages/incremental_alter_configs.h"
-#include "protocol/messages/update_features.h"
+#include "core/protocol/messages/delete_topics.h"
+#include "core/protocol/messages/incremental_alter_configs.h"
+#include "core/protocol/messages/update_features.h"
 #include "tests/raft/controller/fixture.h"
 
 namespace squall::raft {

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/messages/alter_partition.h"
-#include "protocol/messages/broker_heartbeat.h"
-#include "protocol/messages/broker_registration.h"
+#include "core/protocol/messages/alter_partition.h"
+#include "core/protocol/messages/broker_heartbeat.h"
+#include "core/protocol/messages/broker_registration.h"
 #include "raft/controller/controller.h"
 #include "raft/controller/features.h"
 #include "raft/controller/topics.h"

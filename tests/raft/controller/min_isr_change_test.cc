@@ -1,7 +1,7 @@
 // A leader cannot shrink its ISR until it has the new min.insync.replicas.
-#include "protocol/messages/alter_partition.h"
-#include "protocol/messages/incremental_alter_configs.h"
-#include "protocol/messages/update_features.h"
+#include "core/protocol/messages/alter_partition.h"
+#include "core/protocol/messages/incremental_alter_configs.h"
+#include "core/protocol/messages/update_features.h"
 #include "tests/raft/controller/fixture.h"
 
 namespace squall::raft {

@@ -1,12 +1,12 @@
 // Thousands of random operations with failing brokers. After each step the image is well formed, epochs only grow, and records
 // can be written in the version of their level; at the end, replaying all records, or those of a snapshot, gives the same
 // image; losing the leadership at any time gives the image of the high watermark.
-#include "protocol/framing.h"
-#include "protocol/messages/alter_partition_reassignments.h"
-#include "protocol/messages/create_partitions.h"
-#include "protocol/messages/delete_topics.h"
-#include "protocol/messages/elect_leaders.h"
-#include "protocol/messages/unregister_broker.h"
+#include "core/protocol/framing.h"
+#include "core/protocol/messages/alter_partition_reassignments.h"
+#include "core/protocol/messages/create_partitions.h"
+#include "core/protocol/messages/delete_topics.h"
+#include "core/protocol/messages/elect_leaders.h"
+#include "core/protocol/messages/unregister_broker.h"
 #include "raft/metadata/image_records.h"
 #include "tests/raft/controller/fixture.h"
 

@@ -1,8 +1,8 @@
 // Reassignment (KIP-455).
-#include "protocol/messages/alter_partition_reassignments.h"
-#include "protocol/messages/create_partitions.h"
-#include "protocol/messages/list_partition_reassignments.h"
-#include "protocol/messages/update_features.h"
+#include "core/protocol/messages/alter_partition_reassignments.h"
+#include "core/protocol/messages/create_partitions.h"
+#include "core/protocol/messages/list_partition_reassignments.h"
+#include "core/protocol/messages/update_features.h"
 #include "tests/raft/controller/fixture.h"
 
 namespace squall::raft {

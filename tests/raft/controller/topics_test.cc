@@ -2,9 +2,9 @@
 #include <map>
 #include <set>
 
-#include "protocol/messages/create_partitions.h"
-#include "protocol/messages/delete_topics.h"
-#include "protocol/messages/incremental_alter_configs.h"
+#include "core/protocol/messages/create_partitions.h"
+#include "core/protocol/messages/delete_topics.h"
+#include "core/protocol/messages/incremental_alter_configs.h"
 #include "raft/controller/placement.h"
 #include "tests/raft/controller/fixture.h"
 

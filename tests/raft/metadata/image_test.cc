@@ -1,7 +1,7 @@
 // Replay of records that no decision of this controller makes, and of records that contradict the image.
 #include <gtest/gtest.h>
 
-#include "protocol/framing.h"
+#include "core/protocol/framing.h"
 #include "raft/metadata/image_builder.h"
 #include "raft/metadata/image_records.h"
 #include "raft/metadata/record_version.h"

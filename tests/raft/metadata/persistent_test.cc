@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/random.h"
+#include "core/base/random.h"
 #include "raft/metadata/node_list.h"
 #include "raft/metadata/partition_index.h"
 #include "raft/metadata/persistent_map.h"

@@ -4,22 +4,22 @@
 #include <type_traits>
 #include <utility>
 
-#include "client/versions.h"
-#include "log/log_manager.h"
-#include "protocol/api.h"
-#include "protocol/messages/allocate_producer_ids.h"
-#include "protocol/messages/api_versions.h"
-#include "protocol/messages/broker_heartbeat.h"
-#include "protocol/messages/broker_registration.h"
-#include "protocol/messages/envelope.h"
-#include "protocol/request.h"
-#include "protocol/writer.h"
+#include "core/client/versions.h"
+#include "core/log/log_manager.h"
+#include "core/protocol/api.h"
+#include "core/protocol/messages/allocate_producer_ids.h"
+#include "core/protocol/messages/api_versions.h"
+#include "core/protocol/messages/broker_heartbeat.h"
+#include "core/protocol/messages/broker_registration.h"
+#include "core/protocol/messages/envelope.h"
+#include "core/protocol/request.h"
+#include "core/protocol/writer.h"
+#include "core/runtime/condition.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/quorum_node.h"
 #include "raft/shell/wire.h"
-#include "runtime/condition.h"
 #include "tests/support/frame.h"
 
 namespace squall::raft {

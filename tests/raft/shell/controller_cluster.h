@@ -14,7 +14,7 @@
 #include "raft/shell/controller_node.h"
 #include "raft/shell/metadata_loader.h"
 #include "raft/shell/quorum_node.h"
-#include "sim/simulation.h"
+#include "sim/world/simulation.h"
 #include "tests/raft/controller/fixture.h"
 
 namespace squall::raft {

@@ -6,9 +6,9 @@
 #include <set>
 #include <string>
 
-#include "base/random.h"
-#include "protocol/messages/broker_heartbeat.h"
-#include "protocol/messages/broker_registration.h"
+#include "core/base/random.h"
+#include "core/protocol/messages/broker_heartbeat.h"
+#include "core/protocol/messages/broker_registration.h"
 #include "tests/raft/shell/controller_cluster.h"
 
 namespace squall::raft {

@@ -3,11 +3,11 @@
 
 #include <gmock/gmock.h>
 
-#include "client/connection.h"
-#include "protocol/messages/allocate_producer_ids.h"
-#include "protocol/messages/broker_heartbeat.h"
-#include "protocol/messages/broker_registration.h"
-#include "protocol/messages/update_features.h"
+#include "core/client/connection.h"
+#include "core/protocol/messages/allocate_producer_ids.h"
+#include "core/protocol/messages/broker_heartbeat.h"
+#include "core/protocol/messages/broker_registration.h"
+#include "core/protocol/messages/update_features.h"
 #include "raft/controller/migration.h"
 #include "raft/metadata/record_version.h"
 #include "raft/quorum/quorum.h"

@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
-#include "log/files.h"
-#include "log/log_manager.h"
-#include "protocol/framing.h"
-#include "protocol/record_batch_builder.h"
-#include "protocol/writer.h"
+#include "core/log/files.h"
+#include "core/log/log_manager.h"
+#include "core/protocol/framing.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/protocol/writer.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/metadata/record_version.h"
 #include "raft/quorum/control_records.h"

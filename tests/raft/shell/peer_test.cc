@@ -7,13 +7,13 @@
 #include <string>
 #include <vector>
 
-#include "protocol/messages/headers.h"
-#include "protocol/request.h"
-#include "protocol/writer.h"
+#include "core/protocol/messages/headers.h"
+#include "core/protocol/request.h"
+#include "core/protocol/writer.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 #include "raft/shell/wire.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
-#include "sim/simulation.h"
+#include "sim/world/simulation.h"
 #include "tests/support/frame.h"
 
 namespace squall::raft {

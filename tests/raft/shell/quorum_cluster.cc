@@ -4,16 +4,16 @@
 
 #include <algorithm>
 
-#include "protocol/framing.h"
-#include "protocol/messages/headers.h"
-#include "protocol/record_batch_builder.h"
-#include "protocol/request.h"
+#include "core/protocol/framing.h"
+#include "core/protocol/messages/headers.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/protocol/request.h"
+#include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/wire.h"
-#include "runtime/deadline.h"
-#include "runtime/events.h"
 #include "tests/support/frame.h"
 
 namespace squall::raft {

@@ -11,10 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "log/log_manager.h"
+#include "core/log/log_manager.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/quorum_node.h"
-#include "sim/simulation.h"
+#include "sim/world/simulation.h"
 
 namespace squall::raft {
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "protocol/record_batch_builder.h"
+#include "core/protocol/record_batch_builder.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/log_follower.h"
 #include "raft/shell/metadata_log.h"

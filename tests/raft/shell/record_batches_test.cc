@@ -5,9 +5,9 @@
 
 #include <string>
 
-#include "protocol/framing.h"
-#include "protocol/record.h"
-#include "protocol/record_batch.h"
+#include "core/protocol/framing.h"
+#include "core/protocol/record.h"
+#include "core/protocol/record_batch.h"
 
 namespace squall::raft {
 namespace {

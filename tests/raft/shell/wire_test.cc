@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "protocol/reader.h"
-#include "protocol/record_batch_builder.h"
-#include "protocol/writer.h"
+#include "core/protocol/reader.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/protocol/writer.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/control_records.h"
 

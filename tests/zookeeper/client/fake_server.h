@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "runtime/world.h"
-#include "zookeeper/wire/frame.h"
+#include "broker/zookeeper/wire/frame.h"
+#include "core/runtime/world.h"
 
 namespace squall::zookeeper {
 

@@ -1,10 +1,10 @@
 // What a session does with servers that answer, are silent, go away and forget.
-#include "zookeeper/client/session.h"
+#include "broker/zookeeper/client/session.h"
 
 #include <gtest/gtest.h>
 
-#include "runtime/deadline.h"
-#include "sim/simulation.h"
+#include "core/runtime/deadline.h"
+#include "sim/world/simulation.h"
 #include "tests/zookeeper/client/fake_server.h"
 
 namespace squall::zookeeper {

@@ -1,4 +1,4 @@
-#include "zookeeper/client/watches.h"
+#include "broker/zookeeper/client/watches.h"
 
 #include <gtest/gtest.h>
 

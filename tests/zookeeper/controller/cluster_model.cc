@@ -5,9 +5,9 @@
 
 #include <algorithm>
 
-#include "base/overloaded.h"
-#include "base/reassignment.h"
-#include "zookeeper/controller/znodes.h"
+#include "broker/zookeeper/controller/znodes.h"
+#include "core/base/overloaded.h"
+#include "core/base/reassignment.h"
 
 namespace squall::zookeeper::testing {
 namespace {

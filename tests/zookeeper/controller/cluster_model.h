@@ -15,9 +15,9 @@
 #include <variant>
 #include <vector>
 
-#include "base/random.h"
-#include "harness/components/zookeeper/znode_tree.h"
-#include "zookeeper/controller/controller.h"
+#include "broker/zookeeper/controller/controller.h"
+#include "core/base/random.h"
+#include "sim/components/zookeeper/znode_tree.h"
 
 namespace squall::zookeeper::testing {
 

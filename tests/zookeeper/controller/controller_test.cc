@@ -1,12 +1,12 @@
-#include "zookeeper/controller/controller.h"
+#include "broker/zookeeper/controller/controller.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
+#include "broker/zookeeper/controller/znodes.h"
 #include "tests/zookeeper/controller/cluster_model.h"
-#include "zookeeper/controller/znodes.h"
 
 namespace squall::zookeeper::testing {
 namespace {

@@ -1,4 +1,4 @@
-#include "zookeeper/controller/json.h"
+#include "broker/zookeeper/controller/json.h"
 
 #include <gtest/gtest.h>
 

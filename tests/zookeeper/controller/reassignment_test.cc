@@ -6,8 +6,8 @@
 
 #include <algorithm>
 
+#include "broker/zookeeper/controller/znodes.h"
 #include "tests/zookeeper/controller/cluster_model.h"
-#include "zookeeper/controller/znodes.h"
 
 namespace squall::zookeeper::testing {
 namespace {

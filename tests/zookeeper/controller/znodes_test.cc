@@ -1,4 +1,4 @@
-#include "zookeeper/controller/znodes.h"
+#include "broker/zookeeper/controller/znodes.h"
 
 #include <gtest/gtest.h>
 

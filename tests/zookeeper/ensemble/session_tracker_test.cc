@@ -1,9 +1,9 @@
-#include "zookeeper/ensemble/leader/session_tracker.h"
+#include "broker/zookeeper/ensemble/leader/session_tracker.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "zookeeper/ensemble/server/patience.h"
+#include "broker/zookeeper/ensemble/server/patience.h"
 
 namespace squall::zookeeper {
 namespace {

@@ -1,12 +1,12 @@
-#include "zookeeper/ensemble/tree/tree.h"
+#include "broker/zookeeper/ensemble/tree/tree.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/random.h"
-#include "zookeeper/ensemble/leader/decide.h"
-#include "zookeeper/ensemble/tree/image.h"
-#include "zookeeper/ensemble/tree/watch_table.h"
+#include "broker/zookeeper/ensemble/leader/decide.h"
+#include "broker/zookeeper/ensemble/tree/image.h"
+#include "broker/zookeeper/ensemble/tree/watch_table.h"
+#include "core/base/random.h"
 
 namespace squall::zookeeper {
 namespace {

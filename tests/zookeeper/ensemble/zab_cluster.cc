@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/overloaded.h"
+#include "core/base/overloaded.h"
 
 namespace squall::zookeeper::testing {
 

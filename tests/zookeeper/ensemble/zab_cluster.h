@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/random.h"
-#include "zookeeper/ensemble/zab/zab.h"
+#include "broker/zookeeper/ensemble/zab/zab.h"
+#include "core/base/random.h"
 
 namespace squall::zookeeper::testing {
 

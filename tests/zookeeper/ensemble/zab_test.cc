@@ -1,4 +1,4 @@
-#include "zookeeper/ensemble/zab/zab.h"
+#include "broker/zookeeper/ensemble/zab/zab.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "base/reached.h"
+#include "core/base/reached.h"
 #include "tests/zookeeper/ensemble/zab_cluster.h"
 
 namespace squall::zookeeper::testing {

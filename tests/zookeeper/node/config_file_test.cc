@@ -1,4 +1,4 @@
-#include "zookeeper/config_file.h"
+#include "broker/zookeeper/config_file.h"
 
 #include <gtest/gtest.h>
 

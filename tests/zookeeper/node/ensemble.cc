@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "runtime/events.h"
+#include "core/runtime/events.h"
 
 namespace squall::zookeeper {
 

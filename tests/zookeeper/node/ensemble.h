@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
-#include "sim/simulation.h"
-#include "zookeeper/client/session.h"
-#include "zookeeper/node.h"
+#include "broker/zookeeper/client/session.h"
+#include "broker/zookeeper/node.h"
+#include "sim/world/simulation.h"
 
 namespace squall::zookeeper {
 

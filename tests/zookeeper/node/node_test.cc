@@ -1,4 +1,4 @@
-#include "zookeeper/node.h"
+#include "broker/zookeeper/node.h"
 
 #include <gtest/gtest.h>
 
@@ -7,10 +7,10 @@
 #include <cstdlib>
 #include <set>
 
-#include "base/random.h"
-#include "runtime/deadline.h"
+#include "broker/zookeeper/frames.h"
+#include "core/base/random.h"
+#include "core/runtime/deadline.h"
 #include "tests/zookeeper/node/ensemble.h"
-#include "zookeeper/frames.h"
 
 namespace squall::zookeeper {
 namespace {

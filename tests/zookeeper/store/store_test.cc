@@ -1,5 +1,5 @@
 // What is on the disk after anything that can happen to it.
-#include "zookeeper/store/store.h"
+#include "broker/zookeeper/store/store.h"
 
 #include <gtest/gtest.h>
 
@@ -7,10 +7,10 @@
 #include <optional>
 #include <utility>
 
-#include "base/reached.h"
-#include "runtime/task.h"
+#include "broker/zookeeper/store/log_records.h"
+#include "core/base/reached.h"
+#include "core/runtime/task.h"
 #include "tests/support/memory_world.h"
-#include "zookeeper/store/log_records.h"
 
 namespace squall::zookeeper {
 namespace {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/bytes.h"
+#include "core/base/bytes.h"
 
 namespace squall::zookeeper {
 

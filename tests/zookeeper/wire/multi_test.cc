@@ -1,5 +1,5 @@
 // Multi: operations under headers of their own, and what is said of each when one fails.
-#include "zookeeper/wire/multi.h"
+#include "broker/zookeeper/wire/multi.h"
 
 #include <gtest/gtest.h>
 

@@ -1,10 +1,10 @@
 // Requests and answers, against bytes written down from zookeeper.jute.
-#include "zookeeper/wire/requests.h"
+#include "broker/zookeeper/wire/requests.h"
 
 #include <gtest/gtest.h>
 
+#include "broker/zookeeper/wire/frame.h"
 #include "tests/zookeeper/wire/bytes.h"
-#include "zookeeper/wire/frame.h"
 
 namespace squall::zookeeper {
 namespace {

@@ -1,10 +1,10 @@
 // Sessions, headers and notifications, against bytes written down from zookeeper.jute.
-#include "zookeeper/wire/session.h"
+#include "broker/zookeeper/wire/session.h"
 
 #include <gtest/gtest.h>
 
+#include "broker/zookeeper/wire/frame.h"
 #include "tests/zookeeper/wire/bytes.h"
-#include "zookeeper/wire/frame.h"
 
 namespace squall::zookeeper {
 namespace {

@@ -8,10 +8,10 @@
 #include <filesystem>
 #include <fstream>
 
-#include "harness/scenario/language/value.h"
+#include "core/runtime/cost.h"
 #include "reports/commands/calibration_report.h"
-#include "runtime/cost.h"
-#include "sim/prices.h"
+#include "sim/scenario/language/value.h"
+#include "sim/world/prices.h"
 #include "tools/squall/calibrate/calibrate_target.h"
 #include "tools/squall/calibrate/calibration.h"
 #include "tools/squall/host/exit_codes.h"

@@ -5,12 +5,12 @@
 #include <thread>
 #include <vector>
 
-#include "base/crc32c.h"
-#include "log/files.h"
-#include "log/partition/validation.h"
-#include "protocol/compression.h"
-#include "protocol/record_batch_builder.h"
-#include "runtime/together.h"
+#include "core/base/crc32c.h"
+#include "core/log/files.h"
+#include "core/log/partition/validation.h"
+#include "core/protocol/compression.h"
+#include "core/protocol/record_batch_builder.h"
+#include "core/runtime/together.h"
 #include "tools/squall/calibrate/calibration.h"
 
 namespace squall::tools {

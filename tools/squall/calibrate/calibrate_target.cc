@@ -6,10 +6,10 @@
 #include <algorithm>
 #include <set>
 
-#include "base/text.h"
-#include "harness/scenario/language/limits.h"
-#include "harness/scenario/language/profile_file.h"
-#include "harness/serve/whole_file.h"
+#include "core/base/text.h"
+#include "sim/scenario/language/limits.h"
+#include "sim/scenario/language/profile_file.h"
+#include "sim/serve/whole_file.h"
 #include "tools/squall/calibrate/profile_fit.h"
 #include "tools/squall/compare/client_grid.h"
 #include "tools/squall/compare/compare_setup.h"

@@ -5,12 +5,12 @@
 #include <string>
 
 #include "broker/broker.h"
-#include "client/connection.h"
-#include "protocol/messages/create_topics.h"
-#include "protocol/messages/update_metadata.h"
+#include "broker/zookeeper/client/session.h"
+#include "broker/zookeeper/node.h"
+#include "core/client/connection.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/protocol/messages/update_metadata.h"
 #include "tools/squall/calibrate/calibration.h"
-#include "zookeeper/client/session.h"
-#include "zookeeper/node.h"
 
 namespace squall::tools {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <ctime>
 
-#include "runtime/deadline.h"
+#include "core/runtime/deadline.h"
 
 namespace squall::tools {
 

@@ -9,9 +9,9 @@
 #include <initializer_list>
 #include <string>
 
-#include "runtime/cost.h"
-#include "runtime/linux/linux_world.h"
-#include "sim/profile.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/linux/linux_world.h"
+#include "sim/world/profile.h"
 
 namespace squall::tools {
 

@@ -8,9 +8,9 @@
 #include <functional>
 #include <vector>
 
-#include "harness/scenario/language/profile_file.h"
-#include "harness/targets/sim/hardware.h"
-#include "sim/prices.h"
+#include "sim/scenario/language/profile_file.h"
+#include "sim/targets/sim/hardware.h"
+#include "sim/world/prices.h"
 #include "tools/squall/compare/client_grid.h"
 #include "tools/squall/compare/compare_setup.h"
 #include "tools/squall/compare/compare_timeouts.h"

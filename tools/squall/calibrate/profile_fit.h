@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "harness/scenario/language/scenario.h"
 #include "reports/compare/fit_report.h"
+#include "sim/scenario/language/scenario.h"
 #include "tools/squall/calibrate/measurements.h"
 
 namespace squall::tools {

@@ -1,9 +1,9 @@
 #include "tools/squall/commands/application_extension.h"
 
-#include "harness/engine/cluster_run.h"
-#include "harness/features/applications/traffic/traffic_watch.h"
-#include "harness/verdict/impact/meter.h"
 #include "reports/run/application_output.h"
+#include "sim/engine/cluster_run.h"
+#include "sim/features/applications/traffic/traffic_watch.h"
+#include "sim/verdict/impact/meter.h"
 
 namespace squall::scenarios {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "harness/serve/extension.h"
+#include "sim/serve/extension.h"
 
 namespace squall::scenarios {
 

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "base/json.h"
-#include "harness/scenario/plan/plan.h"
-#include "harness/search/shrink/chain_events.h"
-#include "harness/targets/process/target_choice.h"
+#include "core/base/json.h"
+#include "sim/scenario/plan/plan.h"
+#include "sim/search/shrink/chain_events.h"
+#include "sim/targets/process/target_choice.h"
 #include "tools/squall/host/assert_report.h"
 #include "tools/squall/host/child_runs.h"
 #include "tools/squall/host/exit_codes.h"

@@ -1,9 +1,9 @@
 // Runs a failing scenario once more to record its event chain.
 #pragma once
 
-#include "harness/scenario/language/scenario.h"
-#include "harness/search/shrink/chain.h"
-#include "harness/search/shrink/failure.h"
+#include "sim/scenario/language/scenario.h"
+#include "sim/search/shrink/chain.h"
+#include "sim/search/shrink/failure.h"
 
 namespace squall::tools {
 

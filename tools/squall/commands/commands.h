@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "harness/runner/reached_state.h"
-#include "harness/scenario/language/scenario.h"
-#include "harness/scenario/plan/run_id.h"
+#include "sim/runner/reached_state.h"
+#include "sim/scenario/language/scenario.h"
+#include "sim/scenario/plan/run_id.h"
 #include "tools/squall/host/exit_codes.h"
 
 namespace squall::tools {

@@ -4,14 +4,14 @@
 #include <algorithm>
 #include <array>
 
-#include "harness/components/catalogue.h"
-#include "harness/runner/check_results.h"
-#include "harness/scenario/language/key_reference.h"
-#include "harness/scenario/language/value.h"
+#include "core/runtime/events.h"
 #include "reports/commands/listing.h"
-#include "runtime/events.h"
-#include "sim/prices.h"
-#include "sim/profile.h"
+#include "sim/components/catalogue.h"
+#include "sim/runner/check_results.h"
+#include "sim/scenario/language/key_reference.h"
+#include "sim/scenario/language/value.h"
+#include "sim/world/prices.h"
+#include "sim/world/profile.h"
 #include "tools/squall/commands/commands.h"
 #include "tools/squall/host/library.h"
 

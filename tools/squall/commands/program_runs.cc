@@ -7,10 +7,10 @@
 #include <filesystem>
 #include <vector>
 
-#include "base/assert.h"
-#include "base/text.h"
-#include "harness/targets/hosted/program_identity.h"
-#include "harness/targets/process/target_choice.h"
+#include "core/base/assert.h"
+#include "core/base/text.h"
+#include "sim/targets/hosted/program_identity.h"
+#include "sim/targets/process/target_choice.h"
 #include "tools/squall/commands/server_log_option.h"
 
 namespace squall::tools {

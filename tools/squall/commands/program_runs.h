@@ -4,7 +4,7 @@
 #include <expected>
 #include <string>
 
-#include "harness/scenario/language/scenario.h"
+#include "sim/scenario/language/scenario.h"
 #include "tools/squall/commands/replay_source.h"
 
 namespace squall::tools {

@@ -6,8 +6,8 @@
 #include <atomic>
 #include <cstdio>
 
-#include "harness/runner/scale/estimate.h"
-#include "harness/scenario/plan/freeze.h"
+#include "sim/runner/scale/estimate.h"
+#include "sim/scenario/plan/freeze.h"
 #include "tools/squall/host/freed_memory.h"
 
 namespace squall::tools {

@@ -5,7 +5,7 @@
 #include <csignal>
 #include <cstdint>
 
-#include "harness/runner/runner.h"
+#include "sim/runner/runner.h"
 
 namespace squall::tools {
 

@@ -9,14 +9,14 @@
 #include <filesystem>
 #include <fstream>
 
-#include "base/text.h"
-#include "harness/runner/component_scenario.h"
-#include "harness/runner/generator/generator.h"
-#include "harness/scenario/plan/real_run_id.h"
-#include "harness/serve/input.h"
-#include "harness/serve/served_run_id.h"
-#include "harness/targets/hosted/program_identity.h"
+#include "core/base/text.h"
 #include "reports/run/real_run_report.h"
+#include "sim/runner/component_scenario.h"
+#include "sim/runner/generator/generator.h"
+#include "sim/scenario/plan/real_run_id.h"
+#include "sim/serve/input.h"
+#include "sim/serve/served_run_id.h"
+#include "sim/targets/hosted/program_identity.h"
 #include "tools/squall/host/library.h"
 
 namespace squall::tools {

@@ -2,11 +2,11 @@
 
 #include <fstream>
 
-#include "base/text.h"
-#include "harness/serve/whole_file.h"
+#include "core/base/text.h"
 #include "reports/database/database.h"
 #include "reports/sweep_page/page.h"
 #include "reports/sweep_page/page_data.h"
+#include "sim/serve/whole_file.h"
 #include "tools/squall/commands/commands.h"
 
 namespace squall::tools {

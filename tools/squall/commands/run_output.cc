@@ -4,14 +4,14 @@
 
 #include <filesystem>
 
-#include "base/text.h"
-#include "harness/features/applications/result/applications_result.h"
-#include "harness/serve/served_run_id.h"
-#include "harness/serve/whole_file.h"
+#include "core/base/text.h"
 #include "reports/run/programs_report.h"
 #include "reports/run/real_run_report.h"
 #include "reports/run/report.h"
 #include "reports/run_page/run_page.h"
+#include "sim/features/applications/result/applications_result.h"
+#include "sim/serve/served_run_id.h"
+#include "sim/serve/whole_file.h"
 #include "tools/squall/commands/program_runs.h"
 #include "tools/squall/commands/progress.h"
 #include "tools/squall/commands/replay_source.h"

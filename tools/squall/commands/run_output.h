@@ -3,9 +3,9 @@
 
 #include <memory>
 
-#include "base/json.h"
-#include "harness/runner/runner.h"
-#include "harness/targets/scrape/open_metrics.h"
+#include "core/base/json.h"
+#include "sim/runner/runner.h"
+#include "sim/targets/scrape/open_metrics.h"
 #include "tools/squall/commands/commands.h"
 
 namespace squall::tools {

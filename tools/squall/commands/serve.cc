@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "harness/serve/live_outside.h"
+#include "sim/serve/live_outside.h"
 #include "tools/squall/commands/run_output.h"
 #include "tools/squall/host/assert_report.h"
 #include "tools/squall/host/library.h"

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/serve/serve_address.h"
-#include "harness/serve/session.h"
+#include "sim/serve/serve_address.h"
+#include "sim/serve/session.h"
 #include "tools/squall/commands/commands.h"
 #include "tools/squall/host/bundle.h"
 

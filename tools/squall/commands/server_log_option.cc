@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "harness/runner/hosted_result.h"
-#include "harness/targets/hosted/log_levels.h"
-#include "harness/targets/hosted/program_identity.h"
-#include "harness/targets/process/target_choice.h"
+#include "sim/runner/hosted_result.h"
+#include "sim/targets/hosted/log_levels.h"
+#include "sim/targets/hosted/program_identity.h"
+#include "sim/targets/process/target_choice.h"
 
 namespace squall::tools {
 namespace {

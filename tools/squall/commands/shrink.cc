@@ -1,4 +1,4 @@
-#include "harness/search/shrink/shrink.h"
+#include "sim/search/shrink/shrink.h"
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -8,15 +8,15 @@
 #include <csignal>
 #include <cstdio>
 
-#include "base/json.h"
-#include "base/text.h"
-#include "harness/runner/runner.h"
-#include "harness/runner/scale/estimate.h"
-#include "harness/scenario/language/print.h"
-#include "harness/scenario/plan/freeze.h"
-#include "harness/serve/whole_file.h"
-#include "harness/targets/hosted/program_identity.h"
+#include "core/base/json.h"
+#include "core/base/text.h"
 #include "reports/commands/shrink_report.h"
+#include "sim/runner/runner.h"
+#include "sim/runner/scale/estimate.h"
+#include "sim/scenario/language/print.h"
+#include "sim/scenario/plan/freeze.h"
+#include "sim/serve/whole_file.h"
+#include "sim/targets/hosted/program_identity.h"
 #include "tools/squall/commands/chain_run.h"
 #include "tools/squall/commands/commands.h"
 #include "tools/squall/commands/program_runs.h"

@@ -10,15 +10,15 @@
 #include <sstream>
 #include <thread>
 
-#include "base/assert.h"
-#include "base/text.h"
-#include "harness/scenario/language/scenario.h"
-#include "harness/search/shrink/chain_subject.h"
-#include "harness/search/shrink/failure.h"
-#include "harness/targets/process/target_choice.h"
-#include "harness/verdict/phase_names.h"
+#include "core/base/assert.h"
+#include "core/base/text.h"
 #include "reports/commands/error.h"
 #include "reports/run/report.h"
+#include "sim/scenario/language/scenario.h"
+#include "sim/search/shrink/chain_subject.h"
+#include "sim/search/shrink/failure.h"
+#include "sim/targets/process/target_choice.h"
+#include "sim/verdict/phase_names.h"
 #include "tools/squall/host/bundle.h"
 #include "tools/squall/host/child_runs.h"
 #include "tools/squall/host/exit_codes.h"

@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "base/json.h"
-#include "harness/scenario/plan/run_id.h"
-#include "harness/search/shrink/shrink.h"
+#include "core/base/json.h"
+#include "sim/scenario/plan/run_id.h"
+#include "sim/search/shrink/shrink.h"
 
 namespace squall::tools {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 
 namespace squall::scenarios {
 namespace {

@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
-#include "harness/targets/process/target_choice.h"
-#include "harness/verdict/impact/write_event.h"
+#include "sim/targets/process/target_choice.h"
+#include "sim/verdict/impact/write_event.h"
 #include "tools/squall/compare/grid.h"
 
 namespace squall::scenarios {

@@ -8,7 +8,7 @@
 #include <sstream>
 #include <thread>
 
-#include "base/text.h"
+#include "core/base/text.h"
 #include "tools/squall/compare/client_failover.h"
 #include "tools/squall/host/assert_report.h"
 #include "tools/squall/host/child_runs.h"

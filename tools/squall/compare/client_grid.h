@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/targets/process/target_choice.h"
 #include "reports/compare/client_times.h"
+#include "sim/targets/process/target_choice.h"
 #include "tools/squall/compare/compare_grid.h"
 
 namespace squall::tools {

@@ -17,10 +17,10 @@
 #include <tuple>
 #include <utility>
 
-#include "base/text.h"
-#include "harness/serve/whole_file.h"
-#include "harness/targets/sim/run_scenario.h"
+#include "core/base/text.h"
 #include "reports/compare/comparison.h"
+#include "sim/serve/whole_file.h"
+#include "sim/targets/sim/run_scenario.h"
 #include "tools/squall/compare/compare_grid.h"
 #include "tools/squall/compare/compare_setup.h"
 #include "tools/squall/compare/compare_targets.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/scenario/language/scenario.h"
+#include "sim/scenario/language/scenario.h"
 #include "tools/squall/compare/compare.h"
 #include "tools/squall/compare/grid.h"
 

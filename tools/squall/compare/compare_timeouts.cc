@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <array>
 
-#include "harness/scenario/plan/ensemble_config.h"
-#include "harness/scenario/plan/node_config.h"
+#include "sim/scenario/plan/ensemble_config.h"
+#include "sim/scenario/plan/node_config.h"
 
 namespace squall::tools {
 namespace {

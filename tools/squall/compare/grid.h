@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/scenario/language/scenario.h"
-#include "harness/scenario/overrides/override.h"
+#include "sim/scenario/language/scenario.h"
+#include "sim/scenario/overrides/override.h"
 
 namespace squall::scenarios {
 

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "log/topic_partition.h"
+#include "core/log/topic_partition.h"
+#include "core/runtime/events.h"
 #include "raft/metadata/metadata_topic.h"
-#include "runtime/events.h"
 
 namespace squall::scenarios {
 namespace {

@@ -13,10 +13,10 @@
 #include <string_view>
 #include <vector>
 
-#include "base/partition_map.h"
-#include "base/time.h"
-#include "base/types.h"
-#include "sim/trace.h"
+#include "core/base/partition_map.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
+#include "sim/world/trace.h"
 #include "tools/squall/compare/grid.h"
 
 namespace squall::scenarios {

@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "broker/config/config.h"
-#include "harness/engine/cluster_run.h"
-#include "harness/scenario/language/added_fault.h"
-#include "harness/scenario/plan/feasibility.h"
 #include "raft/metadata/metadata_image.h"
 #include "reports/run/json.h"
+#include "sim/engine/cluster_run.h"
+#include "sim/scenario/language/added_fault.h"
+#include "sim/scenario/plan/feasibility.h"
 
 namespace squall::scenarios {
 namespace {

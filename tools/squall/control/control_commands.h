@@ -1,7 +1,7 @@
 // What the control API does on the simulator's thread. docs/reference/control.md describes the requests and replies.
 #pragma once
 
-#include "base/json.h"
+#include "core/base/json.h"
 #include "tools/squall/control/loopback_http.h"
 
 namespace squall::scenarios {

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <memory>
 
-#include "harness/serve/extension.h"
-#include "harness/serve/serve_address.h"
+#include "sim/serve/extension.h"
+#include "sim/serve/serve_address.h"
 
 namespace squall::scenarios {
 

@@ -2,12 +2,12 @@
 
 #include <utility>
 
-#include "harness/engine/cluster_run.h"
-#include "harness/serve/extension.h"
-#include "harness/verdict/impact/meter.h"
 #include "raft/metadata/metadata_image.h"
 #include "reports/run/impact_report.h"
 #include "reports/run/json.h"
+#include "sim/engine/cluster_run.h"
+#include "sim/serve/extension.h"
+#include "sim/verdict/impact/meter.h"
 #include "tools/squall/control/control_commands.h"
 
 namespace squall::scenarios {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "base/json.h"
+#include "core/base/json.h"
 #include "tools/squall/control/loopback_http.h"
 
 namespace squall::tools {

@@ -6,8 +6,8 @@
 #include <span>
 #include <utility>
 
-#include "harness/scenario/language/error.h"
-#include "harness/scenario/language/vocabulary.h"
+#include "sim/scenario/language/error.h"
+#include "sim/scenario/language/vocabulary.h"
 #include "tools/squall/control/ctl.h"
 
 namespace squall::tools {

@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/text.h"
+#include "core/base/text.h"
 #include "tools/squall/control/ctl.h"
 
 namespace squall::tools {

@@ -16,8 +16,8 @@
 #include <thread>
 #include <utility>
 
-#include "base/json.h"
-#include "harness/scenario/language/typed_text.h"
+#include "core/base/json.h"
+#include "sim/scenario/language/typed_text.h"
 
 namespace squall::scenarios {
 namespace {

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "harness/serve/serve_address.h"
+#include "sim/serve/serve_address.h"
 
 namespace squall::scenarios {
 

@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "broker/config/client_config.h"
-#include "reports/doctor/outlook_report.h"
+#include "tools/doctor/reports/text/outlook_report.h"
 #include "tools/squall/doctor/doctor_rounds.h"
 #include "tools/squall/doctor/source_credentials.h"
 #include "tools/squall/doctor/what_if/what_if.h"

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "doctor/sources/observe.h"
+#include "tools/doctor/sources/observe.h"
 #include "tools/squall/doctor/what_if/options.h"
 
 namespace squall::tools {

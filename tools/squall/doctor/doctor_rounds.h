@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 
-#include "doctor/model/report.h"
-#include "reports/doctor_history/history_database.h"
+#include "tools/doctor/model/report.h"
+#include "tools/doctor/reports/history/history_database.h"
 #include "tools/squall/doctor/doctor.h"
 
 namespace squall::tools {

@@ -8,14 +8,14 @@
 #include <set>
 #include <vector>
 
-#include "base/plural.h"
-#include "base/sort.h"
-#include "doctor/model/node_names.h"
-#include "doctor/model/observation.h"
-#include "doctor/model/units.h"
-#include "protocol/internal_topics.h"
+#include "core/base/plural.h"
+#include "core/base/sort.h"
+#include "core/protocol/internal_topics.h"
 #include "raft/controller/decision.h"
 #include "raft/metadata/metadata_topic.h"
+#include "tools/doctor/model/node_names.h"
+#include "tools/doctor/model/observation.h"
+#include "tools/doctor/model/units.h"
 #include "tools/squall/doctor/scenario_text.h"
 
 namespace squall::tools {

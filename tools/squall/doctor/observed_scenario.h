@@ -4,7 +4,7 @@
 #include <expected>
 #include <string>
 
-#include "doctor/model/report.h"
+#include "tools/doctor/model/report.h"
 
 namespace squall::tools {
 

@@ -5,11 +5,11 @@
 
 #include <algorithm>
 
-#include "base/json.h"
-#include "base/text.h"
 #include "broker/config/config_keys.h"
-#include "harness/scenario/language/kafka_settings.h"
-#include "harness/scenario/plan/server_config.h"
+#include "core/base/json.h"
+#include "core/base/text.h"
+#include "sim/scenario/language/kafka_settings.h"
+#include "sim/scenario/plan/server_config.h"
 
 namespace squall::tools {
 namespace {

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "doctor/model/observation.h"
+#include "tools/doctor/model/observation.h"
 
 namespace squall::tools {
 

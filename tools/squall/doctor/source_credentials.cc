@@ -8,10 +8,10 @@
 
 #include "broker/tiered/store/aws_credentials.h"
 #include "broker/tiered/store/sigv4.h"
-#include "doctor/sources/http_access.h"
-#include "protocol/sasl/crypto.h"
-#include "runtime/linux/clock.h"
-#include "runtime/linux/linux_world.h"
+#include "core/protocol/sasl/crypto.h"
+#include "core/runtime/linux/clock.h"
+#include "core/runtime/linux/linux_world.h"
+#include "tools/doctor/sources/http_access.h"
 
 namespace squall::tools {
 namespace {

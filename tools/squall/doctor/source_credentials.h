@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "doctor/sources/observe.h"
+#include "tools/doctor/sources/observe.h"
 
 namespace squall::tools {
 

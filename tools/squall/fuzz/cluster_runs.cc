@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "harness/runner/generator/generator.h"
-#include "harness/search/feedback/corpus_file.h"
+#include "sim/runner/generator/generator.h"
+#include "sim/search/feedback/corpus_file.h"
 
 namespace squall::tools {
 namespace {

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "harness/search/feedback/corpus.h"
-#include "harness/search/feedback/distiller.h"
-#include "harness/search/feedback/feature_time.h"
+#include "sim/search/feedback/corpus.h"
+#include "sim/search/feedback/distiller.h"
+#include "sim/search/feedback/feature_time.h"
 #include "tools/squall/fuzz/component_runs.h"
 
 namespace squall::tools {

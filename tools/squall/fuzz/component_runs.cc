@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "harness/runner/component_scenario.h"
+#include "sim/runner/component_scenario.h"
 
 namespace squall::tools {
 namespace {

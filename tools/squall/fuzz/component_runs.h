@@ -5,7 +5,7 @@
 #include <span>
 #include <vector>
 
-#include "harness/components/catalogue.h"
+#include "sim/components/catalogue.h"
 #include "tools/squall/sweep/run_source.h"
 #include "tools/squall/sweep/sweep_jobs.h"
 

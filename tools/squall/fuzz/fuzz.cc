@@ -9,13 +9,13 @@
 #include <utility>
 #include <vector>
 
-#include "base/text.h"
-#include "harness/runner/component_scenario.h"
-#include "harness/runner/generator/generator.h"
-#include "harness/scenario/language/print.h"
-#include "harness/search/feedback/corpus_file.h"
-#include "harness/serve/whole_file.h"
-#include "harness/targets/hosted/hosted_faults.h"
+#include "core/base/text.h"
+#include "sim/runner/component_scenario.h"
+#include "sim/runner/generator/generator.h"
+#include "sim/scenario/language/print.h"
+#include "sim/search/feedback/corpus_file.h"
+#include "sim/serve/whole_file.h"
+#include "sim/targets/hosted/hosted_faults.h"
 #include "tools/squall/fuzz/cluster_runs.h"
 #include "tools/squall/fuzz/component_runs.h"
 #include "tools/squall/fuzz/program_search.h"

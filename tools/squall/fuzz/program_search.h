@@ -4,8 +4,8 @@
 #include <expected>
 #include <string>
 
-#include "harness/runner/generator/program_generator.h"
-#include "harness/targets/process/target_choice.h"
+#include "sim/runner/generator/program_generator.h"
+#include "sim/targets/process/target_choice.h"
 #include "tools/squall/fuzz/component_runs.h"
 #include "tools/squall/fuzz/fuzz.h"
 

@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 #include "tools/squall/host/exit_codes.h"
 
 namespace squall::tools {

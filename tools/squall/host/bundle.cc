@@ -5,13 +5,13 @@
 #include <sstream>
 #include <stdexcept>
 
-#include "base/assert.h"
-#include "base/crc32c.h"
-#include "base/json.h"
-#include "base/text.h"
-#include "harness/scenario/plan/real_run_id.h"
-#include "harness/targets/hosted/program_identity.h"
-#include "protocol/sasl/crypto.h"
+#include "core/base/assert.h"
+#include "core/base/crc32c.h"
+#include "core/base/json.h"
+#include "core/base/text.h"
+#include "core/protocol/sasl/crypto.h"
+#include "sim/scenario/plan/real_run_id.h"
+#include "sim/targets/hosted/program_identity.h"
 
 namespace squall::tools {
 namespace {

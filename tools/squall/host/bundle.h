@@ -9,11 +9,11 @@
 #include <string>
 #include <string_view>
 
-#include "base/bytes.h"
-#include "base/json.h"
-#include "base/version.h"
-#include "harness/scenario/language/scenario.h"
-#include "harness/scenario/plan/run_id.h"
+#include "core/base/bytes.h"
+#include "core/base/json.h"
+#include "core/base/version.h"
+#include "sim/scenario/language/scenario.h"
+#include "sim/scenario/plan/run_id.h"
 
 namespace squall::tools {
 
@@ -23,7 +23,7 @@ inline constexpr std::size_t recording_bytes_max = std::size_t{256} << 20U;
 // The outside input of `squall serve`.
 struct Recording {
   std::int64_t wall_start_ms = 0;  // the nodes' wall clocks at virtual time 0
-  ByteBuffer blocks;               // harness/serve/input.h
+  ByteBuffer blocks;               // sim/serve/input.h
 };
 
 // Whether the scenario has applications or server programs.

@@ -2,7 +2,7 @@
 
 #include <fmt/core.h>
 
-#include "base/text.h"
+#include "core/base/text.h"
 #include "reports/commands/error.h"
 
 namespace squall::tools {

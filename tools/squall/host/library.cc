@@ -8,13 +8,13 @@
 #include <cstring>
 #include <fstream>
 
-#include "base/text.h"
-#include "harness/runner/component_scenario.h"
-#include "harness/runner/runner.h"
-#include "harness/scenario/language/feed_file.h"
-#include "harness/scenario/language/limits.h"
-#include "harness/scenario/language/profile_file.h"
-#include "harness/scenario/language/properties.h"
+#include "core/base/text.h"
+#include "sim/runner/component_scenario.h"
+#include "sim/runner/runner.h"
+#include "sim/scenario/language/feed_file.h"
+#include "sim/scenario/language/limits.h"
+#include "sim/scenario/language/profile_file.h"
+#include "sim/scenario/language/properties.h"
 
 namespace squall::tools {
 namespace {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/scenario/language/scenario.h"
+#include "sim/scenario/language/scenario.h"
 
 namespace squall::tools {
 

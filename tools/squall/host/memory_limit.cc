@@ -9,11 +9,11 @@
 #include <fstream>
 #include <thread>
 
-#include "harness/runner/scale/estimate.h"
-#include "harness/runner/scale/scale_down.h"
-#include "harness/scenario/plan/freeze.h"
-#include "harness/scenario/plan/plan.h"
-#include "harness/targets/hosted/program_identity.h"
+#include "sim/runner/scale/estimate.h"
+#include "sim/runner/scale/scale_down.h"
+#include "sim/scenario/plan/freeze.h"
+#include "sim/scenario/plan/plan.h"
+#include "sim/targets/hosted/program_identity.h"
 
 namespace squall::tools {
 namespace {

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "harness/scenario/language/scenario.h"
+#include "sim/scenario/language/scenario.h"
 
 namespace squall::tools {
 

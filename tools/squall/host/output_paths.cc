@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
-#include "harness/serve/whole_file.h"
+#include "core/base/text.h"
+#include "sim/serve/whole_file.h"
 
 namespace squall::tools {
 

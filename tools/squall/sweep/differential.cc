@@ -7,14 +7,14 @@
 #include <iterator>
 #include <utility>
 
-#include "base/random.h"
-#include "base/text.h"
-#include "harness/engine/capabilities.h"
-#include "harness/targets/hosted/class_archive.h"
-#include "harness/targets/hosted/program_identity.h"
-#include "harness/targets/process/target_choice.h"
-#include "harness/targets/sim/error_census.h"
+#include "core/base/random.h"
+#include "core/base/text.h"
 #include "reports/database/reader.h"
+#include "sim/engine/capabilities.h"
+#include "sim/targets/hosted/class_archive.h"
+#include "sim/targets/hosted/program_identity.h"
+#include "sim/targets/process/target_choice.h"
+#include "sim/targets/sim/error_census.h"
 #include "tools/squall/sweep/sweep_results.h"
 
 namespace squall::tools {

@@ -11,7 +11,7 @@
 #include <cstdio>
 #include <new>
 
-#include "base/assert.h"
+#include "core/base/assert.h"
 #include "tools/squall/host/child_runs.h"
 
 namespace squall::tools {

@@ -1,4 +1,4 @@
-// `squall sweep --explore`: a run that comes to a place which few runs reach (base/reached.h) is continued from there in
+// `squall sweep --explore`: a run that comes to a place which few runs reach (core/base/reached.h) is continued from there in
 // several ways.
 //
 // A run is one thread, so its process can be forked between two of its steps. Each copy draws what is still to come from a seed
@@ -11,7 +11,7 @@
 #include <optional>
 #include <vector>
 
-#include "base/reached.h"
+#include "core/base/reached.h"
 
 namespace squall::tools {
 

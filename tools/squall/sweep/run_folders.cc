@@ -1,8 +1,8 @@
 #include "tools/squall/sweep/run_folders.h"
 
-#include "harness/serve/whole_file.h"
 #include "reports/database/failure_groups.h"
 #include "reports/database/reader.h"
+#include "sim/serve/whole_file.h"
 #include "tools/squall/host/bundle.h"
 
 namespace squall::tools {

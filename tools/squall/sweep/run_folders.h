@@ -5,8 +5,8 @@
 #include <filesystem>
 #include <string>
 
-#include "harness/scenario/language/scenario.h"
 #include "reports/database/database.h"
+#include "sim/scenario/language/scenario.h"
 #include "tools/squall/sweep/sweep.h"
 
 namespace squall::tools {

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "harness/scenario/language/scenario.h"
-#include "harness/search/feedback/feedback.h"
+#include "sim/scenario/language/scenario.h"
+#include "sim/search/feedback/feedback.h"
 
 namespace squall::tools {
 

@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "base/text.h"
-#include "harness/serve/whole_file.h"
-#include "harness/targets/process/target_choice.h"
+#include "core/base/text.h"
+#include "sim/serve/whole_file.h"
+#include "sim/targets/process/target_choice.h"
 #include "tools/squall/host/exit_codes.h"
 #include "tools/squall/host/memory_limit.h"
 #include "tools/squall/sweep/differential.h"

@@ -5,8 +5,8 @@
 #include <map>
 #include <utility>
 
-#include "harness/serve/whole_file.h"
 #include "reports/sweep/impact_summary.h"
+#include "sim/serve/whole_file.h"
 #include "tools/squall/host/bundle.h"
 #include "tools/squall/sweep/run_folders.h"
 

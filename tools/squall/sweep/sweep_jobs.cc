@@ -8,7 +8,7 @@
 #include <numeric>
 #include <string_view>
 
-#include "harness/scenario/language/value.h"
+#include "sim/scenario/language/value.h"
 #include "tools/squall/host/library.h"
 
 namespace squall::tools {

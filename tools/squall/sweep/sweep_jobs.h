@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/scenario/language/scenario.h"
+#include "sim/scenario/language/scenario.h"
 
 namespace squall::tools {
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <set>
 
-#include "harness/targets/hosted/program_identity.h"
+#include "sim/targets/hosted/program_identity.h"
 #include "tools/squall/host/memory_limit.h"
 
 namespace squall::tools {

@@ -3,10 +3,10 @@
 #include <sstream>
 #include <utility>
 
-#include "harness/scenario/plan/real_run_id.h"
-#include "harness/scenario/plan/run_id.h"
 #include "reports/database/reader.h"
 #include "reports/run/report.h"
+#include "sim/scenario/plan/real_run_id.h"
+#include "sim/scenario/plan/run_id.h"
 #include "tools/squall/host/bundle.h"
 
 namespace squall::tools {

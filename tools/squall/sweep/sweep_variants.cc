@@ -7,12 +7,12 @@
 #include <string_view>
 #include <utility>
 
-#include "harness/runner/component_scenario.h"
-#include "harness/scenario/overrides/override.h"
-#include "harness/targets/hosted/program_identity.h"
-#include "harness/targets/process/target_choice.h"
-#include "harness/targets/sim/run_scenario.h"
 #include "reports/database/reader.h"
+#include "sim/runner/component_scenario.h"
+#include "sim/scenario/overrides/override.h"
+#include "sim/targets/hosted/program_identity.h"
+#include "sim/targets/process/target_choice.h"
+#include "sim/targets/sim/run_scenario.h"
 
 namespace squall::tools {
 namespace {

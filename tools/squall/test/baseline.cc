@@ -8,15 +8,15 @@
 #include <chrono>
 #include <utility>
 
-#include "base/text.h"
-#include "harness/features/applications/outcome/outcome_report.h"
-#include "harness/features/applications/result/applications_result.h"
-#include "harness/features/applications/traffic/application_report.h"
-#include "harness/scenario/language/print.h"
-#include "harness/scenario/language/typed_text.h"
-#include "harness/targets/process/target_choice.h"
+#include "core/base/text.h"
 #include "reports/run/diagnosis.h"
 #include "reports/run/programs_report.h"
+#include "sim/features/applications/outcome/outcome_report.h"
+#include "sim/features/applications/result/applications_result.h"
+#include "sim/features/applications/traffic/application_report.h"
+#include "sim/scenario/language/print.h"
+#include "sim/scenario/language/typed_text.h"
+#include "sim/targets/process/target_choice.h"
 #include "tools/squall/commands/progress.h"
 #include "tools/squall/commands/run_output.h"
 #include "tools/squall/host/assert_report.h"

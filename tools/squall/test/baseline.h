@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "harness/runner/runner.h"
+#include "sim/runner/runner.h"
 #include "tools/squall/test/test_request.h"
 
 namespace squall::tools {

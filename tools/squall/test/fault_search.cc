@@ -11,10 +11,10 @@
 #include <set>
 #include <utility>
 
-#include "base/text.h"
-#include "harness/scenario/language/print.h"
+#include "core/base/text.h"
 #include "reports/database/reader.h"
 #include "reports/run/diagnosis.h"
+#include "sim/scenario/language/print.h"
 #include "tools/squall/commands/trials.h"
 #include "tools/squall/test/learned_facts.h"
 

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "harness/search/aimed/aimed_search.h"
-#include "harness/search/shrink/shrink.h"
 #include "reports/commands/test_report.h"
+#include "sim/search/aimed/aimed_search.h"
+#include "sim/search/shrink/shrink.h"
 #include "tools/squall/host/child_runs.h"
 #include "tools/squall/test/baseline.h"
 

@@ -8,13 +8,13 @@
 #include <chrono>
 #include <utility>
 
-#include "base/assert.h"
-#include "base/plural.h"
-#include "harness/features/applications/outcome/outcome_report.h"
-#include "harness/features/applications/result/applications_result.h"
-#include "harness/features/applications/traffic/application_report.h"
-#include "harness/scenario/language/feed_records.h"
+#include "core/base/assert.h"
+#include "core/base/plural.h"
 #include "reports/run/programs_report.h"
+#include "sim/features/applications/outcome/outcome_report.h"
+#include "sim/features/applications/result/applications_result.h"
+#include "sim/features/applications/traffic/application_report.h"
+#include "sim/scenario/language/feed_records.h"
 #include "tools/squall/commands/program_runs.h"
 
 namespace squall::tools {

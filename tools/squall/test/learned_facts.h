@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "harness/features/applications/traffic/traffic_profile.h"
-#include "harness/search/aimed/program_facts.h"
 #include "reports/commands/test_report.h"
+#include "sim/features/applications/traffic/traffic_profile.h"
+#include "sim/search/aimed/program_facts.h"
 #include "tools/squall/test/baseline.h"
 
 namespace squall::tools {

@@ -6,15 +6,15 @@
 #include <filesystem>
 #include <utility>
 
-#include "base/text.h"
-#include "harness/scenario/language/application_findings.h"
-#include "harness/scenario/language/feed_file.h"
-#include "harness/scenario/language/feed_records.h"
-#include "harness/scenario/language/limits.h"
-#include "harness/scenario/language/parse.h"
-#include "harness/scenario/language/record_field.h"
-#include "harness/scenario/language/text_file.h"
-#include "harness/targets/process/target_choice.h"
+#include "core/base/text.h"
+#include "sim/scenario/language/application_findings.h"
+#include "sim/scenario/language/feed_file.h"
+#include "sim/scenario/language/feed_records.h"
+#include "sim/scenario/language/limits.h"
+#include "sim/scenario/language/parse.h"
+#include "sim/scenario/language/record_field.h"
+#include "sim/scenario/language/text_file.h"
+#include "sim/targets/process/target_choice.h"
 #include "tools/squall/commands/program_runs.h"
 #include "tools/squall/host/library.h"
 

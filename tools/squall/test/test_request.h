@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "harness/scenario/language/scenario.h"
-#include "harness/scenario/language/table.h"
+#include "sim/scenario/language/scenario.h"
+#include "sim/scenario/language/table.h"
 #include "tools/squall/test/test.h"
 
 namespace squall::tools {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "base/assert.h"
-#include "base/reached.h"
-#include "protocol/record_batch.h"
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/protocol/record_batch.h"
 
 namespace squall::broker {
 

@@ -8,9 +8,9 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/bytes.h"
-#include "base/types.h"
-#include "protocol/mirror_notes.h"
+#include "core/base/bytes.h"
+#include "core/base/types.h"
+#include "core/protocol/mirror_notes.h"
 
 namespace squall::broker {
 

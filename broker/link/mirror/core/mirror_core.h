@@ -14,14 +14,14 @@
 #include <optional>
 #include <string>
 
-#include "base/bytes.h"
-#include "base/time.h"
-#include "base/types.h"
-#include "base/uuid.h"
 #include "broker/link/mirror/core/copy_proof.h"
-#include "protocol/cluster_link.h"
-#include "protocol/error_code.h"
-#include "protocol/mirror_report.h"
+#include "core/base/bytes.h"
+#include "core/base/time.h"
+#include "core/base/types.h"
+#include "core/base/uuid.h"
+#include "core/protocol/cluster_link.h"
+#include "core/protocol/error_code.h"
+#include "core/protocol/mirror_report.h"
 
 namespace squall::broker {
 

@@ -1,11 +1,11 @@
 // The core of the migration from ZooKeeper mode, by plain calls.
 #include <algorithm>
 
-#include "protocol/messages/allocate_producer_ids.h"
-#include "protocol/messages/create_topics.h"
-#include "protocol/messages/delete_topics.h"
+#include "broker/zookeeper/controller/znodes.h"
+#include "core/protocol/messages/allocate_producer_ids.h"
+#include "core/protocol/messages/create_topics.h"
+#include "core/protocol/messages/delete_topics.h"
 #include "tests/broker/zk_mode/migration/quorum_model.h"
-#include "zookeeper/controller/znodes.h"
 
 namespace squall::broker {
 namespace {

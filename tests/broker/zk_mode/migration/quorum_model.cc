@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "zookeeper/controller/znodes.h"
+#include "broker/zookeeper/controller/znodes.h"
 
 namespace squall::broker {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/zk_mode/migration/migration.h"
-#include "harness/components/zookeeper/znode_tree.h"
+#include "sim/components/zookeeper/znode_tree.h"
 #include "tests/raft/controller/fixture.h"
 
 namespace squall::broker {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/plural.h"
-#include "base/sort.h"
-#include "doctor/model/units.h"
+#include "core/base/plural.h"
+#include "core/base/sort.h"
+#include "tools/doctor/model/units.h"
 #include "tools/squall/doctor/scenario_text.h"
 
 namespace squall::what_if {

@@ -1,7 +1,7 @@
 // Turns a simulation into the figures of the report. docs/reference/doctor-what-if.md describes the JSON.
 #pragma once
 
-#include "base/json.h"
+#include "core/base/json.h"
 #include "tools/squall/doctor/what_if/simulate.h"
 
 namespace squall::what_if {

@@ -7,9 +7,9 @@
 #include <tuple>
 #include <utility>
 
-#include "base/sort.h"
 #include "broker/config/config_keys.h"
-#include "doctor/model/units.h"
+#include "core/base/sort.h"
+#include "tools/doctor/model/units.h"
 
 namespace squall::what_if {
 namespace {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "harness/scenario/language/replica_assignment.h"
+#include "sim/scenario/language/replica_assignment.h"
 #include "tools/squall/doctor/scenario_text.h"
 #include "tools/squall/doctor/what_if/experiment.h"
 

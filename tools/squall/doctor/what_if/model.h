@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "doctor/model/report.h"
+#include "tools/doctor/model/report.h"
 #include "tools/squall/doctor/what_if/options.h"
 
 namespace squall::what_if {

@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <fstream>
 
-#include "doctor/model/units.h"
-#include "harness/scenario/language/profile_file.h"
-#include "sim/profile.h"
+#include "sim/scenario/language/profile_file.h"
+#include "sim/world/profile.h"
+#include "tools/doctor/model/units.h"
 #include "tools/squall/doctor/what_if/model.h"
 
 namespace squall::what_if {

@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <set>
 
-#include "base/plural.h"
-#include "base/sort.h"
-#include "doctor/model/node_names.h"
-#include "protocol/internal_topics.h"
+#include "core/base/plural.h"
+#include "core/base/sort.h"
+#include "core/protocol/internal_topics.h"
 #include "raft/metadata/metadata_topic.h"
+#include "tools/doctor/model/node_names.h"
 #include "tools/squall/doctor/scenario_text.h"
 #include "tools/squall/doctor/what_if/model.h"
 

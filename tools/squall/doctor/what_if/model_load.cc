@@ -5,9 +5,9 @@
 #include <cmath>
 #include <set>
 
-#include "base/plural.h"
-#include "doctor/diagnosis/cluster_view.h"
-#include "doctor/model/units.h"
+#include "core/base/plural.h"
+#include "tools/doctor/diagnosis/cluster_view.h"
+#include "tools/doctor/model/units.h"
 #include "tools/squall/doctor/what_if/model.h"
 
 namespace squall::what_if {

@@ -5,10 +5,10 @@
 #include <array>
 #include <set>
 
-#include "base/plural.h"
 #include "broker/config/config_keys.h"
-#include "doctor/model/units.h"
-#include "harness/scenario/language/error.h"
+#include "core/base/plural.h"
+#include "sim/scenario/language/error.h"
+#include "tools/doctor/model/units.h"
 #include "tools/squall/doctor/scenario_text.h"
 #include "tools/squall/doctor/what_if/model.h"
 

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "base/plural.h"
-#include "doctor/model/units.h"
-#include "harness/scenario/language/error.h"
+#include "core/base/plural.h"
+#include "sim/scenario/language/error.h"
+#include "tools/doctor/model/units.h"
 #include "tools/squall/doctor/scenario_text.h"
 
 namespace squall::what_if {

@@ -4,11 +4,11 @@
 #include <deque>
 #include <utility>
 
-#include "harness/engine/cluster_run.h"
-#include "harness/targets/node_inspector.h"
-#include "harness/targets/sim/run_scenario.h"
-#include "harness/verdict/phase_names.h"
 #include "raft/metadata/metadata_image.h"
+#include "sim/engine/cluster_run.h"
+#include "sim/targets/node_inspector.h"
+#include "sim/targets/sim/run_scenario.h"
+#include "sim/verdict/phase_names.h"
 #include "tools/squall/host/memory_limit.h"
 
 namespace squall::what_if {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/verdict/impact/impact.h"
+#include "sim/verdict/impact/impact.h"
 #include "tools/squall/doctor/what_if/experiment.h"
 
 namespace squall::what_if {

@@ -4,8 +4,8 @@
 #include <expected>
 #include <string>
 
-#include "base/json.h"
-#include "doctor/model/report.h"
+#include "core/base/json.h"
+#include "tools/doctor/model/report.h"
 #include "tools/squall/doctor/what_if/options.h"
 
 namespace squall::what_if {

@@ -1,0 +1,68 @@
+// Repairs a damaged log with the records of other replicas, or gives up what it has lost. One fiber at a time uses these
+// functions on a log. All may wait.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <optional>
+#include <span>
+
+#include "core/base/bytes.h"
+#include "core/log/log.h"
+
+namespace squall::log {
+
+// If sources give different results, the lowest counts.
+enum class RepairResult : std::uint8_t {
+  repaired,
+  postponed,     // a replica did not answer, or the log changed meanwhile
+  peer_differs,  // a replica's log is intact there, but has other records or none
+  no_copy,
+};
+
+// Another replica of the partition.
+class RepairSource {
+ public:
+  struct Records {
+    ByteBuffer bytes{};  // from the batch that has the offset, or the next one. The last batch may be cut
+    Offset high_watermark{0};
+  };
+  struct Bounds {
+    Offset start{0};
+    Offset end{0};
+  };
+
+  virtual ~RepairSource() = default;
+  // With an epoch, the source must have the records before `from` in that epoch.
+  [[nodiscard]] virtual std::expected<Records, RepairResult> fetch(Offset from, LeaderEpoch previous_epoch) = 0;
+  [[nodiscard]] virtual std::expected<Bounds, RepairResult> bounds() = 0;
+};
+using RepairSources = std::span<RepairSource* const>;
+
+// Writes each damaged segment again. The log may be in use. If that succeeds, only a missing end stays listed.
+[[nodiscard]] RepairResult repair_segments(Log& log, RepairSources sources);
+
+// After `peer_differs` in a compacted log: takes all that may have been compacted from one source. Nobody else may use the log.
+[[nodiscard]] RepairResult repair_compacted_section(Log& log, RepairSources sources);
+
+// Whether a source is used that may not have all that was lost. The damage stays listed then.
+enum class Shortfall : std::uint8_t { rejected, accepted };
+// Appends the missing end from the most advanced source. Nobody else may append.
+[[nodiscard]] RepairResult repair_end(Log& log, RepairSources sources, Shortfall shortfall);
+
+// A follower needs no record from `leader_end` on. Ends its repair if it has all others.
+void limit_missing_end(Log& log, Offset leader_end);
+// Ends the repair of a log that lacked only its end, and reports that. The next write of the damage list stores it.
+void complete_repair(Log& log);
+
+enum class Acceptance : std::uint8_t { by_operator, by_unclean_election };
+// Keeps the intact batches and those that a source has, and emits `records-lost` for the rest. Nobody else may append.
+[[nodiscard]] RepairResult accept_loss(Log& log, RepairSources sources, Acceptance acceptance);
+
+// Makes the listed damage durable, or fails the log's directory, also if its disk is only full.
+[[nodiscard]] bool store_damage_or_fail(Log& log);
+
+// Whether the producer state is unknown until the repair.
+[[nodiscard]] bool rejects_appends(const Log& log);
+
+}  // namespace squall::log

@@ -1,0 +1,148 @@
+// The repair of a log that lacks its end.
+#include <algorithm>
+#include <mutex>
+#include <tuple>
+
+#include "core/base/reached.h"
+#include "core/log/cleaner/coordination.h"
+#include "core/log/damage/repair.h"
+#include "core/log/partition/log_state.h"
+
+namespace squall::log {
+namespace {
+
+struct SourceEnd {
+  RepairSource* source = nullptr;
+  RepairSource::Bounds bounds{};
+  LeaderEpoch last_epoch = no_epoch;  // of its last record
+};
+
+std::expected<SourceEnd, RepairResult> find_source_end(RepairSource& source) {
+  const auto bounds = source.bounds();
+  if (!bounds) return std::unexpected(bounds.error());
+  SourceEnd end{.source = &source, .bounds = *bounds};
+  if (bounds->end <= bounds->start) return end;
+  const auto records = source.fetch(bounds->end - 1, no_epoch);
+  if (!records) return std::unexpected(records.error());
+  protocol::BatchCursor cursor{records->bytes};
+  protocol::RecordBatchView batch;
+  if (!cursor.next(batch) || !batch.validate()) return std::unexpected(RepairResult::no_copy);
+  end.last_epoch = batch.partition_leader_epoch();
+  return end;
+}
+
+// The batch that has the source's log start may begin before it.
+RepairResult skip_to_source_start(Log& log, const SourceEnd& best) {
+  Offset first = best.bounds.start;
+  if (first < best.bounds.end) {
+    const auto records = best.source->fetch(first, no_epoch);
+    if (!records) return records.error();
+    protocol::BatchCursor cursor{records->bytes};
+    if (protocol::RecordBatchView batch; cursor.next(batch)) first = std::clamp(batch.base_offset(), Offset{0}, first);
+  }
+  return log.truncate_fully_and_start_at(first) ? RepairResult::repaired : RepairResult::postponed;
+}
+
+// The end of the last gap in batches that continue a log at `from`, or `no_offset`.
+Offset end_of_copied_gaps(ByteView batches, Offset from) {
+  Offset end = no_offset;
+  protocol::BatchCursor cursor{batches};
+  for (protocol::RecordBatchView batch; cursor.next(batch); from = batch.next_offset()) {
+    if (batch.base_offset() > from) end = batch.base_offset();
+    if (batch.record_count() < batch.next_offset() - batch.base_offset()) end = batch.next_offset();
+  }
+  return end;
+}
+
+// The source's cleaner may have removed tombstones and markers below `end`. Sets `is_mixed` if the log's own records were not
+// cleaned that far, and so may still need them.
+bool note_copied_gaps(LogState& log, Offset end, bool has_own_records, bool& is_mixed) {
+  const std::scoped_lock no_move{log.writing};
+  if (!log.usable() || !log.make_files()) return false;
+  const auto history = compaction_history(log);
+  if (!history) return false;
+  is_mixed = is_mixed || (has_own_records && end > history->cleaned_end);
+  if (is_mixed) log.dir->add_damage(log.partition, {.kind = DamageKind::outdated, .from = log.log_start, .to = log.log_end});
+  return log.dir->store_damage(Shortage::returns_error) && note_unknown_cleaning(log, end).has_value();
+}
+
+RepairResult append_from_source(Log& log, SourceEnd best, bool& is_mixed) {
+  const bool is_empty = log.log_end_offset() == log.log_start_offset();
+  if (is_empty) best.bounds.start = std::max(best.bounds.start, log.log_start_offset());
+  const bool skips = (is_empty && best.bounds.start > Offset{0}) || log.log_end_offset() < best.bounds.start;
+  if (const RepairResult moved = skips ? skip_to_source_start(log, best) : RepairResult::repaired;
+      moved != RepairResult::repaired)
+    return moved;
+  if (!log.truncate_to(log.log_end_offset())) return RepairResult::postponed;  // an epoch without records
+  while (log.log_end_offset() < best.bounds.end) {
+    const bool has_previous = log.log_end_offset() > best.bounds.start;
+    auto records =
+        best.source->fetch(std::max(log.log_end_offset(), best.bounds.start), has_previous ? log.latest_epoch() : no_epoch);
+    if (!records) return records.error();
+    std::size_t whole = 0;
+    protocol::BatchCursor cursor{records->bytes};
+    for (protocol::RecordBatchView batch; cursor.next(batch) && batch.validate();) whole += batch.size_bytes();
+    if (whole == 0) return RepairResult::no_copy;
+    const Offset gaps_end = end_of_copied_gaps(ByteView{records->bytes}.first(whole), log.log_end_offset());
+    if (gaps_end != no_offset && has_compaction(log) && !note_copied_gaps(log.state(), gaps_end, !is_empty && !skips, is_mixed))
+      return RepairResult::postponed;
+    const auto appended = log.append(MutableBytes{records->bytes}.first(whole), best.last_epoch, AppendOrigin::replication);
+    if (!appended) return appended.error().code == LogError::no_space ? RepairResult::postponed : RepairResult::no_copy;
+    (void)log.update_high_watermark(records->high_watermark);
+    if (skips) (void)log.advance_log_start(best.bounds.start);
+  }
+  return log.flush() ? RepairResult::repaired : RepairResult::postponed;
+}
+
+RepairResult copy_missing_end(Log& log, const SourceEnd& best) {
+  bool is_mixed = false;
+  const RepairResult appended = append_from_source(log, best, is_mixed);
+  if (!is_mixed) return appended;
+  list_damage(log, {.kind = DamageKind::outdated, .from = log.log_start_offset(), .to = log.log_end_offset()});
+  return appended == RepairResult::repaired ? repair_compacted_section(log, RepairSources{&best.source, 1}) : appended;
+}
+
+}  // namespace
+
+RepairResult repair_end(Log& log, RepairSources sources, Shortfall shortfall) {
+  const std::optional<Damage> damage = damage_of(log);
+  if (!damage) return RepairResult::repaired;
+  if (!damage->is_at_end()) return RepairResult::postponed;
+  bool have_all_answered = true;
+  SourceEnd best;
+  for (RepairSource* const source : sources) {
+    const auto end = find_source_end(*source);
+    have_all_answered = have_all_answered && (end || end.error() != RepairResult::postponed);
+    if (end && std::tie(end->last_epoch, end->bounds.end) >= std::tie(best.last_epoch, best.bounds.end)) best = *end;
+  }
+  const bool has_epoch = best.last_epoch >= damage->last_epoch || best.bounds.start >= damage->to;
+  const bool has_all =
+      best.source != nullptr && has_epoch && best.bounds.end >= damage->to && (have_all_answered || !damage->may_end_later);
+  if (best.bounds.end > log.log_end_offset() && (has_all || shortfall == Shortfall::accepted)) {
+    if (const RepairResult appended = copy_missing_end(log, best); appended != RepairResult::repaired) return appended;
+  }
+  if (!has_all) return have_all_answered ? RepairResult::no_copy : RepairResult::postponed;
+  reached<"log: an elected replica copies its lost end from a follower">();
+  complete_repair(log);
+  (void)log.state().dir->store_damage(Shortage::keeps_old);
+  return RepairResult::repaired;
+}
+
+void limit_missing_end(Log& log, Offset leader_end) {
+  std::optional<Damage> damage = damage_of(log);
+  if (!damage || !damage->is_at_end()) return;
+  damage->to = damage->may_end_later ? leader_end : std::min(damage->to, leader_end);
+  damage->from = std::min(damage->from, damage->to);
+  damage->may_end_later = false;
+  log.state().dir->set_damage(log.partition(), damage);
+  if (log.log_end_offset() >= damage->to) complete_repair(log);
+}
+
+void complete_repair(Log& log) {
+  const std::optional<Damage> damage = damage_of(log);
+  if (!damage || !damage->is_at_end()) return;
+  log.state().dir->set_damage(log.partition(), std::nullopt);
+  report_repaired(log, *damage);
+}
+
+}  // namespace squall::log

@@ -1,0 +1,52 @@
+#include "core/log/damage/scrub.h"
+
+#include <vector>
+
+#include "core/log/damage/examine.h"
+#include "core/log/damage/transaction_check.h"
+#include "core/log/partition/log_state.h"
+
+namespace squall::log {
+namespace {
+
+// Checks the transaction index of a segment whose batches below `end` have been added to `check`.
+void scrub_transaction_index(LogState& log, const std::shared_ptr<Segment>& segment, Offset end, TransactionCheck& check,
+                             const ScrubHooks& hooks) {
+  if (!check.has_markers() && !segment->has_lost_transactions()) return;
+  const auto is_stored = [&] { return log.usable() && log.segment_of(segment->base_offset()) == segment; };
+  const TransactionIndex* const index = is_stored() ? segment->transactions().value_or(nullptr) : nullptr;
+  if (index == nullptr || !is_stored()) {
+    check = TransactionCheck{log.log_start};
+    return;
+  }
+  const bool agrees = check.compare(*index, end, end_of_segment(log, *segment));
+  log.used(segment);
+  if (!agrees || segment->has_lost_transactions()) (void)rebuild_transaction_index(log, segment, hooks.on_read);
+}
+
+}  // namespace
+
+void scrub_log(Log& self, const ScrubHooks& hooks) {
+  LogState& log = self.state();
+  // Weak, because a scrub can take hours, and an open file keeps its disk space after it is deleted.
+  const std::vector<std::weak_ptr<Segment>> segments{log.segments.begin(), log.segments.end()};
+  TransactionCheck transactions{log.log_start};
+  const auto add = [&](const protocol::RecordBatchView& batch) { transactions.add(batch); };
+  Offset intact_end = no_offset;
+  for (const std::weak_ptr<Segment>& entry : segments) {
+    const std::shared_ptr<Segment> segment = entry.lock();
+    if (segment == nullptr || end_of_segment(log, *segment) <= std::max(log.log_start, segment->base_offset())) continue;
+    if (intact_end != segment->base_offset()) transactions = TransactionCheck{log.log_start};
+    const std::optional<Examination> found = examine_segment(log, segment, {.on_read = hooks.on_read, .on_transactional = add});
+    intact_end = found && found->flaws.empty() ? found->records_end : no_offset;
+    if (!found) continue;
+    if (found->flaws.empty()) scrub_transaction_index(log, segment, found->end.offset, transactions, hooks);
+    for (const SegmentFlaw& flaw : found->flaws) {
+      if (!is_current_segment(log, segment) && !segment->is_damaged()) break;
+      hooks.on_finding(
+          {.flaw = flaw, .segment_end = end_of_segment(log, *segment), .is_in_active_segment = log.segments.back() == segment});
+    }
+  }
+}
+
+}  // namespace squall::log

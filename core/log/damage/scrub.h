@@ -1,0 +1,27 @@
+// Reads a whole log that is in use, and checks its segments and transaction indexes.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+
+#include "core/log/damage/segment_check.h"
+#include "core/log/log.h"
+
+namespace squall::log {
+
+struct ScrubFinding {
+  SegmentFlaw flaw;       // `to` is set
+  Offset segment_end{0};  // the base offset of the next segment, or else the log end
+  bool is_in_active_segment = false;
+};
+
+struct ScrubHooks {
+  std::function<void(std::uint64_t bytes)> on_read{};     // may wait
+  std::function<void(const ScrubFinding&)> on_finding{};  // may wait
+};
+
+// Examines every segment (core/log/damage/examine.h), the active one up to its present end. A segment that is truncated or
+// deleted meanwhile gives no finding. May wait.
+void scrub_log(Log& log, const ScrubHooks& hooks);
+
+}  // namespace squall::log

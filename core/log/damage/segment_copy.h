@@ -1,0 +1,64 @@
+// A new file for a damaged segment, which takes the segment's place once it is complete.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "core/base/bytes.h"
+#include "core/log/segment/segment_record.h"
+#include "core/protocol/record_batch.h"
+#include "core/runtime/io.h"
+
+namespace squall::log {
+
+class Segment;
+struct LogState;
+
+// All calls but the accessors may wait. After an I/O error they do nothing, and `finish` returns false.
+class SegmentCopy {
+ public:
+  // The copy stands for `original` up to `end`. Later appends to the original are added when it is installed.
+  SegmentCopy(LogState& log, std::shared_ptr<Segment> original, SegmentPoint end);
+
+  [[nodiscard]] Offset next_offset() const { return next_; }
+  [[nodiscard]] Offset end_offset() const { return end_.offset; }
+  [[nodiscard]] std::uint64_t hash() const;
+  [[nodiscard]] bool has_failed() const { return has_failed_; }
+  // Whether the batches have every offset that they span, and no cleaner has changed one.
+  [[nodiscard]] bool is_uncompacted() const { return is_uncompacted_; }
+
+  // The batch is intact, and begins at or after `next_offset`.
+  void add(const protocol::RecordBatchView& batch);
+  // Adds the original's batches at these positions.
+  void add_own(std::uint64_t from, std::uint64_t to);
+  [[nodiscard]] bool finish();
+  void discard();
+
+  enum class Content : std::uint8_t {
+    same,      // as the original had
+    other,     // so the transaction index is rebuilt
+    salvaged,  // the original is kept as `<name>.damaged`
+  };
+  // A crash leaves the old file or the whole new one. False if the log has changed since the construction.
+  [[nodiscard]] bool install(Content content);
+
+ private:
+  void write_pending();
+  [[nodiscard]] bool is_unchanged() const;
+  [[nodiscard]] bool replace_files(Content content);
+  [[nodiscard]] runtime::Result<void> keep_original(const std::string& path);
+
+  LogState& log_;
+  std::shared_ptr<Segment> original_;
+  std::shared_ptr<Segment> copy_;
+  SegmentPoint end_;
+  std::uint64_t truncations_;
+  std::string path_;
+  ByteBuffer pending_;
+  Offset next_;
+  bool has_failed_ = false;
+  bool is_uncompacted_ = true;
+};
+
+}  // namespace squall::log

@@ -1,0 +1,461 @@
+// Opening log directories: whose they are, and the logs in them.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/log/directory/checkpoint_text.h"
+#include "core/log/directory/online_dirs.h"
+#include "core/log/files.h"
+#include "core/log/manager/manager_state.h"
+#include "core/log/manager/replaced_logs.h"
+#include "core/log/manifest/stored_manifests.h"
+#include "core/log/partition/log_state.h"
+#include "core/log/recovery/recovery.h"
+#include "core/runtime/cost.h"
+#include "core/runtime/events.h"
+#include "core/runtime/together.h"
+
+namespace squall::log {
+
+using runtime::EventName;
+using runtime::IoError;
+
+namespace {
+
+constexpr std::string_view delete_kind = "-delete";
+
+OpenError wrong(const LogDir& dir, std::string reason) { return {dir.path(), std::move(reason)}; }
+OpenError wrong_identity(const LogDir& dir, std::string reason) { return {dir.path(), std::move(reason), true}; }
+
+struct Checkpoints {
+  OffsetCheckpoint recovery_points, log_starts, high_watermarks;
+};
+
+// A checkpoint that is missing is empty; one that makes no sense is ignored.
+std::expected<OffsetCheckpoint, LogError> read_checkpoint(LogDir& dir, std::string_view name) {
+  const auto bytes = read_file(dir.world(), dir.path() + "/" + std::string{name});
+  if (!bytes) return std::unexpected(dir.fail(bytes.error(), name));
+  if (!*bytes) return OffsetCheckpoint{};
+  if ((*bytes)->empty() && name == cleaner_checkpoint_name) return OffsetCheckpoint{};  // Kafka creates it empty
+  if (auto offsets = parse_offset_checkpoint(as_text(**bytes))) return std::move(*offsets);
+  dir.world().emit(EventName::checkpoint_ignored, {{"dir", dir.path()}, {"file", name}});
+  return OffsetCheckpoint{};
+}
+
+std::expected<Checkpoints, LogError> read_checkpoints(LogDir& dir) {
+  auto recovery_points = read_checkpoint(dir, recovery_point_checkpoint_name);
+  if (!recovery_points) return std::unexpected(recovery_points.error());
+  auto log_starts = read_checkpoint(dir, log_start_checkpoint_name);
+  if (!log_starts) return std::unexpected(log_starts.error());
+  auto high_watermarks = read_checkpoint(dir, high_watermark_checkpoint_name);
+  if (!high_watermarks) return std::unexpected(high_watermarks.error());
+  return Checkpoints{std::move(*recovery_points), std::move(*log_starts), std::move(*high_watermarks)};
+}
+
+// Also hands the offsets to `dir`.
+std::expected<OffsetCheckpoint, LogError> read_cleaner_checkpoint(LogDir& dir,
+                                                                  std::span<const runtime::DirectoryEntry> entries) {
+  if (std::ranges::count(entries, cleaner_checkpoint_name, &runtime::DirectoryEntry::name) == 0) return OffsetCheckpoint{};
+  auto offsets = read_checkpoint(dir, cleaner_checkpoint_name);
+  if (offsets) dir.set_cleaned_ends(*offsets);
+  return offsets;
+}
+
+std::optional<Offset> entry_of(const OffsetCheckpoint& offsets, const TopicPartition& partition) {
+  const auto found = offsets.find(partition);
+  return found == offsets.end() ? std::nullopt : std::optional{found->second};
+}
+
+// The id in `partition.metadata`; zero if there is none that can be read.
+std::expected<Uuid, LogError> read_topic_id(LogState& log) {
+  const auto bytes = read_file(log.world, log.path + "/" + std::string{partition_metadata_name});
+  if (!bytes) return std::unexpected(log.failed(bytes.error(), partition_metadata_name).error());
+  if (!*bytes) return Uuid{};
+  const auto text = parse_partition_metadata(as_text(**bytes));
+  const auto id = text ? Uuid::parse(*text) : std::nullopt;
+  if (id) return *id;
+  log.world.emit(EventName::checkpoint_ignored, {{"partition", log.name()}, {"file", partition_metadata_name}});
+  return Uuid{};
+}
+
+// Superseded manifests go before any log gets a new one: next to its copy, they would count again.
+std::expected<StoredManifests, LogError> load_manifests(LogDir& dir, std::span<const TopicPartition> logs) {
+  auto stored =
+      read_manifests(dir.world(), dir.path(), logs, dir.was_clean ? std::optional{dir.previous_broker_epoch} : std::nullopt);
+  if (!stored) return std::unexpected(dir.fail(stored.error(), "read manifests"));
+  if (stored->is_directory_manifest_corrupt) {
+    dir.world().emit(EventName::checkpoint_ignored, {{"dir", dir.path()}, {"file", directory_manifest_name}});
+  }
+  for (const std::string& path : stored->superseded) {
+    auto removed = remove_if_exists(dir.world(), path);
+    if (removed) removed = dir.world().sync_dir(parent_of(path));
+    if (!removed) return std::unexpected(dir.fail(removed.error(), "adopt logs"));
+  }
+  return *std::move(stored);
+}
+
+// The logs that should be in the directory, and what each has flushed.
+OffsetCheckpoint listed_logs(const Checkpoints& checkpoints, const StoredManifests& manifests) {
+  OffsetCheckpoint listed = checkpoints.recovery_points;
+  if (!manifests.directory) return listed;
+  for (const auto& [partition, entry] : manifests.directory->logs) listed[partition] = entry.flushed;
+  return listed;
+}
+
+Damage damage_of_absent_log(const LogDir& dir, const TopicPartition& partition, Offset flushed, const Checkpoints& checkpoints,
+                            const DirectoryManifest::Entry* entry) {
+  const Offset start = entry != nullptr ? entry->start : entry_of(checkpoints.log_starts, partition).value_or(Offset{0});
+  return {.kind = DamageKind::directory_missing,
+          .from = std::min(start, flushed),
+          .to = known_end(flushed, entry_of(checkpoints.high_watermarks, partition)),
+          .last_epoch = entry != nullptr ? entry->last_epoch : no_epoch,
+          .may_end_later = !dir.was_clean};
+}
+
+// If it fails, the directory is offline, and the log says so.
+void load_stored_log(LogState& log, const Checkpoints& checkpoints, StoredManifests& manifests) {
+  const auto id = read_topic_id(log);
+  if (!id) return;
+  StoredLogManifest& stored = manifests.logs.at(log.partition);
+  LoadInput input{.clean = log.dir->was_clean,
+                  .recovery_point = entry_of(checkpoints.recovery_points, log.partition),
+                  .log_start = entry_of(checkpoints.log_starts, log.partition),
+                  .high_watermark = entry_of(checkpoints.high_watermarks, log.partition),
+                  .manifest = std::move(stored.manifest),
+                  .superseded_start = stored.superseded_start};
+  log.topic_id = input.manifest && !input.manifest->topic_id.is_zero() ? input.manifest->topic_id : *id;
+  if (log.topic_id != *id && !log.write_topic_id(log.topic_id)) return;
+  const DirectoryManifest::Entry* const entry = manifests.entry_of(log.partition);
+  if (entry != nullptr && (entry->topic_id == log.topic_id || log.topic_id.is_zero())) input.listed = *entry;
+  const std::int64_t listed_generation = input.listed ? input.listed->generation : 0;
+  if (!stored.is_first_intact && (input.manifest || listed_generation > 0)) {
+    log.world.emit(EventName::checkpoint_ignored, {{"partition", log.name()}, {"file", log_manifest_name}});
+    log.manifest.mark_contradicted();
+  }
+  if (!stored.is_copy_intact) log.manifest.mark_incomplete();
+  if (const auto report = load_log(log, input)) note_load_damage(log, input, *report);
+  log.manifest.skip_generations(listed_generation);
+}
+
+// It is written before the first log is made, so a directory with logs had one.
+bool holds_logs(const LogDir& dir) {
+  const auto entries = dir.world().list(dir.path());
+  if (!entries) return false;  // reading the directory again, to load it, will tell
+  return std::ranges::any_of(*entries,
+                             [](const auto& entry) { return entry.is_directory && parse_directory_name(entry.name); });
+}
+
+}  // namespace
+
+// Locks the directory and reads its meta.properties; writes nothing. An I/O error takes the directory offline and is no
+// OpenError.
+std::expected<std::optional<MetaProperties>, OpenError> ManagerState::claim_dir(LogDir& dir) {
+  auto made = world.create_dir(dir.path());
+  if (made) made = world.sync_dir(parent_of(dir.path()));
+  if (!made && made.error() != IoError::already_exists) {
+    (void)dir.fail(made.error(), "create directory");
+    return std::nullopt;
+  }
+  auto lock = world.lock(dir.path() + "/" + std::string{lock_name});
+  if (!lock && lock.error() == IoError::locked) {
+    return std::unexpected(
+        wrong(dir, "another process is using this log directory; stop it, or choose another directory in log.dirs"));
+  }
+  if (!lock) {
+    (void)dir.fail(lock.error(), "lock");
+    return std::nullopt;
+  }
+  dir.lock = std::move(*lock);
+  const auto bytes = read_file(world, dir.path() + "/" + std::string{meta_properties_name});
+  if (!bytes) {
+    (void)dir.fail(bytes.error(), meta_properties_name);
+    return std::nullopt;
+  }
+  if (*bytes) {
+    auto theirs = parse_meta_properties(as_text(**bytes));
+    if (!theirs)
+      return std::unexpected(wrong_identity(dir, "meta.properties: " + theirs.error() + "; restore it from a backup"));
+    return *std::move(theirs);
+  }
+  if (holds_logs(dir)) {
+    return std::unexpected(wrong_identity(
+        dir, "contains logs but no meta.properties; restore that file from a backup, or delete the directory to start over"));
+  }
+  // Invariant: meta.properties is written only into a directory that a power cut cannot remove.
+  if (const auto unsynced = options.unsynced_dirs.find(dir.path()); unsynced != options.unsynced_dirs.end()) {
+    (void)dir.fail(unsynced->second, "create directory");
+  }
+  return std::nullopt;
+}
+
+std::expected<void, OpenError> ManagerState::check_owner(const LogDir& dir, const MetaProperties& theirs) const {
+  if (theirs.cluster_id != cluster_id) {
+    return std::unexpected(
+        wrong_identity(dir, fmt::format("meta.properties: belongs to cluster {}, but this node's other directories "
+                                        "belong to {}; list only one cluster's directories in log.dirs",
+                                        theirs.cluster_id, cluster_id)));
+  }
+  if (theirs.node_id != options.node_id) {
+    return std::unexpected(
+        wrong_identity(dir, fmt::format("meta.properties: belongs to node {}, not {}; correct node.id, or list this "
+                                        "node's own directory in log.dirs (disks may be swapped)",
+                                        theirs.node_id, options.node_id)));
+  }
+  return {};
+}
+
+// Completes meta.properties, or writes it to a directory that is new.
+void ManagerState::identify(LogDir& dir, const std::optional<MetaProperties>& theirs) {
+  MetaProperties ours{.version = std::max(options.meta_properties_version, theirs ? theirs->version : 0),
+                      .cluster_id = cluster_id,
+                      .node_id = options.node_id,
+                      .directory_id = {}};
+  if (theirs) ours.directory_id = theirs->directory_id;
+  const bool complete = theirs && theirs->version == ours.version && !theirs->directory_id.is_zero();
+  if (ours.directory_id.is_zero()) ours.directory_id = Uuid::random(ids_);
+  dir.directory_id = ours.directory_id;
+  if (complete) return;
+  const std::string path = dir.path() + "/" + std::string{meta_properties_name};
+  if (auto written = write_file_atomically(world, path, as_bytes(to_text(ours))); !written) {
+    (void)dir.fail(written.error(), meta_properties_name);
+  }
+}
+
+// All directories are looked at before anything is written to one: a start that is refused leaves them as they were. One that
+// is empty joins the cluster of the others.
+std::expected<void, OpenError> ManagerState::claim_dirs() {
+  std::vector<std::optional<MetaProperties>> found;
+  for (const auto& dir : dirs) {
+    auto claimed = claim_dir(*dir);
+    if (!claimed) return std::unexpected(claimed.error());
+    if (*claimed && cluster_id.empty()) cluster_id = (*claimed)->cluster_id;
+    found.push_back(*std::move(claimed));
+  }
+  std::set<Uuid> ids;
+  for (std::size_t i = 0; i < dirs.size(); ++i) {
+    if (!found[i]) continue;
+    if (auto ours = check_owner(*dirs[i], *found[i]); !ours) return ours;
+    if (found[i]->directory_id.is_zero() || ids.insert(found[i]->directory_id).second) continue;
+    return std::unexpected(
+        wrong_identity(*dirs[i],
+                       "meta.properties: another log directory has the same directory.id, so one is a copy; list "
+                       "only one of them in log.dirs"));
+  }
+  for (std::size_t i = 0; i < dirs.size(); ++i) {
+    if (!dirs[i]->online()) continue;
+    if (cluster_id.empty()) cluster_id = Uuid::random(ids_).to_string();
+    identify(*dirs[i], found[i]);
+  }
+  return {};
+}
+
+// The mark goes before anything is loaded: a crash from here on is an unclean one (KAFKA-10471).
+std::expected<void, OpenError> ManagerState::take_clean_mark(LogDir& dir) {
+  const std::string path = dir.path() + "/" + std::string{clean_shutdown_name};
+  const auto bytes = read_file(world, path);
+  if (!bytes) {
+    (void)dir.fail(bytes.error(), clean_shutdown_name);
+    return {};
+  }
+  if (!*bytes) return {};
+  dir.was_clean = true;
+  dir.previous_broker_epoch = parse_clean_shutdown(as_text(**bytes)).value_or(-1);
+  auto removed = world.remove(path);
+  if (removed) removed = world.sync_dir(dir.path());
+  if (!removed) (void)dir.fail(removed.error(), clean_shutdown_name);
+  return {};
+}
+
+// A directory that failed while a log was made in it keeps an empty one; its partition may have been made in another directory
+// since. It may also keep a log that was removed and created again (core/log/manager/replaced_logs.h).
+void ManagerState::resolve_duplicates(bool are_switches_resolved) {
+  std::map<std::string, std::vector<LogDir*>> places;
+  std::vector<std::pair<LogDir*, std::string>> markers;
+  std::set<std::string> new_logs;
+  std::vector<std::pair<LogDir*, std::string>> switches;
+  for (const auto& dir : dirs) {
+    if (dirs.size() == 1 || !dir->online()) continue;
+    const auto entries = world.list(dir->path());
+    if (!entries) {
+      (void)dir->fail(entries.error(), "list");
+      continue;
+    }
+    for (const auto& entry : *entries) {
+      if (entry.is_directory && parse_directory_name(entry.name)) places[entry.name].push_back(dir.get());
+      if (entry.name.ends_with(new_log_suffix)) new_logs.insert(entry.name);
+      if (entry.name.ends_with(new_log_suffix) || entry.name == online_dirs_name) {
+        markers.emplace_back(dir.get(), dir->path() + "/" + entry.name);
+      }
+      if (is_move_marker(entry) && !are_switches_resolved) switches.emplace_back(dir.get(), entry.name);
+    }
+  }
+  for (const auto& [dir, marker] : switches) resolve_switch(*dir, marker);
+  if (!switches.empty()) return resolve_duplicates(true);
+  const auto is_empty = [&](const std::string& path) {
+    const auto files = world.list(path);
+    return files && std::ranges::none_of(*files, [](const auto& file) { return file.name.ends_with(log_suffix); });
+  };
+  bool are_resolved = true;
+  for (const auto& [name, places_of_one] : places) {
+    std::vector<LogDir*> left = places_of_one;
+    for (LogDir* dir : places_of_one) {
+      const std::string path = dir->path() + "/" + name;
+      if (left.size() == 1 || !is_empty(path)) continue;
+      std::erase(left, dir);
+      if (auto removed = remove_directory(world, path); !removed) (void)dir->fail(removed.error(), "remove half-made log");
+    }
+    if (left.size() > 1 && !set_replaced_logs_aside(world, left, *parse_directory_name(name), new_logs, ids_)) {
+      are_resolved = false;
+    }
+  }
+  // The last process may have died between setting a copy aside and the sync. That copy must not outlast the markers.
+  for (const auto& dir : dirs) {
+    if (markers.empty() || !dir->online()) continue;
+    if (auto synced = dir->sync_names(); !synced) (void)dir->fail(synced.error(), "set log aside");
+  }
+  if (!are_resolved || !std::ranges::all_of(dirs, [](const auto& dir) { return dir->online(); })) return;
+  for (const auto& [dir, path] : markers) {
+    auto removed = world.remove(path);
+    if (removed) removed = world.sync_dir(dir->path());
+    if (!removed) (void)dir->fail(removed.error(), "remove new-log marker");
+  }
+}
+
+std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogDir>& dir) {
+  const auto checkpoints = read_checkpoints(*dir);
+  if (!checkpoints) return {};
+  const auto entries = world.list(dir->path());
+  if (!entries) {
+    (void)dir->fail(entries.error(), "list");
+    return {};
+  }
+  std::vector<TopicPartition> found;
+  std::set<TopicPartition> here;
+  for (const auto& entry : *entries) {
+    if (dirs.size() == 1 && is_move_marker(entry)) remove_move_marker(*dir, entry.name);  // there is no other copy
+    if (entry.name == disk_reserve_name && options.reserve_bytes == 0) release_reserve(*dir);
+    if (!entry.is_directory) continue;
+    if (entry.name.ends_with("-future")) futures_.emplace_back(dir, entry.name);
+    if (entry.name.ends_with(delete_kind)) dir->delete_later({dir->path() + "/" + entry.name}, 0);
+    const auto partition = parse_directory_name(entry.name);
+    if (!partition) continue;
+    if (find(*partition) != nullptr || skipped.contains(*partition) || !here.insert(*partition).second) {
+      return std::unexpected(
+          wrong(*dir, fmt::format("{} also exists in another log directory; move one of the copies away", entry.name)));
+    }
+    if (options.only_topic && partition->topic != *options.only_topic) {
+      skipped.insert(*partition);
+    } else {
+      found.push_back(*partition);
+    }
+  }
+  const auto cleaned_ends = read_cleaner_checkpoint(*dir, *entries);
+  if (!cleaned_ends) return {};
+  auto manifests = load_manifests(*dir, found);
+  if (!manifests) return {};
+  const OffsetCheckpoint listed = listed_logs(*checkpoints, *manifests);
+  for (const OffsetCheckpoint* told : {&listed, &checkpoints->log_starts, &checkpoints->high_watermarks, &*cleaned_ends}) {
+    for (const auto& [partition, offset] : *told) {
+      if (!here.contains(partition)) dir->departed(partition);
+    }
+  }
+  const RetiredLogs retired{*entries};
+  for (const auto& [partition, offset] : listed) {
+    if (here.contains(partition) || (offset == Offset{0} && !is_partition_log(partition))) continue;
+    dir->note_stale_recovery_point();
+    absent_logs_.push_back(
+        {.dir = dir.get(),
+         .partition = partition,
+         .damage = damage_of_absent_log(*dir, partition, offset, *checkpoints, manifests->entry_of(partition)),
+         .flushed = offset,
+         .is_retired = retired.contains(partition)});
+  }
+  if (!dir->load_damage(manifests->directory,
+                        std::ranges::count(*entries, damage_list_name, &runtime::DirectoryEntry::name) > 0)) {
+    was_clean = false;  // the list had entries, whatever they were
+    previous_broker_epoch = -1;
+  }
+  if (!dir->was_clean && (!found.empty() || manifests->directory)) {
+    // The last process may not have synced a new log's name, or the checkpoints that no longer list a removed log.
+    if (auto synced = world.sync_dir(dir->path()); !synced) {
+      (void)dir->fail(synced.error(), "recover");
+      return {};
+    }
+  }
+  std::size_t next = 0;
+  std::map<std::string, LogConfigRef> configs;  // by topic: to work one out costs more than to load an empty log
+  const auto config_of = [&](const std::string& topic) {
+    const auto [known, fresh] = configs.try_emplace(topic);
+    if (fresh) known->second = std::make_shared<const LogConfig>(options.config_of(topic));
+    return known->second;
+  };
+  const auto work = [&] {
+    while (next < found.size() && dir->online()) {
+      const TopicPartition& partition = found[next++];
+      world.charge(runtime::Cost::opened_log, 1);
+      auto state = std::make_unique<LogState>(world, dir, partition, dir->path() + "/" + directory_name(partition),
+                                              config_of(partition.topic));
+      dir->add(*state);
+      load_stored_log(*state, *checkpoints, *manifests);
+      logs.set(partition.topic, partition.partition, std::make_shared<Log>(std::move(state)));
+    }
+  };
+  runtime::together(world, "log-recovery", std::min(static_cast<std::size_t>(options.recovery_fibers_per_dir), found.size()),
+                    work);
+  // Not earlier: a checkpoint during recovery would drop the logs that are not loaded yet.
+  for (const TopicPartition& partition : found) {
+    if (!checkpoints->recovery_points.contains(partition) || manifests->entry_of(partition) == nullptr)
+      dir->note_unlisted(partition);
+  }
+  return {};
+}
+
+OpenError ManagerState::none_usable() const {
+  std::string why;
+  for (const auto& dir : dirs) why += fmt::format("{}{}: {}", why.empty() ? "" : "; ", dir->path(), dir->failure());
+  const bool full =
+      std::ranges::any_of(dirs, [](const auto& dir) { return dir->failure().ends_with(to_string(IoError::no_space)); });
+  const std::string_view remedy = full ? "the disk is full: free some space, then restart the node"
+                                       : "check the disk and the permissions, or choose another directory in log.dirs";
+  return {dirs.empty() ? "" : dirs.front()->path(), fmt::format("no log directory is usable ({}); {}", why, remedy)};
+}
+
+std::expected<void, OpenError> ManagerState::open() {
+  const auto online = [&] { return std::ranges::any_of(dirs, [](const auto& dir) { return dir->online(); }); };
+  if (auto claimed = claim_dirs(); !claimed) return claimed;
+  release_reserves();
+  for (const auto& dir : dirs) {
+    if (!dir->online()) continue;
+    if (auto taken = take_clean_mark(*dir); !taken) return taken;
+  }
+  was_clean = std::ranges::all_of(dirs, [](const auto& dir) { return dir->online() && dir->was_clean; });
+  if (was_clean) previous_broker_epoch = dirs.front()->previous_broker_epoch;
+  for (const auto& dir : dirs) {
+    if (dir->online() && dir->previous_broker_epoch != previous_broker_epoch) previous_broker_epoch = -1;
+  }
+  resolve_duplicates();
+  for (const auto& dir : dirs) {
+    if (!dir->online()) continue;
+    if (auto loaded = load_dir(dir); !loaded) return loaded;
+  }
+  settle_damage();
+  resolve_futures();
+  for (const auto& dir : dirs) (void)dir->store_damage(Shortage::keeps_old);
+  // The old checkpoints must not contradict a corrected manifest.
+  const auto is_corrected = [](const auto& log) { return !log->is_offline() && log->state().manifest.is_contradicted(); };
+  if (std::ranges::any_of(all(), is_corrected) && skipped.empty()) {
+    for (const auto& dir : dirs)
+      (void)(dir->checkpoint_recovery_points(Shortage::keeps_old) && dir->checkpoint_log_starts(Shortage::keeps_old));
+  }
+  for (const auto& log : all()) (void)log->state().manifest.store_if_contradicted(Shortage::returns_error);
+  for (const auto& dir : dirs) (void)dir->list_new_logs();
+  if (!online()) return std::unexpected(none_usable());
+  online_dirs_.prepare(dirs);
+  return {};
+}
+
+}  // namespace squall::log

@@ -1,0 +1,122 @@
+// What LogManager is made of; shared with its fibers, so that they may outlive a manager that is destroyed without a shutdown.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/base/partition_map.h"
+#include "core/log/cleaner/cleaner.h"
+#include "core/log/directory/log_dir.h"
+#include "core/log/directory/meta_properties.h"
+#include "core/log/directory/online_dirs.h"
+#include "core/log/log_manager.h"
+#include "core/log/move/log_move.h"
+#include "core/runtime/condition.h"
+#include "core/runtime/gate.h"
+
+namespace squall::log {
+
+inline constexpr std::string_view disk_reserve_name = ".squall_reserve";
+
+class ManagerState : public std::enable_shared_from_this<ManagerState> {
+ public:
+  ManagerState(runtime::World& its_world, LogManagerOptions its_options);
+  ~ManagerState();
+  ManagerState(const ManagerState&) = delete;
+  ManagerState& operator=(const ManagerState&) = delete;
+
+  // ---- opening: manager_open.cc ----
+  std::expected<void, OpenError> open();
+
+  // ---- background ----
+  void start();
+  void stop();  // wakes every fiber; does not wait
+  void run_retention(const LogDir* only_in = nullptr);
+  void checkpoint();
+  void expire_producers();
+  void shutdown(std::int64_t broker_epoch);
+
+  // ---- logs ----
+  // Null if there is none.
+  [[nodiscard]] std::shared_ptr<Log> find(const TopicPartition& partition) const {
+    return logs.get(partition.topic, partition.partition);
+  }
+  [[nodiscard]] std::vector<std::shared_ptr<Log>> all() const;
+  std::expected<std::shared_ptr<Log>, LogError> create_log(const TopicPartition& partition, Uuid topic_id, PartitionAge age,
+                                                           std::string_view only_in, LogFiles files);
+  // Renames the log's directory to `<name>.<id>-<kind>`; the log refuses everything from then on. Empty if it has none.
+  std::expected<std::string, LogError> take_out(const TopicPartition& partition, std::string_view kind,
+                                                bool keeps_damage = false);
+  [[nodiscard]] std::unique_ptr<LogMove> move_log(std::shared_ptr<Log> log, std::string_view dir);
+
+  runtime::World& world;
+  LogManagerOptions options;
+  std::vector<std::shared_ptr<LogDir>> dirs;
+  PartitionMap<std::string, std::shared_ptr<Log>> logs;
+  std::set<TopicPartition> skipped;  // because of `only_topic`
+  std::map<TopicPartition, std::string> preferred_dirs;
+  std::set<std::string> cordoned_dirs;
+  std::vector<std::unique_ptr<LogMove>> interrupted_moves;
+  std::string cluster_id;
+  bool was_clean = false;
+  std::int64_t previous_broker_epoch = -1;
+  Cleaner cleaner{*this};
+
+ private:
+  class CreationTurn;
+  // A log that a directory's checkpoint lists, and that is not in that directory.
+  struct AbsentLog {
+    LogDir* dir = nullptr;
+    TopicPartition partition;
+    Damage damage;
+    Offset flushed{0};
+    bool is_retired = false;  // see RetiredLogs
+  };
+
+  std::expected<void, OpenError> claim_dirs();
+  [[nodiscard]] OpenError none_usable() const;
+  std::expected<std::optional<MetaProperties>, OpenError> claim_dir(LogDir& dir);
+  [[nodiscard]] std::expected<void, OpenError> check_owner(const LogDir& dir, const MetaProperties& theirs) const;
+  void identify(LogDir& dir, const std::optional<MetaProperties>& theirs);
+  std::expected<void, OpenError> take_clean_mark(LogDir& dir);
+  std::expected<void, OpenError> load_dir(const std::shared_ptr<LogDir>& dir);
+  void store_manifests(const LogDir& dir) const;
+  void resolve_duplicates(bool are_switches_resolved = false);
+  // manager_moves.cc; the first before the logs are loaded, the second after.
+  void resolve_switch(LogDir& dir, const std::string& marker);
+  void resolve_futures();
+  // manager_damage.cc; once all directories are loaded.
+  void settle_damage();
+  void note_absent_logs();
+  void revise_damage(LogDir& dir) const;
+  // disk_reserve.cc
+  bool release_reserve(const LogDir& dir);  // false if there was none
+  void release_reserves();
+  void restore_reserves();
+  void start_reclaiming();
+  void reclaim_space();
+  // The directories of the logs that could not be closed.
+  std::vector<std::shared_ptr<LogDir>> close_logs();
+  std::expected<std::shared_ptr<Log>, LogError> make_log(const std::shared_ptr<LogDir>& dir, const TopicPartition& partition,
+                                                         Uuid topic_id, LogFiles files);
+  [[nodiscard]] LogConfigRef config_for(const std::string& topic) const;
+  template <class Work>
+  void every(std::string_view name, std::int64_t interval_ms, Work work);
+
+  Random ids_;
+  std::vector<AbsentLog> absent_logs_;                                    // while opening
+  std::vector<std::pair<std::shared_ptr<LogDir>, std::string>> futures_;  // likewise
+  std::set<TopicPartition> creating_;                                     // each by one fiber at a time
+  OnlineDirsRecord online_dirs_{world};
+  runtime::Condition created_;
+  runtime::Condition stopped_;
+  runtime::Gate gate_;
+  bool stopping_ = false;
+};
+
+}  // namespace squall::log

@@ -1,0 +1,42 @@
+// Reads the manifests of a log directory, and decides which of them still describe its files. A start and `verify` share it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "core/log/manifest/manifest.h"
+#include "core/runtime/world.h"
+
+namespace squall::log {
+
+struct StoredLogManifest {
+  std::optional<LogManifest> manifest{};  // the newer of the two copies
+  bool has_copy = false;                  // the file exists, whatever it contains
+  bool is_first_intact = false;
+  bool is_copy_intact = false;
+  std::optional<Offset> superseded_start{};  // the local log start in a manifest that no longer counts
+};
+
+struct StoredManifests {
+  std::optional<DirectoryManifest> directory{};
+  std::map<TopicPartition, StoredLogManifest> logs{};
+  // The files from before a run of Kafka or of an older Squall, which the members above leave out.
+  std::vector<std::string> superseded{};
+  bool is_directory_manifest_corrupt = false;
+
+  [[nodiscard]] const DirectoryManifest::Entry* entry_of(const TopicPartition& partition) const;
+};
+
+// `shutdown_epoch` is the broker epoch in the clean-shutdown marker, if there is one. Writes nothing. May wait.
+[[nodiscard]] runtime::Result<StoredManifests> read_manifests(runtime::World& world, const std::string& dir,
+                                                              std::span<const TopicPartition> logs,
+                                                              std::optional<std::int64_t> shutdown_epoch);
+
+// Applies the manifest's swap if the segment file is the cleaner's output, and drops it otherwise. May wait.
+[[nodiscard]] runtime::Result<void> resolve_swap(runtime::World& world, const std::string& log_path, LogManifest& manifest);
+
+}  // namespace squall::log

@@ -1,0 +1,180 @@
+// Recovery's producers: the newest usable snapshot, and the batches behind it.
+#include <algorithm>
+#include <map>
+
+#include "core/log/files.h"
+#include "core/log/partition/log_state.h"
+#include "core/log/producers/producer_reset.h"
+#include "core/log/producers/producer_snapshot.h"
+#include "core/log/recovery/recovery.h"
+#include "core/log/recovery/replay_check.h"
+#include "core/runtime/events.h"
+
+namespace squall::log {
+namespace {
+
+runtime::Result<std::vector<Offset>> snapshots_of(LogState& log) {
+  // A roll writes its snapshot in the background. A truncation must neither miss that file nor take it for corrupt.
+  while (log.snapshots_pending > 0 && log.usable()) {
+    log.snapshots_dirty = true;
+    log.flushed.wait();
+  }
+  const auto entries = log.world.list(log.path);
+  if (!entries) return std::unexpected(entries.error());
+  std::vector<Offset> offsets;
+  for (const auto& entry : *entries) {
+    const auto name = parse_segment_file_name(entry.name);
+    if (name && name->suffix == snapshot_suffix) offsets.push_back(name->base);
+  }
+  return offsets;
+}
+
+std::string snapshot_path(const LogState& log, Offset at) { return log.path + "/" + segment_file_name(at, snapshot_suffix); }
+
+// The newest snapshot at or below `limit` that can be read; the producers are set to it. Where the replay begins.
+runtime::Result<Offset> load_snapshot(LogState& log, std::vector<Offset> offsets, Offset limit, std::int64_t now_ms,
+                                      RecoveryReport* report) {
+  std::ranges::sort(offsets, std::greater{});
+  const Offset first = log.segments.front()->base_offset();
+  for (const Offset at : offsets) {
+    // A replay from below the first segment would miss batches, and could leave an ended transaction open for ever.
+    if (at > limit || at < first) continue;
+    const auto bytes = read_file(log.world, snapshot_path(log, at));
+    if (!bytes) return std::unexpected(bytes.error());
+    if (!*bytes) continue;
+    const auto entries = decode_producer_snapshot(**bytes, at);
+    if (entries) {
+      log.producers.reset(*entries, at, now_ms);
+      return at;
+    }
+    if (report != nullptr) report->note(RecoveryCase::snapshot_corrupt);
+    log.world.emit(runtime::EventName::checkpoint_ignored, {{"partition", log.name()}, {"file", snapshot_suffix}});
+    if (auto removed = remove_if_exists(log.world, snapshot_path(log, at)); !removed) return std::unexpected(removed.error());
+  }
+  if (report != nullptr && log.log_end > first) report->note(RecoveryCase::snapshot_missing);
+  log.producers.reset({}, first, now_ms);
+  return first;
+}
+
+// `next` is the lowest offset at which a batch may begin. `is_checked`: this start has checked every CRC of the segment.
+SegmentResult<void> replay_segment(LogState& log, Segment& segment, Offset from, Offset& next, std::int64_t now_ms,
+                                   bool transactions, bool is_checked) {
+  if (segment.is_damaged() && is_partition_log(log.partition)) return std::unexpected(SegmentError{LogError::corrupt_message});
+  TransactionIndex index;
+  const auto begin = segment.find(from);
+  if (!begin) return std::unexpected(begin.error());
+  if (*begin) {
+    BatchScanner scanner{*segment.file(), (*begin)->position, segment.size()};
+    ReplayCheck check{*segment.file(), is_checked};
+    BatchInfo batch;
+    while (true) {
+      const auto more = scanner.next(batch);
+      if (!more) return std::unexpected(more.error());
+      if (!*more) break;
+      if (batch.base_offset < next || batch.last_offset >= log.log_end) {
+        return std::unexpected(SegmentError{LogError::corrupt_message, runtime::IoError::io_failure});
+      }
+      next = batch.next_offset();
+      // The metadata log has no producers, and a snapshot may replace its corrupt batches.
+      const auto marker = is_partition_log(log.partition) ? check.add(batch) : std::nullopt;
+      if (!marker) return std::unexpected(marker.error());
+      if (batch.has_producer_data()) {
+        const ProducerBatch produced = batch.producer_batch();
+        log.producers.update(produced, last_seen_when_loaded(produced.timestamp_ms, now_ms));
+      }
+      if (is_producer_reset(batch)) log.producers.forget_producers();
+
+      if (!*marker) continue;
+      const auto completed = log.producers.update(**marker, last_seen_when_loaded((*marker)->timestamp_ms, now_ms));
+      if (completed && completed->aborted) {
+        index.append({completed->producer_id, completed->first_offset, completed->last_offset,
+                      log.producers.last_stable_offset_after(*completed)});
+      }
+    }
+    if (auto checked = check.end_run(); !checked) return checked;
+  }
+  if (transactions) segment.adopt_transactions(std::move(index));
+  return {};
+}
+
+// A crash can lose the snapshot of a roll, or leave it in the page cache only. Once the earlier segments are deleted, it is the
+// only record of their producers and open transactions. A valid file is rewritten with its own bytes, which is safe in a crash.
+runtime::Result<void> restore_snapshot(LogState& log, Offset at) {
+  if (log.producers.producers().empty()) return {};
+  auto stored = read_file(log.world, snapshot_path(log, at));
+  if (!stored) return std::unexpected(stored.error());
+  const bool is_valid = *stored && decode_producer_snapshot(**stored, at);
+  const ByteBuffer bytes = is_valid ? std::move(**stored) : encode_producer_snapshot(log.producers.producers());
+  const auto file = log.world.open(snapshot_path(log, at), runtime::OpenMode::create);
+  if (!file) return std::unexpected(file.error());
+  log.names_dirty = log.snapshots_dirty = true;
+  auto done = is_valid ? runtime::Result<void>{} : (*file)->truncate(0);
+  if (done) done = runtime::pwrite_all(**file, bytes, 0);
+  if (done) done = (*file)->sync();
+  if (!done && !is_valid) (void)remove_if_exists(log.world, snapshot_path(log, at));
+  return done;
+}
+
+// Snapshots belong to the segments that begin where they were taken; of the others only the newest is of use.
+runtime::Result<void> remove_strays(LogState& log, const std::vector<Offset>& offsets) {
+  if (offsets.empty()) return {};
+  const Offset newest = *std::ranges::max_element(offsets);
+  for (const Offset at : offsets) {
+    const bool of_segment = std::ranges::binary_search(log.segments, at, {}, &Segment::base_offset);
+    if (at == newest || of_segment) continue;
+    if (auto removed = remove_if_exists(log.world, snapshot_path(log, at)); !removed) return removed;
+  }
+  return {};
+}
+
+}  // namespace
+
+runtime::Result<void> remove_snapshots_above(LogState& log, Offset offset) {
+  const auto offsets = snapshots_of(log);
+  if (!offsets) return std::unexpected(offsets.error());
+  for (const Offset at : *offsets) {
+    if (at <= offset) continue;
+    if (auto removed = remove_if_exists(log.world, snapshot_path(log, at)); !removed) return removed;
+  }
+  // Once the log has grown again, a snapshot that a power cut brings back would look valid.
+  if (std::ranges::any_of(*offsets, [&](Offset at) { return at > offset; })) return log.world.sync_dir(log.path);
+  return {};
+}
+
+SegmentResult<void> replay_producers(LogState& log, std::int64_t now_ms, std::optional<Offset> transactions_from,
+                                     RecoveryReport* report) {
+  auto offsets = snapshots_of(log);
+  if (!offsets) return segment_error(offsets.error());
+  if (report != nullptr && std::ranges::any_of(*offsets, [&](Offset at) { return at > log.log_end; })) {
+    report->note(RecoveryCase::snapshot_above_end);
+  }
+  if (auto removed = remove_snapshots_above(log, log.log_end); !removed) return segment_error(removed.error());
+  std::erase_if(*offsets, [&](Offset at) { return at > log.log_end; });
+  const auto from = load_snapshot(
+      log, *offsets, std::max(transactions_from.value_or(log.log_end), log.segments.front()->base_offset()), now_ms, report);
+  if (!from) return segment_error(from.error());
+  const std::vector<std::shared_ptr<Segment>> segments = log.segments;
+  // Kafka may take an empty snapshot at the log start, which can lie inside a batch.
+  Offset next = log.producers.producers().empty() ? Offset{0} : *from;
+  for (std::size_t i = 0; i < segments.size(); ++i) {
+    const Offset end = i + 1 < segments.size() ? segments[i + 1]->base_offset() : log.log_end;
+    const bool is_trusted = report != nullptr && segments[i]->expects_transactions();
+    const bool transactions = !is_trusted && transactions_from && segments[i]->base_offset() >= *transactions_from;
+    if (segments[i]->base_offset() > *from) {
+      // A full disk must not prevent a start, a repair or a truncation.
+      const auto restored = restore_snapshot(log, segments[i]->base_offset());
+      if (!restored && restored.error() != runtime::IoError::no_space) return segment_error(restored.error());
+    }
+    if (end <= *from && !transactions) continue;
+    const bool is_checked = report != nullptr && segments[i]->integrity.trust == SegmentTrust::verified;
+    if (auto done = replay_segment(log, *segments[i], *from, next, now_ms, transactions, is_checked); !done) return done;
+  }
+  log.producers.set_end(log.log_end);
+  log.producers.check_invariants();
+  if (report != nullptr) {
+    if (auto removed = remove_strays(log, *offsets); !removed) return segment_error(removed.error());
+  }
+  return {};
+}
+
+}  // namespace squall::log

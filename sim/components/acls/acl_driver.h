@@ -1,0 +1,10 @@
+// Applies the operations to the server's code and to the model, and compares the results.
+#pragma once
+
+#include "sim/components/framework/component.h"
+
+namespace squall::components::acls_search {
+
+void run_operations(ComponentRun& run);
+
+}  // namespace squall::components::acls_search

@@ -1,0 +1,464 @@
+#include "sim/components/groups/group_server.h"
+
+#include "core/protocol/framing.h"
+#include "core/protocol/messages/consumer_protocol.h"
+
+namespace squall::components::groups_search {
+namespace {
+
+constexpr std::size_t record_bytes_max = 1 << 16;
+
+std::optional<std::string> nullable(const std::string& value) { return value.empty() ? std::nullopt : std::optional{value}; }
+std::int32_t milliseconds(Micros time) { return static_cast<std::int32_t>(time / millisecond); }
+std::int64_t wall_ms(Micros time) { return 1'800'000'000'000 + time / millisecond; }
+Micros micros(Instant at) { return at == end_of_time ? never : at.time_since_epoch() / std::chrono::microseconds{1}; }
+std::int32_t index_of(const std::string& partition) { return partition[2] - '0'; }
+std::string_view error_name(std::int16_t code) { return to_string(protocol::error_from_wire(code)); }
+
+template <class Topic>
+Topic& entry_for(std::vector<Topic>& topics, const std::string& partition) {
+  if (topics.empty() || topics.back().name != topic_of(partition)) topics.emplace_back().name = topic_of(partition);
+  return topics.back();
+}
+
+template <class Topic>
+Names partition_names(const std::vector<Topic>& topics) {
+  Names names;
+  for (const Topic& topic : topics) {
+    for (const std::int32_t index : topic.partitions) {
+      if constexpr (requires { topic.topic_id; }) {
+        names.insert(fmt::format("{}-{}#{}", static_cast<char>(topic.topic_id.most_significant), index,
+                                 topic.topic_id.least_significant));
+      } else {
+        names.insert(fmt::format("{}-{}", topic.topic, index));
+      }
+    }
+  }
+  return names;
+}
+
+template <class Message>
+ByteBuffer to_bytes(const Message& message) {
+  ByteBuffer bytes;
+  protocol::Writer writer{bytes};
+  (void)protocol::encode_versioned(writer, 1, message);
+  writer.finish();
+  return bytes;
+}
+
+std::string subscription_text(const ByteBuffer& bytes) {
+  protocol::Reader reader{bytes};
+  protocol::ConsumerProtocolSubscription message;
+  if (!protocol::decode_versioned(reader, message) || !message.user_data) return "corrupt";
+  return std::string{as_text(*message.user_data)} + text(Names(message.topics.begin(), message.topics.end())) +
+         text(partition_names(message.owned_partitions));
+}
+
+std::string assignment_text(const ByteBuffer& bytes) {
+  protocol::Reader reader{bytes};
+  protocol::ConsumerProtocolAssignment message;
+  if (bytes.size() >= 2 && bytes[1] > 1) return "newer than the subscription";
+  return bytes.empty() || protocol::decode_versioned(reader, message) ? text(partition_names(message.assigned_partitions))
+                                                                      : "corrupt";
+}
+
+}  // namespace
+
+std::optional<Server::Topic> Server::find(std::string_view name) const {
+  const auto topic = world_.topics.find(std::string{name});
+  if (topic == world_.topics.end()) return std::nullopt;
+  return Topic{{static_cast<std::uint8_t>(name[0]), topic->second.id}, topic->second.partitions};
+}
+
+std::optional<std::string> Server::name_of(Uuid id) const {
+  for (const auto& [topic_name, topic] : world_.topics) {
+    if (topic.id == id.least_significant) return topic_name;
+  }
+  return std::nullopt;
+}
+
+std::expected<Names, std::string> Server::matching(const std::string& regex) const {
+  if (regex == "[") return std::unexpected("missing ]");
+  return world_.matching(regex);
+}
+
+std::optional<Duration> Server::group_setting(std::string_view group, std::string_view key) const {
+  if (group != "g0" || world_.g0_session == 0) return std::nullopt;
+  return std::chrono::microseconds{world_.g0_session / (key == "consumer.session.timeout.ms" ? 1 : 9)};
+}
+
+broker::GroupMoment Server::moment() const {
+  return {Instant{std::chrono::microseconds{world_.now}}, wall_ms(world_.now), this, this};
+}
+
+Micros Server::next_deadline() const { return micros(core_->next_deadline()); }
+
+std::string Server::name(const std::string& id) {
+  if (id.size() < 20) return id;
+  if (names_.try_emplace(id, next_name_).second) ids_[std::exchange(next_name_, "unexpected")] = id;
+  return names_.at(id);
+}
+
+std::string Server::id_of(const std::string& member) const { return ids_.contains(member) ? ids_.at(member) : member; }
+
+broker::GroupEffects Server::step_member(const broker::GroupCall& call, const Request& request) {
+  const auto send_as_member = [&](auto& message) {
+    message.group_id = request.group;
+    message.member_id = id_of(request.member);
+    if constexpr (requires { message.group_instance_id; }) message.group_instance_id = nullable(request.instance);
+    if constexpr (requires { message.generation_id; }) message.generation_id = request.epoch;
+    if constexpr (requires { message.protocol_type; }) message.protocol_type = request.type;
+    if constexpr (requires { message.rebalance_timeout_ms; }) message.rebalance_timeout_ms = milliseconds(request.rebalance);
+    if constexpr (requires { message.session_timeout_ms; }) {
+      if (request.version == 0) message.rebalance_timeout_ms = -1;
+    }
+    return core_->step(call, message);
+  };
+  if (request.api == Api::join) {
+    protocol::JoinGroupRequest join;
+    join.session_timeout_ms = milliseconds(request.session);
+    protocol::ConsumerProtocolSubscription subscription;
+    subscription.topics.assign(request.topics->begin(), request.topics->end());
+    for (const std::string& one : *request.owned) subscription.owned_partitions.push_back({topic_of(one), {index_of(one)}});
+    for (const std::string& assignor : request.protocols) {
+      const ByteView bytes = as_bytes(assignor);
+      subscription.user_data.emplace(bytes.begin(), bytes.end());
+      join.protocols.push_back({assignor, to_bytes(subscription)});
+    }
+    return send_as_member(join);
+  }
+  if (request.api == Api::sync) {
+    protocol::SyncGroupRequest sync;
+    sync.protocol_name = request.protocol;
+    for (const auto& [member, partitions] : request.assignments) {
+      protocol::ConsumerProtocolAssignment assignment;
+      for (const std::string& one : partitions) assignment.assigned_partitions.push_back({topic_of(one), {index_of(one)}});
+      if (request.oversized) assignment.user_data.emplace(record_bytes_max);
+      sync.assignments.push_back({id_of(member), to_bytes(assignment)});
+    }
+    return send_as_member(sync);
+  }
+  if (protocol::HeartbeatRequest classic; request.api == Api::heartbeat) return send_as_member(classic);
+  protocol::ConsumerGroupHeartbeatRequest heartbeat;
+  heartbeat.member_epoch = request.epoch;
+  if (request.epoch == 0) heartbeat.rack_id = "rack";
+  heartbeat.instance_id = nullable(request.instance);
+  heartbeat.server_assignor = nullable(request.assignor);
+  heartbeat.subscribed_topic_regex = request.regex;
+  if (request.topics) heartbeat.subscribed_topic_names.emplace(request.topics->begin(), request.topics->end());
+  if (request.topics && request.connection > 1) std::ranges::reverse(*heartbeat.subscribed_topic_names);
+  if (request.owned) heartbeat.topic_partitions.emplace();
+  for (const std::string& one : request.owned.value_or(Names{}))
+    heartbeat.topic_partitions->push_back({{static_cast<std::uint8_t>(one[0]), std::stoull(one.substr(4))}, {index_of(one)}});
+  return send_as_member(heartbeat);
+}
+
+broker::GroupEffects Server::step(const broker::GroupCall& call, const Request& request) {
+  switch (request.api) {
+    case Api::leave: {
+      protocol::LeaveGroupRequest leave;
+      leave.group_id = request.group;
+      leave.members.push_back({id_of(request.member), nullable(request.instance), std::nullopt});
+      if (!request.second_member.empty()) leave.members.push_back({id_of(request.second_member), std::nullopt, std::nullopt});
+      return core_->step(call, leave);
+    }
+    case Api::commit: {
+      broker::TransactionalCommit commit{{request.group,
+                                          request.epoch,
+                                          id_of(request.member),
+                                          nullable(request.instance),
+                                          milliseconds(request.retention),
+                                          {}},
+                                         ProducerId{request.producer},
+                                         ProducerEpoch{3}};
+      const auto leader_epoch = static_cast<std::int32_t>(request.retention >= 0 ? -1 : request.offset % 7);
+      for (const std::string& one : request.partitions)
+        entry_for(commit.topics, one)
+            .partitions.push_back({index_of(one), request.offset, leader_epoch, nullable(request.metadata)});
+      return request.producer != 0 ? core_->step(call, commit)
+                                   : core_->step(call, static_cast<protocol::OffsetCommitRequest&>(commit));
+    }
+    case Api::fetch: {
+      broker::FetchGroupOffsets fetch{{request.group, nullable(id_of(request.member)), request.epoch}, request.require_stable};
+      for (const std::string& one : request.partitions)
+        entry_for(*fetch.topics, one).partition_indexes.push_back(index_of(one));
+      if (request.partitions.empty()) fetch.topics.reset();
+      return core_->step(call, fetch);
+    }
+    case Api::delete_offsets: {
+      protocol::OffsetDeleteRequest deletion{request.group, {}};
+      for (const std::string& one : request.partitions) entry_for(deletion.topics, one).partitions.push_back({index_of(one)});
+      return core_->step(call, deletion);
+    }
+    case Api::delete_group: return core_->step(call, broker::DeleteGroup{request.group});
+    case Api::marker:
+      return core_->end_transaction(request.id, {ProducerId{request.producer}, ProducerEpoch{3}, request.commits, 0});
+    default: return step_member(call, request);
+  }
+}
+
+Response Server::translate(const broker::GroupAnswer& answer) {
+  Response response;
+  std::string& body = response.body;
+  Names results;
+  std::visit(
+      [&](const auto& one) {
+        if constexpr (requires { one.error_code; }) response.error = protocol::error_from_wire(one.error_code);
+      },
+      answer);
+  if (response.error != Error::none && response.error != Error::member_id_required) return response;
+  if (const auto* join = std::get_if<protocol::JoinGroupResponse>(&answer)) {
+    body = name(join->member_id);
+    if (response.error != Error::none) return response;
+    body += fmt::format(" generation={} {}/{} leader={}", join->generation_id, join->protocol_type.value_or(""),
+                        join->protocol_name.value_or(""), name(join->leader));
+    for (const auto& one : join->members)
+      results.insert(
+          fmt::format(" {}({}):{}", name(one.member_id), one.group_instance_id.value_or(""), subscription_text(one.metadata)));
+    for (const std::string& one : results) body += one;
+    if (join->skip_assignment) body += " skip_assignment";
+  } else if (const auto* sync = std::get_if<protocol::SyncGroupResponse>(&answer)) {
+    body = fmt::format("{}/{} {}", sync->protocol_type.value_or(""), sync->protocol_name.value_or(""),
+                       assignment_text(sync->assignment));
+  } else if (const auto* leave = std::get_if<protocol::LeaveGroupResponse>(&answer)) {
+    for (const auto& one : leave->members) body += fmt::format("[{}]", error_name(one.error_code));
+  } else if (const auto* heartbeat = std::get_if<protocol::ConsumerGroupHeartbeatResponse>(&answer)) {
+    body = fmt::format("{} epoch={}", name(heartbeat->member_id.value_or("")), heartbeat->member_epoch);
+    if (heartbeat->member_epoch >= 0) body += fmt::format(" interval={}", heartbeat->heartbeat_interval_ms);
+    if (heartbeat->assignment) body += " " + text(partition_names(heartbeat->assignment->topic_partitions));
+  } else if (const auto* commit = std::get_if<protocol::OffsetCommitResponse>(&answer)) {
+    for (const auto& topic : commit->topics) {
+      for (const auto& one : topic.partitions)
+        results.emplace(to_string(response.error = protocol::error_from_wire(one.error_code)));
+    }
+    if (results.size() != 1) body = text(results);
+  } else if (const auto* deletion = std::get_if<protocol::OffsetDeleteResponse>(&answer)) {
+    for (const auto& topic : deletion->topics) {
+      for (const auto& one : topic.partitions)
+        results.insert(fmt::format("{}-{}={}", topic.name, one.partition_index, error_name(one.error_code)));
+    }
+    body = text(results);
+  } else if (const auto* fetch = std::get_if<protocol::OffsetFetchResponse::OffsetFetchResponseGroup>(&answer)) {
+    for (const auto& topic : fetch->topics) {
+      for (const auto& one : topic.partitions)
+        results.insert(fmt::format("{}-{}={}/{}/{}{}", topic.name, one.partition_index, one.committed_offset,
+                                   one.committed_leader_epoch, one.metadata.value_or(""),
+                                   one.error_code == 0 ? "" : error_name(one.error_code)));
+    }
+    body = text(results);
+  }
+  return response;
+}
+
+void Server::send(const Request& request) {
+  if (!request.new_member.empty()) next_name_ = request.new_member;
+  Names& subjects = subjects_[request.id];
+  if (request.api >= Api::commit) subjects.insert(request.api == Api::marker ? "markers" : request.group + " offsets");
+  if (request.api < Api::commit || request.api == Api::delete_group) subjects.insert(request.group);
+  const broker::GroupEffects effects =
+      step({moment(), request.id, request.version, request.client, "host", request.connection}, request);
+  if (effects.transaction)
+    run_.expect(effects.transaction->producer_epoch == ProducerEpoch{3}, "record", "wrong producer epoch");
+  apply(effects);
+}
+
+void Server::append(const broker::GroupRecord& record, const std::optional<broker::RecordTransaction>& transaction) {
+  using enum Entry::Kind;
+  ++position_;
+  const ProducerId producer = transaction ? transaction->producer_id : no_producer;
+  log_.push_back({record, !transaction ? plain : transaction->is_marker ? marker : open, producer, batches_});
+  if (log_.back().kind == marker) {
+    for (Entry& entry : log_) {
+      if (entry.kind == open && entry.producer == producer) entry.kind = record.key.back() == 1 ? committed : aborted;
+    }
+    for (const std::string& subject : std::exchange(transaction_subjects_[producer], {})) last_write_[subject] = position_;
+    last_write_["markers"] = position_;
+    return;
+  }
+  // Every key starts with its type and the length of the group id. Types 0 and 1 are offsets.
+  const std::string subject = std::string{as_text(record.key).substr(4, record.key[3])} + (record.key[1] < 2 ? " offsets" : "");
+  last_write_[subject] = position_;
+  if (transaction) transaction_subjects_[producer].insert(subject);
+  if (record.value) return;
+  for (auto& [other, subjects] : transaction_subjects_) subjects.erase(subject);  // its marker may have no effect now
+}
+
+void Server::apply(const broker::GroupEffects& effects) {
+  ++batches_;
+  for (const broker::GroupRecord& record : effects.records) append(record, effects.transaction);
+  run_.expect_equal(core_->position(), position_, "record", "the number of written records");
+  for (const broker::GroupReply& reply : effects.replies) {
+    const auto subjects = subjects_.extract(reply.request);
+    if (!run_.expect(subjects && reply.after <= position_, "response",
+                     "a response is repeated, or waits for an unwritten record"))
+      return;
+    Response& response = responses[reply.request] = translate(reply.answer);
+    response.needs_commit =
+        std::ranges::all_of(subjects.mapped(), [&](const auto& one) { return reply.after >= last_write_[one]; });
+  }
+}
+
+void Server::tick() {
+  if (next_deadline() <= world_.now) apply(core_->tick(moment()));
+}
+
+void Server::topics_changed(const Names& deleted) {
+  core_->topics_changed();
+  if (!deleted.empty()) apply(core_->topics_deleted(deleted, *this));
+}
+
+// Follows GroupShard.
+void Server::load() {
+  broker::GroupConfig config;
+  config.initial_rebalance_delay = std::chrono::microseconds{world_.initial_delay};
+  config.offsets_retention = std::chrono::microseconds{world_.retention};
+  config.offsets_retention_check_interval = std::chrono::microseconds{retention_interval};
+  config.max_size = world_.classic_size_max;
+  config.consumer_max_size = world_.consumer_size_max;
+  config.upgrades = world_.upgrades;
+  config.downgrades = world_.downgrades;
+  config.offset_metadata_max_bytes = metadata_bytes_max;
+  config.record_bytes_max = record_bytes_max;
+  core_.emplace(config, Random{++loads_});
+  for (const auto& [record, kind, producer, batch] : log_) {
+    if (kind == Entry::Kind::marker) {
+      core_->replay_marker(producer, record.key.back() == 1);
+      continue;
+    }
+    const protocol::GroupKey key = protocol::decode_group_key(record.key).value();
+    if (!record.value) {
+      core_->replay(key, nullptr);
+      continue;
+    }
+    const protocol::GroupValue value = protocol::decode_group_value(record.key[1], *record.value).value();
+    if (kind == Entry::Kind::plain)
+      core_->replay(key, &value);
+    else
+      core_->replay_pending(producer, std::get<protocol::OffsetCommitKey>(key), std::get<protocol::OffsetCommitValue>(value));
+  }
+  subjects_.clear();
+  position_ = broker::loaded_position;
+  for (auto& [subject, position] : last_write_) position = position_;
+  apply(core_->loaded(moment()));
+  Names deleted = core_->committed_topics();
+  std::erase_if(deleted, [&](const std::string& topic) { return world_.topics.contains(topic); });
+  if (!deleted.empty()) apply(core_->topics_deleted(deleted, *this));
+}
+
+// As Kafka's cleaner, it stops at the first open transaction and drops aborted records.
+std::size_t Server::compact(std::int64_t percent, bool drops_tombstones) {
+  const auto end =
+      std::ranges::find(log_.begin(), log_.begin() + std::ssize(log_) * percent / 100, Entry::Kind::open, &Entry::kind);
+  Names seen;
+  for (auto entry = std::reverse_iterator{end}; entry != log_.rend(); ++entry) {
+    if (entry->kind == Entry::Kind::marker) continue;
+    const bool is_latest = entry->kind != Entry::Kind::aborted && seen.emplace(as_text(entry->record.key)).second;
+    if (!is_latest || (drops_tombstones && !entry->record.value)) entry->record.key.clear();
+  }
+  return std::erase_if(log_, [](const Entry& entry) { return entry.record.key.empty(); });
+}
+
+std::size_t Server::truncate(std::int64_t percent) {
+  if (log_.empty()) return 0;
+  const std::uint64_t first_lost = log_.rbegin()[std::ssize(log_) * percent / 100].batch;
+  const std::size_t lost = std::erase_if(log_, [&](const Entry& entry) { return entry.batch >= first_lost; });
+  std::erase_if(log_, [](const Entry& entry) { return entry.kind != Entry::Kind::plain; });
+  return lost;
+}
+
+Choices Server::choices(const std::string& group) {
+  Choices chosen;
+  const auto found = core_->groups().find(group);
+  if (found == core_->groups().end()) return chosen;
+  for (const auto& [id, member] : found->second.classic.members) name(id);
+  chosen.leader = name(found->second.classic.leader.value_or(""));
+  if (const auto& consumer = found->second.consumer) {
+    chosen.epoch = consumer->epoch;
+    chosen.assignor = consumer->preferred_assignor();
+
+    for (const auto& [id, target] : consumer->targets) {
+      protocol::ConsumerGroupHeartbeatResponse::Assignment listed;
+      broker::list_partitions(target, listed.topic_partitions);
+      chosen.targets[name(id)] = partition_names(listed.topic_partitions);
+    }
+  }
+  return chosen;
+}
+
+Names Server::list() const {
+  core_->check_invariants();
+  Names lines;
+  for (const broker::ListedGroup& one : core_->list())
+    lines.insert(fmt::format("{}:{}:{}/{}", one.id, one.state, one.type, one.protocol_type));
+  return lines;
+}
+
+void Server::compare_internals(const std::string& id, const Group& model) {
+  const auto found = core_->groups().find(id);
+  if (found == core_->groups().end() || run_.mismatch()) return;
+  const auto& group = found->second;
+  const auto same = [&](const auto& server, const auto& expected, std::string_view field, std::string_view owner) {
+    run_.expect(server == expected, "internal_state", "{} of {}: the server has {}, and the model {}", field, owner, server,
+                expected);
+  };
+  for (const auto& [key, expected] : model.members) {
+    if (const broker::ClassicMember* const classic = group.classic.find(id_of(key))) {
+      same(micros(classic->deadline()), expected.deadline(), "the deadline", key);
+      same(to_ms(classic->session_timeout), expected.session / millisecond, "the session timeout", key);
+      same(to_ms(classic->rebalance_timeout), expected.rebalance / millisecond, "the rebalance timeout", key);
+      same(classic->protocols.size(), expected.protocols.size(), "the number of assignors", key);
+      same(classic->client_host, "host", "the host", key);
+      continue;
+    }
+    const broker::ConsumerMember& member = group.consumer.value().members.at(id_of(key));
+    same(micros(member.session_ends), expected.session_ends, "the session's end", key);
+    same(micros(std::min(member.revocation_ends, member.join_ends)), expected.rebalance_ends, "the rebalance deadline", key);
+    same(micros(member.sync_ends), expected.sync_ends, "the sync deadline", key);
+    same(member.metadata.rebalance_timeout_ms, expected.rebalance / millisecond, "the rebalance timeout", key);
+    same(member.metadata.server_assignor.value_or(""), expected.assignor, "the assignor", key);
+    same(member.metadata.rack_id.has_value(), !expected.is_classic(), "the rack", key);
+    same(member.revoking.size(), expected.revoking.size(), "the number of revocations", key);
+    if (member.epoch > 0) same(member.previous_epoch, expected.previous_epoch, "the previous epoch", key);
+  }
+  if (!model.is_consumer) same(group.classic.generation, model.epoch, "the generation", id);
+  same(micros(group.classic.join_ends), model.join_ends, "the join deadline", id);
+  same(group.classic.pending.size(), model.pending.size(), "the number of pending ids", id);
+  same(group.pending_offsets.size(), model.transactional.size(), "the number of unstable offsets", id);
+  for (const auto& [key, expected] : model.offsets) {
+    const broker::CommittedOffset& offset = group.offsets.at(topic_of(key)).at(index_of(key));
+    same(offset.committed_ms, wall_ms(expected.committed), "the commit time", key);
+    same(offset.expires_ms, expected.expires == never ? -1 : wall_ms(expected.expires), "the expiry", key);
+  }
+}
+
+std::string Server::describe(const std::string& group) {
+  const auto query = [&]<class Query>(const Query& request) {
+    broker::GroupReply reply = std::move(core_->step({moment(), 0, 5, "admin", "host"}, request).replies.at(0));
+    run_.expect(reply.after >= last_write_[group], "early_response", "{} is described before its records are committed", group);
+    return std::get<typename broker::GroupAnswerTo<Query>::Type>(std::move(reply.answer));
+  };
+  Names members;
+  if (const auto consumer = query(broker::DescribeConsumerGroup{group}); consumer.error_code == 0) {
+    for (const auto& one : consumer.members) {
+      const Names topics(one.subscribed_topic_names.begin(), one.subscribed_topic_names.end());
+      members.insert(fmt::format("{}({}) {} classic={} epoch={} {}{} has={} target={}", name(one.member_id),
+                                 one.instance_id.value_or(""), one.client_id, one.member_type == 0, one.member_epoch,
+                                 text(topics), one.subscribed_topic_regex.value_or(""),
+                                 text(partition_names(one.assignment.topic_partitions)),
+                                 text(partition_names(one.target_assignment.topic_partitions))));
+    }
+    return fmt::format("{} epoch={} target_epoch={} {}", consumer.group_state, consumer.group_epoch, consumer.assignment_epoch,
+                       text(members));
+  }
+  const auto classic = query(broker::DescribeGroup{group});
+  if (classic.group_state == "Dead") return "Dead";
+  for (const auto& one : classic.members) {
+    const std::string details =
+        one.member_metadata.empty() ? "" : subscription_text(one.member_metadata) + assignment_text(one.member_assignment);
+    members.insert(
+        fmt::format("{}({}) {} {}", name(one.member_id), one.group_instance_id.value_or(""), one.client_id, details));
+  }
+  return fmt::format("{} {}/{} {}", classic.group_state, classic.protocol_type, classic.protocol_data, text(members));
+}
+
+}  // namespace squall::components::groups_search

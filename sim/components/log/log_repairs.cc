@@ -1,0 +1,183 @@
+// Corrupts or removes a file of the stopped node. The log must serve nothing wrong, report lost records, and equal the model
+// again after its repair (docs/reference/storage-faults.md).
+#include <algorithm>
+
+#include "core/log/damage/repair.h"
+#include "core/log/damage/scrub.h"
+#include "core/log/files.h"
+#include "core/log/partition/log_state.h"
+#include "core/log/verify/verify.h"
+#include "sim/components/log/log_driver.h"
+
+namespace squall::components::log_search {
+namespace {
+
+using log::RepairResult;
+
+// A replica with the model's batches below `end`.
+struct ModelPeer final : log::RepairSource {
+  ModelPeer(const LogModel& its_model, std::int64_t its_end) : model{its_model}, end{its_end} {}
+
+  std::expected<Records, RepairResult> fetch(Offset from, LeaderEpoch /*previous_epoch*/) override {
+    if (is_down) return std::unexpected(RepairResult::postponed);
+    Records records{.high_watermark = Offset{std::min(model.high_watermark, end)}};
+    for (const Batch& batch : model.from(from.value())) {
+      if (batch.last >= end || (!records.bytes.empty() && batch.last > from.value() + 8)) break;
+      records.bytes.insert(records.bytes.end(), batch.bytes.begin(), batch.bytes.end());
+      if (!has_diverged) continue;
+      const MutableBytes bytes = MutableBytes{records.bytes}.last(batch.bytes.size());
+      protocol::set_partition_leader_epoch(bytes, LeaderEpoch{batch.leader_epoch + 1});
+    }
+    return records;
+  }
+  std::expected<Bounds, RepairResult> bounds() override {
+    if (is_down) return std::unexpected(RepairResult::postponed);
+    return Bounds{Offset{model.start}, Offset{std::max(model.start, end)}};
+  }
+
+  const LogModel& model;
+  std::int64_t end;
+  bool is_down = false;
+  bool has_diverged = false;
+};
+
+// After a crash, a raised base offset in the last batch looks like a gap. Only replication corrects that.
+bool flips_last_base_offset(const LogModel& model, const StoredFault& fault) {
+  const Batch& last = model.batches.back();
+  return fault.batch == last.base && fault.operation->word("how") == "flip" &&
+         fault.operation->index("byte", last.bytes.size()) < sizeof last.base;
+}
+
+bool repair_from_peers(log::Log& log, const std::vector<log::RepairSource*>& peers) {
+  RepairResult result = log::repair_segments(log, peers);
+  if (result == RepairResult::peer_differs) result = log::repair_compacted_section(log, peers);
+  return result == RepairResult::repaired && log::repair_end(log, peers, log::Shortfall::rejected) == RepairResult::repaired;
+}
+
+}  // namespace
+
+void LogDriver::stop_for_fault(const Operation& operation) {
+  const bool is_damage = operation.name() == "damage";
+  const bool has_second_directory = run_.settings().flag("second_directory");
+  const auto batches = model_.from(model_.start);
+  if (state_.has_disk_fault || batches.size() < 2 || (!is_damage && !has_second_directory)) return run_.result("skipped");
+  const Batch& batch = batches[batches.size() - 1 - operation.index("batch", batches.size())];
+  const std::int64_t base = log_.state().segment_of(Offset{batch.base})->base_offset().value();
+  StoredFault fault{.operation = &operation, .segment = base, .batch = batch.base};
+  fault.is_clean = !is_damage || !operation.flag("after_crash") || flips_last_base_offset(model_, fault);
+  if (is_damage) {
+    const bool is_whole = operation.word("file") == "partition";
+    fault.loses_records = is_whole || operation.word("file") == "log";
+    // After a crash, the remains of a moved or deleted log explain a missing directory.
+    if (is_whole && (has_second_directory || state_.topic_id != first_topic_id)) fault.is_clean = true;
+    // No peer has the deleted start of a transaction.
+    const auto spans_start = [&](const Transaction& one) { return one.first < model_.start && one.marker >= model_.start; };
+    if (fault.loses_records && (is_whole || base <= model_.start) && std::ranges::any_of(model_.transactions, spans_start))
+      return run_.result("skipped");
+  }
+  state_.machine.disarm();
+  finish_move();
+  flush();
+  sleep(std::chrono::milliseconds{100});  // for the rolled segments' indexes
+  fault.is_clean ? manager_.shutdown() : manager_.checkpoint();
+  model_.stored_high_watermark = {model_.high_watermark, model_.high_watermark};
+  state_.fault = fault;
+  state_.machine.stop(NodeStop::crash);
+}
+
+void damage_file(SearchState& state, runtime::World& world, const StoredFault& fault) {
+  const Operation& operation = *fault.operation;
+  const std::string file{operation.word("file")};
+  const std::string partition = state.directory + "/topic-0";
+  sim::Disk& disk = state.machine.node().disk();
+  const auto verifier_errors = [&] {
+    log::VerifyReport report;
+    log::verify_log_dirs(world, manager_options(state).log_dirs, report);
+    return report.count(log::VerifyFinding::Severity::error);
+  };
+  const bool verifies = operation.flag("verify");
+  if (verifies && !state.had_damage) state.run.expect(verifier_errors() == 0, "false-damage", "verify rejects an intact log");
+  state.had_damage = true;
+  std::string path = partition + "/" + log::segment_file_name(Offset{fault.segment}, "." + file);
+  if (!log::is_segment_suffix("." + file))
+    path = (disk.peek(partition + "/" + file) ? partition : state.directory) + "/" + file;
+  const ByteBuffer bytes = disk.peek(path).value_or(ByteBuffer{});
+  const std::string_view target = file == "log" ? state.model.from(fault.batch)[0].bytes : as_text(bytes);
+  const std::size_t at = as_text(bytes).find(target) + operation.index("byte", std::max<std::size_t>(target.size(), 1));
+  if (file == "partition" || operation.word("how") == "remove") {
+    disk.lose(file == "partition" ? partition : path);
+  } else if (operation.word("how") == "flip") {
+    disk.rot(path, at, static_cast<std::uint8_t>(1U << operation.index("bit", 8)));
+  } else if (!bytes.empty()) {
+    (void)log::write_file_atomically(world, path, ByteView{bytes}.first(at));
+  }
+  if (verifies) state.run.expect(verifier_errors() > 0 || !fault.loses_records, "damage-missed", "verify accepts {}", path);
+}
+
+// A read may fail until the repair.
+void LogDriver::read_damaged_log() {
+  if (log_.log_end_offset().value() != model_.end || log_.high_watermark().value() != model_.high_watermark) return;
+  LogReader reader{run_, model_, log_, state_.compressor, [](log::LogError) {}, Offset{model_.end}};
+  for (const Batch& batch : model_.from(std::max(model_.start, state_.fault->segment))) {
+    reader.fetch(batch.last, Isolation::last_stable, config_.segment_bytes, true);
+    reader.fetch(batch.last, Isolation::log_end, 0, true);
+    if (batch.base > state_.fault->batch) break;
+  }
+}
+
+void LogDriver::try_insufficient_peers(const StoredFault& fault) {
+  const std::string_view peers = fault.operation->word("first_peers");
+  const bool is_at_end = log::damage_of(log_)->is_at_end();
+  ModelPeer peer{model_, peers == "lagging" ? fault.batch : model_.end};
+  ModelPeer down{model_, model_.end};
+  down.is_down = true;
+  peer.has_diverged = peers == "diverged";
+  if (peers == "complete" || (peer.has_diverged && log::damage_of(log_)->lacks_end(log_.log_end_offset()))) return;
+  // After a crash, the peer that is down may have records that this replica had acknowledged.
+  if (peers == "one_down") peer.is_down = !is_at_end || fault.is_clean;
+  const bool is_repaired = repair_from_peers(log_, {&peer, peers == "one_down" ? &down : &peer});
+  run_.expect(!is_repaired && log::damage_of(log_), "repair-too-early", "the repair ends with the peers `{}`", peers);
+}
+
+// Runs after each start, until the repair is stored.
+void LogDriver::repair(StoredFault& fault) {
+  const Operation& operation = *fault.operation;
+  if (operation.name() == "fail_directory") {
+    run_.expect_equal(log::damage_of(log_).has_value(), operation.word("copy") == "diverged", "damage-missed",
+                      "a leader must confirm the chosen copy");
+    log::limit_missing_end(log_, Offset{model_.end});
+    return manager_.store_damage();
+  }
+  legal_.is_writing_epochs = fault.loses_records || operation.word("file") == log::epoch_checkpoint_name;
+  if (!fault.loses_records) return;
+  model_.was_copied = true;
+  const bool is_first_attempt = !std::exchange(fault.is_repairing, true);
+  if (is_first_attempt && operation.word("then") == "read") read_damaged_log();
+  if (is_first_attempt && operation.word("then") == "clean") clean();
+  if (is_first_attempt && operation.word("then") == "shut_down") {
+    manager_.shutdown();
+    state_.machine.stop(NodeStop::crash);
+  }
+  const auto scrub = [this] {
+    log::scrub_log(log_, {.on_read = [](std::uint64_t) {}, .on_finding = [](const log::ScrubFinding&) {}});
+  };
+  scrub();
+  if (is_first_attempt) {
+    if (!run_.expect(log::damage_of(log_).has_value(), "damage-missed", "the loss of batch {} is not reported", fault.batch))
+      return;
+    try_insufficient_peers(fault);
+    if (!flips_last_base_offset(model_, fault)) arm_stop(operation);
+  }
+  ModelPeer lagging{model_, fault.batch};
+  ModelPeer complete{model_, model_.end};
+  const bool is_repaired = repair_from_peers(log_, {&lagging, &complete, &lagging});
+  scrub();  // must find nothing
+  manager_.checkpoint();
+  world_.yield();  // unwinds if the node has stopped
+  run_.expect(is_repaired, "repair-fails", "a complete peer does not repair batch {}", fault.batch);
+  run_.result("repaired batch {}", fault.batch);
+  model_.stored_high_watermark.least = 0;
+  if (operation.word("then") == "clean") sleep(std::chrono::milliseconds{100});  // the backoff after the failed pass
+}
+
+}  // namespace squall::components::log_search

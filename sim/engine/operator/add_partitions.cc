@@ -1,0 +1,29 @@
+// The step add_partitions in a scenario without a link.
+#include <fmt/format.h>
+
+#include "core/base/plural.h"
+#include "sim/engine/operator/procedures.h"
+
+namespace squall::scenarios {
+
+StepResult run_add_partitions(RunningStep& step, std::int64_t count, const std::function<void(std::int32_t)>& on_request) {
+  const std::string& topic = step.spec.step.topic;
+  step.wait_until("the topic", [&] { return step.image()->find(topic) != nullptr || step.cluster.faults_ended; });
+  return step.exclusively([&]() -> StepResult {
+    const RunningStep::Image image = step.image();
+    if (image->find(topic) == nullptr) return std::unexpected(fmt::format("no client has created the topic \"{}\"", topic));
+    const auto total = static_cast<std::int32_t>(std::ssize(image->find(topic)->partitions) + count);
+    step.begin(fmt::format("add {} to {}", counted(count, "partition"), topic), {"brokers"});
+    on_request(total);
+    while (true) {
+      const client::Outcome outcome = step.request(
+          "the new partitions", [&](Instant deadline) { return step.admin().create_partitions(topic, total, deadline); });
+      // A retry gets INVALID_PARTITIONS if an earlier attempt has succeeded.
+      if (outcome.done() || outcome.code == protocol::ErrorCode::invalid_partitions) return {};
+      if (outcome.code != protocol::ErrorCode::invalid_replication_factor) return std::unexpected(error_text(outcome));
+      step.wait("enough brokers");
+    }
+  });
+}
+
+}  // namespace squall::scenarios

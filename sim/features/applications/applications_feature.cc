@@ -1,0 +1,248 @@
+#include "sim/features/applications/applications_feature.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/base/assert.h"
+#include "core/base/text.h"
+#include "sim/features/applications/application_phases.h"
+#include "sim/features/applications/programs/application_faults.h"
+#include "sim/features/applications/programs/time_choice.h"
+#include "sim/features/applications/topics/leader_logs.h"
+#include "sim/features/applications/traffic/application_report.h"
+#include "sim/features/applications/traffic/idle_faults.h"
+#include "sim/verdict/phase_names.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr std::size_t program_problems_kept = 100;
+constexpr std::size_t written_files_kept = 1'000;
+
+class TargetTimer final : public supervisor::Timer {
+ public:
+  explicit TargetTimer(Target& target) : target_{target} {}
+  [[nodiscard]] Instant now() const override { return target_.now(); }
+  void after(Duration delay, std::move_only_function<void()> callback) override { target_.after(delay, std::move(callback)); }
+
+ private:
+  Target& target_;
+};
+
+ProcessEnd process_end_of(const ProgramRun& run) {
+  if (run.end == ProgramRun::End::stopped) return ProcessEnd::stopped;
+  if (run.end != ProgramRun::End::exited) return ProcessEnd::killed;
+  return is_clean_exit(run.exit) ? ProcessEnd::completed : ProcessEnd::failed;
+}
+
+}  // namespace
+
+class ApplicationsFeature::State final : private ApplicationReplicaObserver {
+ public:
+  State(ClusterRun& run, ImpactMeter& impact) : run_{run}, traffic_{run, impact} {
+    result_.mode = cluster_.scenario.run.time == "real" ? supervisor::TimeMode::real_time : supervisor::TimeMode::virtual_time;
+    run.hooks.on(RunStage::launch, [this] { launch(); });
+    run.hooks.on(RunStage::load_ended, [this] { end_load(); });
+    run.hooks.on(RunStage::heal, [this] { faults_->heal(); });
+    run.hooks.on(RunStage::healed, [this] { checks_.healed(); });
+    run.hooks.on(RunStage::drain, [this] { finish(); }, Turn::late);
+    if (cluster_.plan.workloads.empty() && cluster_.scenario.feeds.empty())
+      run.is_load_over = [this] { return all_finished(); };
+  }
+
+  void observe_output(OutputLog::LineObserver observer) { output_ = OutputLog{std::move(observer)}; }
+
+  ApplicationsResult take_result(bool records_inputs) {
+    output_.move_into(result_, cluster_.now());
+    for (const Deployment& deployment : deployments_) {
+      for (const ApplicationReplica& replica : deployment.replicas()) add_to_result(replica, deployment.is_service());
+    }
+    for (const auto& [file, writes] : writes_) result_.written_files.push_back({file.first, file.second, writes});
+    if (!is_virtual() && std::ranges::count(cluster_.plan.faults, TriggerSource::write, &FaultSpec::source) > 0) {
+      result_.notes.emplace_back("a `write` trigger fires only in virtual time");
+    }
+    if (cluster_.faults_ended) result_.idle_faults = faults_without_effect(cluster_, traffic_.report().clients);
+    if (host_ && records_inputs) result_.inputs = host_->inputs();
+    result_.check_exit_code = checks_.check_exit_code();
+    result_.traffic = std::make_shared<const ApplicationReport>(traffic_.report());
+    return std::move(result_);
+  }
+
+  void shut_down() {
+    deployments_.clear();
+    network_.reset();
+    host_.reset();
+  }
+
+ private:
+  [[nodiscard]] bool is_virtual() const { return result_.mode == supervisor::TimeMode::virtual_time; }
+
+  void reject(LanguageError error) {
+    if (!run_.stopped()) run_.hooks.reject(std::move(error));
+    run_.driver.stop();
+  }
+
+  void launch() {
+    traffic_.logs().follow(
+        [](const std::string& topic) { return topic != "__consumer_offsets" && topic != "__transaction_state"; });
+    traffic_.logs().catch_up();
+    const Scenario& scenario = cluster_.scenario;
+    std::vector<NetworkApplication> members;
+    members.reserve(scenario.applications.size());
+    for (const ApplicationSpec& one : scenario.applications)
+      members.push_back({one.name, static_cast<std::uint16_t>(one.port)});
+    auto host = (is_virtual() ? supervisor::make_virtual_host : supervisor::make_real_host)(
+        timer_, {.wall_start = cluster_.control_world().wall_now() -
+                               std::chrono::floor<std::chrono::milliseconds>(cluster_.now().time_since_epoch()),
+                 .private_directories = working_directories(scenario),
+                 .host_names = ApplicationNetwork::host_names(cluster_.plan, members)});
+    if (!host) return reject({scenario.file, scenario.run.time_place, "run.time", host.error()});
+    host_ = *std::move(host);
+    network_ = std::make_unique<ApplicationNetwork>(run_, *host_, std::move(members), traffic_);
+    ProgramSite& site =
+        site_.emplace(ProgramSite{cluster_, *host_, *network_, output_, std::bind_front(&State::report_problem, this),
+                                  std::bind_front(&State::reject, this)});
+    ApplicationReplicaObserver& observer = *this;
+    for (std::size_t at = 0; at < scenario.applications.size(); ++at) deployments_.emplace_back(site, at, observer);
+    result_.launched_at = cluster_.now();
+    cluster_.timeline.add(cluster_.now(), EntryKind::phase,
+                          fmt::format("the applications start, in {} time", is_virtual() ? "virtual" : "real"));
+    faults_ = std::make_unique<ApplicationFaults>(cluster_, run_.faults, deployments_, result_.mode);
+    run_.driver.run_until(set_up_phase, cluster_.now() + Duration{1}, nullptr);  // injects the faults at the launch
+    phases_.launch();
+    result_.ready_at = cluster_.now();
+  }
+
+  // An application without replicas may still be scaled up.
+  [[nodiscard]] bool all_finished() const {
+    const auto goes_on = [](const Deployment& one) { return one.is_active() || one.wanted_replicas() == 0; };
+    const auto is_awaited = [&](const Deployment& one) { return goes_on(one) && one.is_default_target(); };
+    return std::ranges::none_of(deployments_, is_awaited) && !std::ranges::all_of(deployments_, goes_on);
+  }
+
+  void end_load() {
+    result_.load_ended_at = cluster_.now();
+    if (cluster_.now() >= cluster_.begun + cluster_.scenario.run.duration) return;
+    cluster_.timeline.add(cluster_.now(), EntryKind::phase, "all applications have exited");
+    for (const FaultSpec& fault : cluster_.plan.faults) run_.faults.steps().make_optional(fault.name);
+  }
+
+  void finish() {
+    phases_.drain();
+    if (run_.stopped()) return;
+    if (!phases_.is_behind()) {
+      result_.outcomes = std::make_shared<const OutcomeReport>(outcomes_.judge());
+      phases_.run_check_commands();
+    }
+    if (!run_.stopped() || !run_.checks.findings().empty()) traffic_.judge();
+    phases_.stop_services();
+  }
+
+  void report_problem(const ProgramProblem& one) {
+    if (result_.problems.size() < program_problems_kept || one.problem.is_fatal) result_.problems.push_back(one);
+    if (!one.problem.is_fatal) return;
+    run_.hooks.add_unmet_requirement(
+        printable(fmt::format("{} cannot run: {}; {}", one.node, one.problem.what, one.problem.remedy)));
+    run_.driver.stop();
+  }
+
+  void changed(const ApplicationReplica& replica, ProcessChange change) override {
+    const std::string& application = replica.spec().name;
+    const ProgramRun& process = replica.runs().back();
+    traffic_.process_changed({application, replica.name(), static_cast<std::uint32_t>(replica.runs().size())}, change);
+    if (change == ProcessChange::started) {
+      outcomes_.started(application, replica.name(), replica.last_launch().directory, replica.last_launch().variables);
+    }
+    if (change == ProcessChange::paused) outcomes_.paused(replica.name());
+    if (process.end != ProgramRun::End::running) outcomes_.ended(replica.name(), process_end_of(process));
+    if (process.end == ProgramRun::End::exited && !run_.stopped()) checks_.exited(replica);
+  }
+
+  void printed(const ApplicationReplica& replica, supervisor::OutputStream stream, std::string_view text) override {
+    outcomes_.output(replica.name(), stream == supervisor::OutputStream::error, text);
+  }
+
+  bool acted(const ApplicationReplica& replica, TriggerSource source, std::string_view what) override {
+    const bool is_default_target = deployments_[replica.slot().application].is_default_target();
+    if (source == TriggerSource::write) {
+      outcomes_.wrote_file(replica.name(), what);
+      const std::pair file{replica.spec().name, std::string{what}};
+      if (run_.is_set_up && is_default_target && (writes_.size() < written_files_kept || writes_.contains(file)))
+        ++writes_[file];
+    }
+    return run_.faults.program_activity({.node = replica.slot().node,
+                                         .source = source,
+                                         .name = what,
+                                         .application = replica.spec().name,
+                                         .must_be_named = !is_default_target});
+  }
+
+  OutcomeAccess outcome_access() {
+    const auto run = [this](const std::string& application,
+                            const CommandWords& words) -> std::expected<std::string, std::string> {
+      const auto found =
+          std::ranges::find_if(deployments_, [&](const Deployment& one) { return one.spec().name == application; });
+      SQUALL_ASSERT(found != deployments_.end(), "an outcome's command belongs to an application");
+      FinishedCommand command = found->run_command(run_.driver, "outcome", words, /*keeps_output=*/true);
+      if (!command.failure.empty()) return std::unexpected("it " + command.failure);
+      return std::move(command.output);
+    };
+    return {.outer_path = [this](const std::string& path) { return host_->outer_path(path); },
+            .run = run,
+            .offset_events = [this] { return traffic_.offset_events(); },
+            .is_virtual_time = [this] { return is_virtual(); },
+            .logs = traffic_.logs()};
+  }
+
+  void add_to_result(const ApplicationReplica& replica, bool is_service) {
+    if (replica.runs().empty()) return;
+    const ApplicationSpec& spec = replica.spec();
+    result_.replicas.push_back(
+        {spec.name, replica.name(), is_service, replica.requests(), replica.runs(), output_.line_count(replica.name())});
+    if (std::ranges::count(replica.runs(), ProgramRun::End::stop_timeout, &ProgramRun::end) == 0) return;
+    result_.notes.push_back(fmt::format("{} was killed, because it still ran {} after {}", replica.name(),
+                                        show(spec.stop_timeout), spec.stop_signal));
+  }
+
+  ClusterRun& run_;
+  Cluster& cluster_ = run_.cluster;
+  ApplicationsResult result_;
+  TargetTimer timer_{cluster_.target};
+  TrafficWatch traffic_;
+  Outcomes outcomes_{run_, outcome_access()};
+  ProgramChecks checks_{cluster_, run_.checks};
+  OutputLog output_{nullptr};
+  std::map<std::pair<std::string, std::string>, std::uint64_t> writes_;  // by application and path
+  // These exist from the launch on.
+  std::unique_ptr<supervisor::Host> host_;
+  std::unique_ptr<ApplicationNetwork> network_;
+  std::optional<ProgramSite> site_;
+  Deployments deployments_;
+  std::unique_ptr<ApplicationFaults> faults_;
+  ApplicationPhases phases_{run_, deployments_, checks_, traffic_, outcomes_};
+};
+
+ApplicationsFeature::ApplicationsFeature(ClusterRun& run, ImpactMeter& impact)
+    : state_{run.cluster.plan.applications.empty() ? nullptr : std::make_unique<State>(run, impact)} {}
+
+ApplicationsFeature::~ApplicationsFeature() = default;
+
+void ApplicationsFeature::observe_output(std::function<void(const OutputLine&)> observer) {
+  if (state_) state_->observe_output(std::move(observer));
+}
+
+std::shared_ptr<const ApplicationsResult> ApplicationsFeature::result(bool records_inputs) {
+  return state_ ? std::make_shared<const ApplicationsResult>(state_->take_result(records_inputs)) : nullptr;
+}
+
+void ApplicationsFeature::shut_down() {
+  if (state_) state_->shut_down();
+}
+
+}  // namespace squall::scenarios

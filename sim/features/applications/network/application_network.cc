@@ -1,0 +1,290 @@
+#include "sim/features/applications/network/application_network.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <set>
+#include <utility>
+#include <variant>
+
+#include "core/base/assert.h"
+#include "sim/engine/cluster_run.h"
+#include "sim/features/applications/network/client_credentials.h"
+#include "sim/features/applications/network/kafka_tap.h"
+#include "sim/features/applications/network/routes.h"
+#include "sim/scenario/language/application_spec.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr std::array bootstrap_variable_names{"BOOTSTRAP_SERVERS", "KAFKA_BOOTSTRAP_SERVERS", "KAFKA_BROKERS",
+                                              "SPRING_KAFKA_BOOTSTRAP_SERVERS"};
+constexpr std::size_t network_problems_max = 20;  // for each program
+constexpr Duration program_accept_retry = std::chrono::milliseconds{1};
+
+std::size_t routed_broker_count(const Plan& plan) {
+  return static_cast<std::size_t>(std::ranges::count_if(plan.servers, &ServerPlan::is_broker));
+}
+
+}  // namespace
+
+struct ApplicationNetwork::State {
+  struct Replica {
+    std::uint16_t listen_port = 0;
+    std::uint32_t starts = 0;
+  };
+
+  ClusterRun& run;
+  supervisor::Host& host;
+  std::vector<NetworkApplication> applications;
+  TrafficWatch& traffic;
+  RouteTable routes{routed_broker_count(run.cluster.plan), applications.size()};
+  std::unique_ptr<ClientCredentials> credentials{};
+  std::expected<void, std::string> credential_files{};
+  std::map<std::pair<std::size_t, std::size_t>, Replica> replicas{};
+  TrafficConnectionId last_connection = 0;
+};
+
+class ApplicationNetwork::Member final : public ProgramNetwork {
+ public:
+  Member(State& state, supervisor::Program& program, ProgramNetworkOptions options)
+      : state_{state},
+        cluster_{state.run.cluster},
+        program_{program},
+        options_{std::move(options)},
+        application_{state.applications.at(options_.application)},
+        replica_{state.replicas[{options_.application, options_.replica}]},
+        routed_{state.routes.add({options_.node, options_.application, options_.replica, options_.is_replica})} {
+    if (application_.port == 0) return;
+    if (replica_.listen_port == 0) replica_.listen_port = state.host.listen_port(application_.port);
+    if (options_.is_replica) state.routes.port_of(routed_, application_.port);
+  }
+  ~Member() override {
+    Member::ended();
+    state_.routes.remove(routed_);
+  }
+  Member(const Member&) = delete;
+  Member& operator=(const Member&) = delete;
+
+  [[nodiscard]] std::expected<Variables, std::string> starting() override {
+    ended();
+    if (!state_.credential_files) return std::unexpected(state_.credential_files.error());
+    Variables variables = state_.credentials ? state_.credentials->variables(application_.name) : Variables{};
+    // The authority's key is public, so it becomes a default only where no real server can be reached.
+    if (const auto authority = variables.find("KAFKA_SSL_CA_LOCATION"); authority != variables.end() && !is_real_time()) {
+      variables.insert({{"SSL_CERT_FILE", authority->second}, {"NODE_EXTRA_CA_CERTS", authority->second}});
+    }
+    if (const auto routed = route_brokers(variables); !routed) return std::unexpected(routed.error());
+    if (const auto routed = route_applications(variables); !routed) return std::unexpected(routed.error());
+    if (options_.is_replica) ++replica_.starts;
+    // In real time the host cannot tell when a program listens.
+    if (options_.is_replica && application_.port != 0 && is_real_time()) listening(application_.port, true);
+    return variables;
+  }
+
+  void ended() override {
+    while (!relays_.empty()) find(relays_.begin()->first)->killed();
+    while (!acceptors_.empty()) listening(acceptors_.begin()->first, false);
+  }
+
+  [[nodiscard]] bool is_listening() override {
+    if (!acceptors_.contains(application_.port)) return false;
+    if (!is_real_time()) return true;
+    const auto probe = program_.connect(replica_.listen_port, {});
+    if (probe) program_.close(*probe, false);
+    return probe.has_value();
+  }
+
+  void listening(std::uint16_t port, bool is_open) override {
+    RoutedPort& routed = state_.routes.port_of(routed_, port);
+    if (std::exchange(routed.is_open, is_open) == is_open) return;
+    if (is_open) return start_acceptor(port, routed.simulated);
+    if (const auto acceptor = acceptors_.at(port).lock()) {
+      acceptor->is_wanted = false;
+      acceptor->world->cancel(acceptor->fiber);
+    }
+    acceptors_.erase(port);
+  }
+
+  void connecting(supervisor::ConnectionId connection, supervisor::Address to) override {
+    if (!cluster_.target.has_process(options_.node)) return program_.refuse(connection, ENETUNREACH);
+    const RouteTable::Route route = state_.routes.find(routed_, to);
+    if (const auto* broker = std::get_if<RouteTable::ToBroker>(&route)) {
+      const ServerNode& server = cluster_.servers.at(broker->index);
+      const auto relay = add_relay(connection, tap_for(server));
+      return relay->connect(cluster_.target.endpoint(server.node, ListenerKind::client), state_.host.mode());
+    }
+    if (const auto* peer = std::get_if<RouteTable::ToProgram>(&route)) {
+      const auto relay = add_relay(connection, std::make_unique<RelayLayer>());
+      return relay->connect({cluster_.node_names.at(peer->node), peer->simulated_port}, state_.host.mode());
+    }
+    program_.refuse(connection, ECONNREFUSED);
+    if (!std::holds_alternative<RouteTable::Outside>(route)) return;
+    report({.kind = supervisor::Problem::Kind::outside_connection,
+            .what = fmt::format("it tried to connect to {}, which is outside the run", to.to_string()),
+            .remedy = fmt::format("use $BOOTSTRAP_SERVERS for Kafka; add another service as an [[application]] with port = {}, "
+                                  "or reach it with --time real",
+                                  to.port)});
+  }
+
+  void received(supervisor::ConnectionId connection, ByteView bytes) override {
+    if (const auto relay = find(connection)) relay->received(bytes);
+  }
+
+  void input_ended(supervisor::ConnectionId connection) override {
+    if (const auto relay = find(connection)) relay->input_ended();
+  }
+
+  void closed(supervisor::ConnectionId connection) override {
+    if (const auto relay = find(connection)) relay->closed();
+  }
+
+ private:
+  // Its fiber owns it, and uses the member only while it is wanted.
+  struct Acceptor {
+    runtime::World* world = nullptr;
+    runtime::FiberId fiber;
+    bool is_wanted = true;
+  };
+
+  [[nodiscard]] bool is_real_time() const { return state_.host.mode() == supervisor::TimeMode::real_time; }
+
+  [[nodiscard]] std::shared_ptr<ByteRelay> find(supervisor::ConnectionId connection) const {
+    const auto found = relays_.find(connection);
+    return found == relays_.end() ? nullptr : found->second;
+  }
+
+  [[nodiscard]] std::expected<void, std::string> route_brokers(Variables& variables) {
+    // If the first brokers may all be removed, clients must know their replacements.
+    const bool replaces = std::ranges::count(cluster_.plan.faults, FaultKind::remove_broker, &FaultSpec::kind) > 0;
+    std::string bootstrap;
+    brokers_.clear();
+    for (const ServerNode& server : cluster_.servers) {
+      if (!server.plan->is_broker) break;
+      const auto address = program_.route({.port = static_cast<std::uint16_t>(first_routed_broker_port + brokers_.size())});
+      if (!address) return std::unexpected(address.error());
+      brokers_.push_back({server.plan->id, server.name, address->port});
+      if (!server.absent || (replaces && server.plan->added))
+        bootstrap += (bootstrap.empty() ? "" : ",") + address->to_string();
+    }
+    for (const char* name : bootstrap_variable_names) variables[name] = bootstrap;
+    return {};
+  }
+
+  [[nodiscard]] std::expected<void, std::string> route_applications(Variables& variables) {
+    for (std::size_t index = 0; index < state_.applications.size(); ++index) {
+      const NetworkApplication& other = state_.applications[index];
+      if (other.port == 0) continue;
+      const auto address = program_.route({routed_ip(index + 1, 0), other.port});
+      if (!address) return std::unexpected(address.error());
+      const std::string text = address->to_string();
+      variables[variable_prefix(other.name) + "_HOST"] = text.substr(0, text.find(':'));
+      variables[variable_prefix(other.name) + "_PORT"] = std::to_string(address->port);
+    }
+    if (application_.port != 0) variables["PORT"] = std::to_string(replica_.listen_port);
+    return {};
+  }
+
+  [[nodiscard]] std::unique_ptr<RelayLayer> tap_for(const ServerNode& broker) {
+    const auto on_mistake = [this](const ClientMistake& mistake) {
+      report({.kind = supervisor::Problem::Kind::client_settings, .what = mistake.what, .remedy = mistake.remedy});
+    };
+    return make_kafka_tap({.run = state_.run,
+                           .broker = broker,
+                           .addresses = brokers_,
+                           .credentials = state_.credentials.get(),
+                           .traffic = options_.is_replica ? &state_.traffic : nullptr,
+                           .connection = ++state_.last_connection,
+                           .source = {application_.name, cluster_.node_names.at(options_.node), replica_.starts},
+                           .on_moment = options_.on_moment,
+                           .on_mistake = on_mistake});
+  }
+
+  [[nodiscard]] std::shared_ptr<ByteRelay> add_relay(supervisor::ConnectionId connection, std::unique_ptr<RelayLayer> layer) {
+    SQUALL_ASSERT(!relays_.contains(connection), "a program never reuses the id of a connection");
+    return relays_[connection] =
+               std::make_shared<ByteRelay>(cluster_.target.world(options_.node), program_, connection, std::move(layer),
+                                           [this, connection] { relays_.erase(connection); });
+  }
+
+  void start_acceptor(std::uint16_t port, std::uint16_t simulated_port) {
+    runtime::World& world = cluster_.target.world(options_.node);
+    const auto acceptor = std::make_shared<Acceptor>();
+    acceptors_[port] = acceptor;
+    acceptor->world = &world;
+    acceptor->fiber = world.spawn("relay-accept", [this, &world, acceptor, port, simulated_port] {
+      auto listener = world.listen({"", simulated_port});
+      while (!listener) {  // the previous fiber of this port has yet to end
+        world.sleep_until(world.now() + ByteRelay::fault_window);
+        listener = world.listen({"", simulated_port});
+      }
+      while (acceptor->is_wanted) {
+        auto accepted = (*listener)->accept();
+        if (!accepted) world.sleep_until(world.now() + program_accept_retry);
+        if (accepted && acceptor->is_wanted) pass_to_program(port, std::move(*accepted));
+      }
+    });
+  }
+
+  // The peer appears as 127.0.0.1 in both modes, which services such as PostgreSQL trust by default.
+  void pass_to_program(std::uint16_t port, std::unique_ptr<runtime::Connection> connection) {
+    const auto id = program_.connect(is_real_time() ? replica_.listen_port : port, {.port = connection->peer().port});
+    if (id) add_relay(*id, std::make_unique<RelayLayer>())->adopt(std::move(connection));
+  }
+
+  void report(const supervisor::Problem& problem) {
+    if (problems_.size() >= network_problems_max || !problems_.insert(problem.what).second) return;
+    if (options_.on_problem) options_.on_problem(problem);
+  }
+
+  State& state_;
+  Cluster& cluster_;
+  supervisor::Program& program_;
+  ProgramNetworkOptions options_;
+  const NetworkApplication& application_;
+  State::Replica& replica_;
+  RoutedProgram& routed_;
+  std::vector<BrokerPort> brokers_;
+  std::map<supervisor::ConnectionId, std::shared_ptr<ByteRelay>> relays_;  // those that are open at the program's end
+  std::map<std::uint16_t, std::weak_ptr<Acceptor>> acceptors_;             // Invariant: one for each open port
+  std::set<std::string> problems_;
+};
+
+ApplicationNetwork::ApplicationNetwork(ClusterRun& run, supervisor::Host& host, std::vector<NetworkApplication> applications,
+                                       TrafficWatch& traffic)
+    : state_{std::make_unique<State>(State{run, host, std::move(applications), traffic})} {
+  const Plan& plan = run.cluster.plan;
+  if (!plan.security) return;
+  const std::string directory = host.run_directory() + "/credentials";
+  state_->credentials = std::make_unique<ClientCredentials>(plan, *plan.security, directory);
+  state_->credential_files = state_->credentials->write_files(host.outer_path(directory));
+}
+
+ApplicationNetwork::~ApplicationNetwork() = default;
+
+std::map<std::string, std::uint32_t> ApplicationNetwork::host_names(const Plan& plan,
+                                                                    const std::vector<NetworkApplication>& applications) {
+  std::map<std::string, std::uint32_t> names{{"kafka", routed_ip(0, 0)}};
+  for (std::size_t broker = 0; broker < routed_broker_count(plan); ++broker) {
+    names[plan.servers[broker].name] = routed_ip(0, broker + 1);
+  }
+  for (std::size_t index = 0; index < applications.size(); ++index) {
+    names[applications[index].name] = routed_ip(index + 1, 0);
+    for (std::int64_t replica = 0; replica < application_replicas_max; ++replica) {
+      names.emplace(replica_name(applications[index].name, replica + 1), ip_of(index, static_cast<std::size_t>(replica)));
+    }
+  }
+  return names;
+}
+
+std::uint32_t ApplicationNetwork::ip_of(std::size_t application, std::size_t replica) {
+  return routed_ip(application + 1, replica + 1);
+}
+
+std::unique_ptr<ProgramNetwork> ApplicationNetwork::add(supervisor::Program& program, ProgramNetworkOptions options) {
+  return std::make_unique<Member>(*state_, program, std::move(options));
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,193 @@
+#include "sim/features/applications/outcome/line_sources.h"
+
+#include <fmt/format.h>
+#include <fnmatch.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <utility>
+
+#include "core/base/config_text.h"
+#include "sim/features/applications/programs/hosted_program.h"
+#include "sim/scenario/language/text_file.h"
+
+namespace squall::scenarios {
+namespace {
+
+std::string escaped_for_glob(std::string_view text) {
+  std::string escaped;
+  for (const char one : text) escaped.append(std::string_view{"*?[\\"}.contains(one) ? "\\" : "").push_back(one);
+  return escaped;
+}
+
+std::vector<std::string> csv_fields_of(const OutcomeSource& source) {
+  std::vector<std::string> fields = source.id;
+  fields.push_back(source.key);
+  for (const auto& [field, pattern] : source.where) fields.push_back(field);
+  for (const auto& [field, pattern] : source.unless) fields.push_back(field);
+  std::erase_if(fields, [](const std::string& field) { return !field.starts_with("csv:"); });
+  return fields;
+}
+
+// The header is the first row that has a column which the source names.
+void apply_csv_layout(RecordStream& stream, char delimiter, const std::vector<std::string>& fields) {
+  const auto layout = std::make_shared<CsvLayout>(CsvLayout{.delimiter = delimiter});
+  for (StreamRecord& record : stream.records) record.content.layout = layout;
+  for (const std::string& name : fields) {
+    const RecordField field = RecordField::parse(name).value();
+    if (!field.needs_column_names()) continue;
+    for (const StreamRecord& record : stream.records) {
+      const std::string header = record.content.value.value_or("");
+      std::string_view rest = header;
+      layout->columns = take_csv_row(rest, delimiter).value_or(std::vector<std::string>{});
+      if (!field.of(record.content)) continue;
+      std::erase_if(stream.records, [&](const StreamRecord& one) { return one.content.value == header; });
+      return;
+    }
+  }
+}
+
+RecordStream split_into_lines(std::string name, std::string_view text, const OutcomeSource& source,
+                              const std::set<std::size_t>& tears, const CapturedOutput& times = {}) {
+  RecordStream stream{.name = std::move(name)};
+  const std::vector<std::string> csv_fields = csv_fields_of(source);
+  const char delimiter = csv_fields.empty() ? ',' : detect_csv_delimiter(text);
+  std::int64_t number = 1;
+  for (std::string_view rest = text; !rest.empty(); ++number) {
+    const std::size_t begin = text.size() - rest.size();
+    std::string_view after_row = rest;
+    std::size_t end = begin + take_text_line(rest).size();
+    const auto first_tear = tears.upper_bound(begin);
+    // A quoted cell may hold line ends.
+    if (!csv_fields.empty() && take_csv_row(after_row, delimiter) && after_row.size() < rest.size() &&
+        (first_tear == tears.end() || *first_tear >= text.size() - after_row.size())) {
+      rest = after_row;
+      end = text.size() - rest.size() - (rest.empty() && !text.ends_with('\n') ? 0 : 1);
+    }
+    const auto after_tears = tears.upper_bound(end);
+    const auto add = [&](std::size_t from, std::size_t to) {
+      if (config_text::trim(text.substr(from, to - from)).empty()) return;
+      StreamRecord& record = stream.records.emplace_back();
+      record.content = {.value = std::string{text.substr(from, to - from)}, .offset = number};
+      if (first_tear != after_tears) record.state = StreamRecordState::uncertain;
+      const auto write = std::ranges::lower_bound(times.writes, to, {}, [](const auto& one) { return one.first; });
+      if (write != times.writes.end()) record.at = write->second;
+    };
+    add(begin, end);
+    std::size_t from = begin;
+    for (auto tear = first_tear; tear != after_tears; from = *tear++) add(from, *tear);
+    if (from != begin) add(from, end);
+  }
+  if (!csv_fields.empty()) apply_csv_layout(stream, delimiter, csv_fields);
+  return stream;
+}
+
+}  // namespace
+
+RecordStream lines_of_text(std::string name, std::string_view text, const OutcomeSource& source,
+                           const std::set<std::size_t>& tears) {
+  const std::string decoded = decode_text_file(text);
+  if (decoded.contains('\0') && (source.id.empty() || source.searches_for_ids()))
+    return {.name = std::move(name),
+            .records = {{{.value = std::string{text}, .offset = 1}, {}, StreamRecordState::uncertain}}};
+  if (const auto whole = decoded.starts_with('[') ? Json::parse(decoded) : Json{}; whole && whole->is_array()) {
+    RecordStream stream{.name = std::move(name)};
+    for (const JsonView element : whole->elements())
+      stream.records.push_back({{.value = json_as_text(element), .offset = std::ssize(stream.records) + 1}});
+    return stream;
+  }
+  std::set<std::size_t> positions;
+  for (const std::size_t tear : tears) {
+    if (tear <= text.size()) positions.insert(decode_text_file(text.substr(0, tear)).size());
+  }
+  return split_into_lines(std::move(name), decoded, source, positions);
+}
+
+RecordStreams lines_of_output(const OutcomeSource& source, const ProcessHistory& history) {
+  RecordStreams streams;
+  for (const ObservedProcess& process : history.processes) {
+    if (process.application != source.output) continue;
+    for (const bool is_error : {false, true}) {
+      if (source.stream != "both" && is_error != (source.stream == "stderr")) continue;
+      const CapturedOutput& output = process.output[is_error ? 1 : 0];
+      std::set<std::size_t> tears;
+      if (process.end != ProcessEnd::completed) tears.insert(output.text.size());
+      streams.push_back(split_into_lines(process.replica, output.text, source, tears, output));
+    }
+  }
+  return streams;
+}
+
+void ProgramFiles::walk(const std::string& path, std::string_view pattern, std::set<std::string>& into) const {
+  std::error_code error;
+  const std::string outer = outer_path_(path.empty() ? "/" : path);
+  while (pattern.starts_with('/')) pattern.remove_prefix(1);
+  if (pattern.empty() && std::filesystem::is_regular_file(outer, error)) return static_cast<void>(into.insert(path));
+  const std::string name{pattern.empty() ? "**" : pattern.substr(0, pattern.find('/'))};
+  const std::string_view rest = pattern.substr(std::min(pattern.size(), name.size()));
+  if (name.find_first_of("*?[\\") == std::string::npos) return walk(path + '/' + name, rest, into);
+  if (name == "**" && !rest.empty()) walk(path, rest, into);
+  for (std::filesystem::directory_iterator entry{outer, error}; entry != end(entry); entry.increment(error)) {
+    const std::string child = entry->path().filename();
+    if (::fnmatch(name.c_str(), child.c_str(), FNM_PERIOD) != 0 || (name == "**" && entry->is_symlink(error))) continue;
+    walk(fmt::format("{}/{}", path, child), name == "**" && !rest.empty() ? pattern : rest, into);
+  }
+}
+
+std::set<std::string> ProgramFiles::find(const OutcomeSource& source) const {
+  std::set<std::string> patterns;
+  for (const ObservedProcess& process : history_.processes) {
+    if (source.file.empty() || (!source.application.empty() && process.application != source.application)) continue;
+    const auto escaped = [&](const std::string& name) {
+      const auto found = process.variables.find(name);
+      return found == process.variables.end() ? std::nullopt : std::optional{escaped_for_glob(found->second)};
+    };
+    const std::filesystem::path directory = escaped_for_glob(process.directory);
+    patterns.insert((directory / substitute_variables(source.file, escaped)).lexically_normal());
+  }
+  std::set<std::string> paths;
+  for (const std::string& pattern : patterns) walk("", pattern, paths);
+  return paths;
+}
+
+void ProgramFiles::note_tears(const OutcomeSource& source) {
+  for (const std::string& path : find(source)) {
+    std::ifstream file{outer_path_(path), std::ios::binary};
+    if (file.seekg(-1, std::ios::end) && file.get() != '\n') tears_[path].insert(static_cast<std::size_t>(file.tellg()));
+  }
+}
+
+std::expected<RecordStreams, std::string> ProgramFiles::read(const OutcomeSource& source) const {
+  RecordStreams streams;
+  std::size_t total = 0;
+  for (const std::string& path : find(source)) {
+    std::ifstream file{outer_path_(path), std::ios::binary | std::ios::ate};
+    if (!file) return std::unexpected(path + " cannot be read");
+    const auto size = static_cast<std::size_t>(file.tellg());
+    total += size;
+    if (total > outcome_text_bytes_max) return std::unexpected(source.file + " matches more than 256MiB; narrow it");
+    std::string text(size, '\0');
+    file.seekg(0).read(text.data(), std::ssize(text));
+    const auto tears = tears_.find(path);
+    streams.push_back(lines_of_text(path, text, source, tears == tears_.end() ? std::set<std::size_t>{} : tears->second));
+  }
+  return streams;
+}
+
+std::string ProgramFiles::pattern_of(const std::string& path) const {
+  for (const char* const name : {"SQUALL_SCRATCH", "SQUALL_SHARED"}) {
+    for (const ObservedProcess& process : history_.processes) {
+      const auto folder = process.variables.find(name);
+      if (folder != process.variables.end() && path.starts_with(folder->second + '/'))
+        return fmt::format("${{{}}}{}", name, escaped_for_glob(path.substr(folder->second.size())));
+    }
+  }
+  for (const ObservedProcess& process : history_.processes) {
+    const std::string folder = (std::filesystem::path{process.directory} / "").lexically_normal();
+    if (path.starts_with(folder)) return escaped_for_glob(path.substr(folder.size()));
+  }
+  return escaped_for_glob(path);
+}
+
+}  // namespace squall::scenarios

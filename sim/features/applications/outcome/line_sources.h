@@ -1,0 +1,48 @@
+// Reads the lines of files and of output.
+#pragma once
+
+#include <cstddef>
+#include <expected>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "sim/features/applications/outcome/process_history.h"
+#include "sim/features/applications/topics/record_stream.h"
+
+namespace squall::scenarios {
+
+inline constexpr std::size_t outcome_text_bytes_max = std::size_t{256} << 20;
+
+// `tears` are the sizes that the text had when a process died. A line that was incomplete then is uncertain, and so are its
+// parts, because a later process may have continued it, appended to it, or replaced it.
+[[nodiscard]] RecordStream lines_of_text(std::string name, std::string_view text, const OutcomeSource& source,
+                                         const std::set<std::size_t>& tears = {});
+// One stream for each process.
+[[nodiscard]] RecordStreams lines_of_output(const OutcomeSource& source, const ProcessHistory& history);
+
+// Paths are as the programs see them.
+class ProgramFiles {
+ public:
+  ProgramFiles(const ProcessHistory& history, std::function<std::string(const std::string&)> outer_path)
+      : history_{history}, outer_path_{std::move(outer_path)} {}
+
+  // Expands the variables for each replica, and then *, ?, [...] and **. A directory stands for the files in it.
+  [[nodiscard]] std::set<std::string> find(const OutcomeSource& source) const;
+  // Call when a process has died.
+  void note_tears(const OutcomeSource& source);
+  [[nodiscard]] std::expected<RecordStreams, std::string> read(const OutcomeSource& source) const;
+  // The pattern that names only this file of each replica, with a variable or a relative path where possible.
+  [[nodiscard]] std::string pattern_of(const std::string& path) const;
+
+ private:
+  void walk(const std::string& path, std::string_view pattern, std::set<std::string>& into) const;
+
+  const ProcessHistory& history_;
+  std::function<std::string(const std::string&)> outer_path_;
+  std::map<std::string, std::set<std::size_t>> tears_;
+};
+
+}  // namespace squall::scenarios

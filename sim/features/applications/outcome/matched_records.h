@@ -1,0 +1,53 @@
+// The inputs of one outcome, each with the results that name it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "sim/features/applications/outcome/record_ids.h"
+
+namespace squall::scenarios {
+
+struct PlacedRecord {
+  const RecordStream* stream = nullptr;
+  const StreamRecord* record = nullptr;
+
+  [[nodiscard]] std::int64_t offset() const { return record->content.offset; }
+  [[nodiscard]] StreamRecordState state() const { return record->state; }
+};
+// Such as "orders/2 offset 17 at 3.250 s".
+[[nodiscard]] std::string describe(const PlacedRecord& place);
+[[nodiscard]] std::int64_t count_in_state(const std::vector<PlacedRecord>& records, StreamRecordState state);
+
+// All records with one id.
+struct IdGroup {
+  std::string id{};
+  std::vector<PlacedRecord> inputs{};
+  std::vector<PlacedRecord> results{};
+  // Those that are committed.
+  std::int64_t input_count = 0;
+  std::int64_t result_count = 0;
+  std::int64_t uncertain_results = 0;
+};
+
+struct MatchedRecord : PlacedRecord {
+  const IdGroup* group = nullptr;
+  std::int64_t rank = 0;  // among the group's committed inputs or results, from 1
+};
+
+// Refers to the records that it was made from.
+struct MatchedRecords {
+  explicit MatchedRecords(const OutcomeRecords& records);
+  MatchedRecords(const MatchedRecords&) = delete;
+  MatchedRecords& operator=(const MatchedRecords&) = delete;
+
+  std::map<std::string, IdGroup> groups;
+  // The committed ones, stream by stream.
+  std::vector<MatchedRecord> inputs;
+  std::vector<MatchedRecord> results;
+  std::int64_t inputs_without_id = 0;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,164 @@
+#include "sim/features/applications/outcome/outcome_causes.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "sim/verdict/impact/impact.h"
+#include "sim/verdict/timeline.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr Duration cause_window = std::chrono::seconds{15};
+
+constexpr std::string_view keep_consuming_fix =
+    "keep consuming after an error or a rebalance, and exit if the consuming thread or task ends";
+
+struct InputTraffic {
+  std::vector<const OffsetEvent*> fetches;  // that returned the input
+  const OffsetEvent* later_fetch = nullptr;
+  const OffsetEvent* commit = nullptr;  // the first that is past it
+};
+
+InputTraffic traffic_around(const PlacedRecord& input, const ProcessHistory& history) {
+  InputTraffic traffic;
+  for (const OffsetEvent& event : history.offsets) {
+    if (event.topic != input.stream->name || event.partition != input.stream->partition || event.to <= input.offset()) continue;
+    if (event.kind == OffsetEvent::Kind::committed) {
+      if (traffic.commit == nullptr) traffic.commit = &event;
+    } else if (event.from <= input.offset()) {
+      traffic.fetches.push_back(&event);
+    } else if (traffic.later_fetch == nullptr) {
+      traffic.later_fetch = &event;
+    }
+  }
+  return traffic;
+}
+
+// Such as "was killed 2ms later".
+std::string how_process_ended(const ObservedProcess& process, Instant after) {
+  constexpr std::array verbs{"was killed", "was stopped", "crashed", "exited"};  // by ProcessEnd
+  return fmt::format("{} {}", verbs.at(std::to_underlying(process.end)),
+                     process.ended > after ? show_rounded(process.ended - after) + " later" : "at once");
+}
+
+std::string nearest_fault_clause(std::optional<Instant> time, const ProcessHistory& history) {
+  if (history.faults.empty()) return "; no fault was injected";
+  if (!time) return {};
+  const auto& [at, text] =
+      *std::ranges::min_element(history.faults, {}, [target = *time](const auto& one) { return abs(one.first - target); });
+  return fmt::format("; the nearest fault, at {}, is {}", show_time(at), text);
+}
+
+// Null if the replica's process ran on for long after `at`.
+const ObservedProcess* process_ending_after(const std::string& replica, Instant at, const ProcessHistory& history) {
+  const ObservedProcess* const process = history.process_at(replica, at);
+  if (process == nullptr || process->ended - at > cause_window) return nullptr;
+  return process->ended < history.stopping_at || process->end == ProcessEnd::completed ? process : nullptr;
+}
+
+OutcomeCause explain_missing_line(const MatchedRecord& input, const ProcessHistory& history) {
+  const std::optional<Instant> at = input.record->at;
+  const std::string fix =
+      "report a record as sent only after its acknowledgement, with acks=all; handle delivery errors, and flush before exiting";
+  if (const ObservedProcess* const process = at ? process_ending_after(input.stream->name, *at, history) : nullptr)
+    return {fmt::format("{} reported it, and {}", process->replica, how_process_ended(*process, at.value_or(Instant{}))), fix};
+  return {"it is listed as an input, but was not delivered" + nearest_fault_clause(at, history), fix};
+}
+
+}  // namespace
+
+OutcomeCause explain_missing(const MatchedRecord& input, bool results_are_records, const ProcessHistory& history) {
+  for (const PlacedRecord& result : input.group->results) {
+    if (result.state() != StreamRecordState::aborted && result.state() != StreamRecordState::open) continue;
+    if (!history.offsets.empty() && input.stream->is_partition() && traffic_around(input, history).commit == nullptr) {
+      return {
+          fmt::format("its result ({}) is in a transaction that was not committed, and the program committed no later offset{}",
+                      describe(result), nearest_fault_clause(input.record->at, history)),
+          "after an error, exit, or abort and seek back; if a call to the client library never returns, update the library "
+          "or add a watchdog"};
+    }
+    return {
+        fmt::format("its result ({}) is in a transaction that was not committed, and was not written again", describe(result)),
+        "commit the offsets inside the transaction, and after an abort seek back to the committed offsets or send again"};
+  }
+  if (!input.stream->is_partition()) return explain_missing_line(input, history);
+  const auto [fetches, later_fetch, commit] = traffic_around(input, history);
+  if (const OffsetEvent* const past = later_fetch != nullptr ? later_fetch : commit; fetches.empty() && past != nullptr) {
+    return {fmt::format("no replica fetched it: at {}, {} was at offset {}", show_time(past->at), past->replica,
+                        past == commit ? past->to : past->from),
+            "set auto.offset.reset=earliest, commit only the offset after the last processed record, and check retention"};
+  }
+  if (fetches.empty()) {
+    return {"no replica fetched this far in the partition" + nearest_fault_clause(input.record->at, history),
+            std::string{keep_consuming_fix} + "; subscribe to all partitions, including added ones"};
+  }
+  const OffsetEvent& last = commit != nullptr ? *commit : *fetches.back();
+  const std::string did =
+      fmt::format("{} {} at {}", last.replica, commit != nullptr ? fmt::format("committed offset {}", last.to) : "fetched it",
+                  show_time(last.at));
+  if (const ObservedProcess* const process = process_ending_after(last.replica, last.at, history)) {
+    return {
+        fmt::format("{} and {}, before the result was stored", did, how_process_ended(*process, last.at)),
+        fmt::format("commit an offset only after its result is {}, and turn off auto-commit if work continues after the poll{}",
+                    results_are_records ? "acknowledged" : "written and flushed",
+                    commit != nullptr ? "" : "; set auto.offset.reset=earliest")};
+  }
+  if (commit == nullptr && std::ranges::count(history.offsets, OffsetEvent::Kind::committed, &OffsetEvent::kind) > 0) {
+    return {did + ", but stopped processing: it has neither a result nor a commit" +
+                nearest_fault_clause(input.record->at, history),
+            std::string{keep_consuming_fix}};
+  }
+  if (last.is_transactional) {
+    return {did + " in a transaction without its result" + nearest_fault_clause(fetches.back()->at, history),
+            "abort the transaction if a send fails, and then seek back to the committed offsets"};
+  }
+  return {did + ", but no result was stored" + nearest_fault_clause(fetches.back()->at, history),
+          results_are_records ? "send with acks=all, check every delivery, and do not move past a record whose send has failed"
+                              : "flush results before the commit and keep them across restarts; retry a record that fails"};
+}
+
+OutcomeCause explain_repeated(const MatchedRecord& input, const ProcessHistory& history) {
+  const std::vector<const OffsetEvent*> fetches = traffic_around(input, history).fetches;
+  const PlacedRecord& result = input.group->results.back();
+  if (count_in_state(input.group->inputs, StreamRecordState::aborted) > 0)
+    return {"an aborted transaction has a copy of this input", "set isolation.level=read_committed"};
+  if (fetches.size() < 2) {
+    return {"the result was written again without a redelivery" +
+                nearest_fault_clause(result.record->at ? result.record->at : input.record->at, history),
+            result.stream->is_partition()
+                ? "set enable.idempotence=true and leave retries to the client; a send that timed out may have succeeded"
+                : "make the write idempotent; if one input has several lines, select one with `where`"};
+  }
+  const OffsetEvent& first = *fetches[0];
+  const OffsetEvent& again = *fetches[1];
+  const ObservedProcess* const process = history.process_at(first.replica, first.at);
+  std::string between =
+      first.replica == again.replica ? "went back after a rebalance or a seek" : "lost the partition in a rebalance";
+  if (process != nullptr && process->ended <= again.at) {
+    between = how_process_ended(*process, first.at);
+  } else if (process != nullptr &&
+             std::ranges::any_of(process->pauses, [&](Instant at) { return at > first.at - cause_window && at < again.at; })) {
+    between = "was paused until it lost the partition";
+  }
+  return {fmt::format("{} fetched it at {} and {}; {} fetched it again at {}", first.replica, show_time(first.at), between,
+                      again.replica, show_time(again.at)),
+          result.stream->is_partition()
+              ? "write the results and the offsets in one Kafka transaction"
+              : "store each result atomically with its id or offset, and skip inputs that are stored"};
+}
+
+OutcomeCause explain_reordered(const MatchedRecord& input, const ProcessHistory& history) {
+  const std::string fault = nearest_fault_clause(input.record->at, history);
+  if (input.group->results.front().stream->is_partition()) {
+    return {"a later send overtook one that was retried or processed concurrently" + fault,
+            "set enable.idempotence=true, leave retries to the client, and send the records of a key from one thread"};
+  }
+  return {"records of one key were processed concurrently, or one was retried later" + fault,
+          "give each key to one worker, retry in place, and finish or drop pending work when a partition is revoked"};
+}
+
+}  // namespace squall::scenarios

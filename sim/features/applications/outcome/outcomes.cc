@@ -1,0 +1,411 @@
+#include "sim/features/applications/outcome/outcomes.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <fnmatch.h>
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "core/base/text.h"
+#include "sim/engine/cluster_run.h"
+#include "sim/features/applications/outcome/id_detection.h"
+#include "sim/features/applications/outcome/inference.h"
+#include "sim/features/applications/outcome/outcome_judge.h"
+#include "sim/features/applications/topics/topic_copies.h"
+#include "sim/verdict/impact/explain.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr std::string_view results_phase = "waiting for results";
+constexpr Duration results_idle_limit = std::chrono::seconds{15};
+constexpr Duration hidden_backlog_wait_limit = std::chrono::minutes{2};
+constexpr Duration results_wait_limit = std::chrono::minutes{10};
+
+bool is_command_source(const OutcomeSource& source) { return !source.command.empty(); }
+
+// A wildcard skips the internal topics of Kafka and of Kafka Streams.
+bool names_topic(const OutcomeSource& source, const std::string& topic) {
+  const bool is_internal = topic.starts_with("__") || topic.ends_with("-changelog") || topic.ends_with("-repartition");
+  return source.topic == topic || (!is_internal && ::fnmatch(source.topic.c_str(), topic.c_str(), 0) == 0);
+}
+
+}  // namespace
+
+class Outcomes::State {
+ public:
+  State(ClusterRun& run, OutcomeAccess access) : run_{run}, scenario_{run.cluster.scenario}, access_{std::move(access)} {
+    for (OutcomeSpec spec : scenario_.outcomes) {
+      if (spec.name.empty()) spec.name = spec.inputs.topic.empty() ? describe(spec.inputs) : spec.inputs.topic;
+      if (std::ranges::count(specs_, spec.name, &OutcomeSpec::name) > 0) spec.name += fmt::format(" #{}", specs_.size() + 1);
+      sources_.push_back(spec.inputs);
+      sources_.insert(sources_.end(), spec.results.begin(), spec.results.end());
+      specs_.push_back(std::move(spec));
+    }
+    if (specs_.empty() && !infers_) return;
+    run.hooks.on(RunStage::track, [this] { topics_.poll(); });
+    run.hooks.on_sample([this] {
+      if (!is_judged_ && !run_.stopped()) topics_.poll();
+    });
+    run.hooks.on_event([this](const runtime::ProductEvent& event) { topics_.event(event); });
+    access_.logs.observe([this](NodeIndex leader, const ReplicaStatus& log) {
+      topics_.committed(leader, log.topic, log.partition, log.high_watermark);
+    });
+    run.hooks.on(RunStage::writers_stop, [this] { note_last_inputs(); }, Turn::late);
+  }
+
+  void started(ObservedProcess process) {
+    process.started = now();
+    if (specs_.empty() && !infers_ && !has_check_) return;
+    const bool is_client = !is_service(*std::ranges::find(scenario_.applications, process.application, &ApplicationSpec::name));
+    history_.processes.push_back(std::move(process));
+    if (is_client && old_results_.empty()) read_old_results();
+    topics_.poll();
+  }
+
+  void output(const std::string& replica, bool is_error, std::string_view text) {
+    ObservedProcess* const process = current(replica);
+    ++write_count_;
+    if (process == nullptr || (!infers_ && std::ranges::count(sources_, process->application, &OutcomeSource::output) == 0))
+      return;
+    output_bytes_ += text.size();
+    if (output_bytes_ > outcome_text_bytes_max) return;
+    CapturedOutput& into = process->output[is_error ? 1 : 0];
+    into.writes.emplace_back(into.text.append(text).size(), now());
+  }
+
+  void wrote_file(const std::string& replica, std::string_view path) {
+    const ObservedProcess* const process = infers_ ? current(replica) : nullptr;
+    if (process != nullptr) ++writes_[process->application][std::string{path}];
+    ++write_count_;
+  }
+
+  void paused(const std::string& replica) {
+    if (ObservedProcess* const process = current(replica)) process->pauses.push_back(now());
+  }
+
+  void ended(const std::string& replica, ProcessEnd how) {
+    ObservedProcess* const process = current(replica);
+    if (process == nullptr) return;
+    process->ended = now();
+    process->end = how;
+    for (const OutcomeSource& source : sources_) {
+      if (how != ProcessEnd::completed) files_.note_tears(source);
+    }
+  }
+
+  void await_results() {
+    if (history_.processes.empty()) return;
+    update_history();
+    for (const OutcomeSpec& spec : specs_) note_listed_inputs(spec);
+    if (infers_ || (has_check_ && !history_.offsets.empty()) || std::ranges::any_of(sources_, is_command_source))
+      await_silence();
+    const Instant limit = now() + results_wait_limit;
+    std::int64_t least = INT64_MAX;
+    for (Instant progressed = now(); !specs_.empty() && now() < progressed + results_idle_limit;) {
+      const std::int64_t missing = count_missing();
+      if (missing < least) progressed = now();
+      least = std::min(least, missing);
+      if (missing == 0) break;
+      is_still_working_ = now() >= limit;
+      if (is_still_working_ || !let_programs_run(results_idle_limit / 3)) break;
+    }
+    history_.stopping_at = now();
+  }
+
+  OutcomeReport judge() {
+    OutcomeReport report;
+    if (history_.processes.empty() || (specs_.empty() && !infers_)) return report;
+    await_logs();
+    update_history();
+    if (infers_ && !run_.stopped() && topics_.gap().empty()) report.inferred = infer();
+    // The first finding stops the run, and with it the commands.
+    std::vector<std::expected<OutcomeRecords, std::string>> all;
+    all.reserve(specs_.size());
+    for (const OutcomeSpec& spec : specs_) all.push_back(read(spec));
+    is_judged_ = true;
+    if (run_.stopped()) return report;
+    for (std::size_t at = 0; at < specs_.size(); ++at) report.declared.push_back(judge_one(specs_[at], std::move(all[at])));
+    return report;
+  }
+
+ private:
+  [[nodiscard]] Instant now() const { return run_.cluster.now(); }
+
+  ObservedProcess* current(const std::string& replica) {
+    for (ObservedProcess& one : history_.processes | std::views::reverse) {
+      if (one.replica == replica) return one.ended == end_of_time ? &one : nullptr;
+    }
+    return nullptr;
+  }
+
+  [[nodiscard]] bool copies_topic(const std::string& topic) const {
+    const auto declared = std::ranges::find(scenario_.topics, topic, &TopicSpec::name);
+    if (declared != scenario_.topics.end() && declared->is_preloaded()) return false;
+    if (infers_) return !topic.starts_with("__");
+    return std::ranges::any_of(sources_, [&](const OutcomeSource& one) { return names_topic(one, topic); });
+  }
+
+  // Returns false if none runs.
+  bool let_programs_run(Duration time) {
+    if (std::ranges::count(history_.processes, end_of_time, &ObservedProcess::ended) == 0) return false;
+    run_.driver.run_until(results_phase, now() + time, nullptr);
+    return !run_.stopped();
+  }
+
+  // A program that commits before it has finished a record must have time to finish. One that commits nothing may still
+  // hold its whole backlog.
+  void await_silence() {
+    const bool hides_progress = !history_.offsets.empty() &&
+                                std::ranges::count(history_.offsets, OffsetEvent::Kind::committed, &OffsetEvent::kind) == 0;
+    const Instant limit = now() + (hides_progress ? hidden_backlog_wait_limit : results_idle_limit);
+    for (std::size_t before = SIZE_MAX; now() < limit;) {
+      const std::size_t activity = write_count_ + topics_.bytes();
+      if (std::exchange(before, activity) == activity || !let_programs_run(std::chrono::seconds{2})) return;
+    }
+  }
+
+  // The markers of a committed transaction follow its response.
+  void await_logs() {
+    access_.logs.catch_up();
+    const Instant limit = now() + settle_limit;
+    do {
+      run_.driver.run_until(results_phase, now() + 5 * RunDriver::step, nullptr);
+    } while (!run_.stopped() && !topics_.gap().empty() && now() < limit);
+  }
+
+  // Squall's own folders start empty.
+  void read_old_results() {
+    for (const OutcomeSpec& spec : specs_) {
+      for (const OutcomeSource& source : spec.results) {
+        if (!source.file.empty() && !source.file.starts_with("${SQUALL_"))
+          old_results_[source.file] = files_.read(source).value_or(RecordStreams{});
+      }
+    }
+  }
+
+  // The results of an earlier run would hide a loss, or count as repeats. Empty if there are none.
+  [[nodiscard]] std::string complaint_about_old_results(const OutcomeRecords& records) const {
+    for (const SourceRecords& results : records.results) {
+      const auto old = old_results_.find(results.source.file);
+      if (old == old_results_.end() || old->second.empty()) continue;
+      if (preview_outcome({}, {records.inputs, {{results.source, old->second}}}, history_).results == 0) continue;
+      return printable(results.source.file) +
+             " had results of these inputs before the run; delete it, for example in `setup`, or write to $SQUALL_SHARED";
+    }
+    return {};
+  }
+
+  void note_last_inputs() {
+    access_.logs.catch_up();  // an input that is copied later would count as written later
+    history_.draining_at = history_.stopping_at = now();
+    topics_.poll();
+    for (const OutcomeSpec& spec : specs_) {
+      for (const RecordStream& file : files_.read(spec.inputs).value_or(RecordStreams{}))
+        input_lines_[file.name] = file.records.empty() ? 0 : file.records.back().content.offset;
+    }
+  }
+
+  // The command can fail while a program holds a lock.
+  void note_listed_inputs(const OutcomeSpec& spec) {
+    constexpr int attempts_max = 5;
+    if (!is_command_source(spec.inputs) || listed_inputs_.contains(spec.name)) return;
+    for (int attempt = 0; attempt < attempts_max && let_programs_run(std::chrono::milliseconds{130}); ++attempt) {
+      auto streams = read(spec.inputs, nullptr);
+      listing_errors_[spec.name] = streams ? "" : streams.error();
+      if (!streams) continue;
+      listed_inputs_[spec.name] = *std::move(streams);
+      return;
+    }
+  }
+
+  // A relay that Squall has stopped would send the newest rows of its outbox after its next start.
+  void mark_unlisted_inputs(const std::string& outcome, SourceRecords& inputs) const {
+    const auto was_stopped = [this](const ObservedProcess& one) {
+      return one.ended >= history_.draining_at && one.end != ProcessEnd::completed && one.end != ProcessEnd::failed &&
+             !is_service(*std::ranges::find(scenario_.applications, one.application, &ApplicationSpec::name));
+    };
+    const auto listed = listed_inputs_.find(outcome);
+    if (listed == listed_inputs_.end() || std::ranges::none_of(history_.processes, was_stopped)) return;
+    const IdReader reader{inputs.source};
+    std::set<std::optional<std::string>> ids;
+    for (const StreamRecord& one : listed->second.front().records) ids.insert(reader.id_of(one.content));
+    RecordStream& stream = inputs.streams.front();
+    for (const StreamRecord& one : stream.records) {
+      if (!ids.contains(reader.id_of(one.content))) stream.late_lines.push_back(one.content.offset);
+    }
+  }
+
+  void update_history() {
+    history_.offsets = access_.offset_events();
+    history_.faults.clear();
+    std::vector<TimelineEntry> hits;
+    for (const TimelineEntry& entry : run_.cluster.timeline.entries()) {
+      if (entry.kind == EntryKind::fault && entry.code != EntryCode::no_target) hits.push_back(entry);
+    }
+    for (const InjectedFault& fault : injected_faults(hits)) history_.faults.emplace_back(fault.at, fault.text());
+  }
+
+  [[nodiscard]] bool is_service(const ApplicationSpec& application) const {
+    return application.service.value_or(std::ranges::any_of(scenario_.applications, [&](const ApplicationSpec& other) {
+      return std::ranges::count(other.after, application.name) > 0;
+    }));
+  }
+
+  // `inputs` is null when the inputs themselves are read.
+  std::expected<RecordStreams, std::string> read(const OutcomeSource& source, const OutcomeSource* inputs) {
+    if (!source.file.empty()) return files_.read(source);
+    if (!source.output.empty()) {
+      if (output_bytes_ > outcome_text_bytes_max) return std::unexpected("the output exceeds 256MiB; print less");
+      return lines_of_output(source, history_);
+    }
+    if (!source.topic.empty()) {
+      return topics_.streams([&](const std::string& topic) {
+        const bool is_input = inputs != nullptr &&
+                              (names_topic(*inputs, topic) || std::ranges::count(scenario_.feeds, topic, &FeedSpec::topic) > 0);
+        return source.topic == topic || (!is_input && names_topic(source, topic));
+      });
+    }
+    const auto usual =
+        std::ranges::min_element(scenario_.applications, {}, [this](const ApplicationSpec& one) { return is_service(one); });
+    const auto text = access_.run(source.application.empty() ? usual->name : source.application, source.command);
+    if (!text) return std::unexpected(fmt::format("the command {} failed: {}", source.command.front(), text.error()));
+    return RecordStreams{lines_of_text(source.command.front(), *text, source)};
+  }
+
+  std::expected<OutcomeRecords, std::string> read(const OutcomeSpec& spec, bool uses_listed_inputs = false) {
+    auto inputs = uses_listed_inputs ? listed_inputs_.at(spec.name) : read(spec.inputs, nullptr);
+    if (!inputs) return std::unexpected(inputs.error());
+    for (RecordStream& stream : *inputs) {
+      const auto late =
+          std::ranges::find_if(stream.records, [&](const StreamRecord& one) { return one.at > history_.draining_at; });
+      if (late != stream.records.end()) stream.late_from = late->content.offset;
+      if (!spec.inputs.file.empty()) stream.late_from = input_lines_[stream.name] + 1;
+    }
+    OutcomeRecords records{{spec.inputs, *std::move(inputs)}};
+    for (const OutcomeSource& source : spec.results) {
+      auto results = read(source, &spec.inputs);
+      if (!results) return std::unexpected(results.error());
+      records.results.push_back({source, *std::move(results)});
+    }
+    return records;
+  }
+
+  // A command could disturb a running program, so it is polled only if no commits show the program's progress.
+  std::int64_t count_missing() {
+    update_history();
+    const bool commits = std::ranges::count(history_.offsets, OffsetEvent::Kind::committed, &OffsetEvent::kind) > 0;
+    std::int64_t missing = 0;
+    for (const OutcomeSpec& spec : specs_) {
+      const bool is_listed = listed_inputs_.contains(spec.name);
+      const bool needs_command =
+          (is_command_source(spec.inputs) && !is_listed) || std::ranges::any_of(spec.results, is_command_source);
+      if (!spec.at_least_once || (commits && needs_command)) continue;
+      OutcomeRecords records = read(spec, is_listed).value_or(OutcomeRecords{});
+      if (records.results.empty()) continue;
+      fill_in_ids(records);
+      const OutcomeSummary summary = preview_outcome({.forbid = "nothing", .same_id = spec.same_id}, records, history_);
+      missing += !summary.not_judged.empty() ? INT32_MAX : summary.problems.empty() ? 0 : summary.problems.front().count;
+    }
+    return missing;
+  }
+
+  OutcomeSummary judge_one(const OutcomeSpec& spec, std::expected<OutcomeRecords, std::string> records) {
+    OutcomeSummary summary{printable(spec.name), fmt::to_string(fmt::join(spec.promises(), ", "))};
+    summary.not_judged = printable(records ? topics_.gap() : records.error());
+    if (is_still_working_) summary.not_judged = "results still arrived 10 minutes after the last input; feed fewer records";
+    std::vector<std::string> notes;
+    if (summary.not_judged.empty()) {
+      notes = fill_in_ids(*records);
+      mark_unlisted_inputs(spec.name, records->inputs);
+      summary.not_judged = complaint_about_old_results(*records);
+      if (const std::string& error = listing_errors_[spec.name]; !error.empty())
+        notes.push_back("the newest inputs must have results too, because while the programs ran, " + printable(error));
+    }
+    if (summary.not_judged.empty()) {
+      summary = judge_outcome(run_.checks, spec, *records, history_);
+      summary.notes.insert(summary.notes.begin(), notes.begin(), notes.end());
+      summary.detected.inputs = records->inputs.source;
+      for (const SourceRecords& results : records->results) summary.detected.results.push_back(results.source);
+    }
+    if (!summary.not_judged.empty())
+      run_.hooks.add_unmet_requirement(fmt::format("the outcome \"{}\" was not judged: {}", summary.name, summary.not_judged));
+    return summary;
+  }
+
+  std::vector<InferredOutcome> infer() {
+    constexpr std::size_t places_max = 30;
+    std::map<std::string, std::set<std::string>> readers;  // applications by topic
+    for (const OffsetEvent& event : history_.offsets) {
+      const ObservedProcess* const process = history_.process_at(event.replica, event.at);
+      if (process != nullptr && names_topic({.topic = "*"}, event.topic)) readers[event.topic].insert(process->application);
+    }
+    std::vector<InferredOutcome> inferred;
+    for (const auto& [topic, applications] : readers) {
+      ProcessHistory history = history_;
+      std::erase_if(history.processes,
+                    [&names = applications](const ObservedProcess& one) { return !names.contains(one.application); });
+      for (const std::string& name : applications) history.file_writes.insert(writes_[name].begin(), writes_[name].end());
+      OutcomeSpec spec{.inputs = {.topic = topic}, .results = {{.topic = "*"}}};
+      for (const std::string& pattern : written_file_patterns({history, access_.outer_path}, history)) {
+        if (spec.results.size() < places_max) spec.results.push_back({.file = pattern});
+      }
+      for (const std::string& name : applications)
+        spec.results.insert(spec.results.end(), {{.output = name}, {.output = name, .stream = "stderr"}});
+      auto records = read(spec);
+      if (!records) continue;
+      const bool may_write_elsewhere =
+          !access_.is_virtual_time() || std::ranges::any_of(scenario_.applications, [this](const ApplicationSpec& one) {
+            return is_service(one) || one.port != 0;
+          });
+      const bool has_other_writer =
+          std::ranges::count(scenario_.feeds, topic, &FeedSpec::topic) > 0 || !run_.cluster.plan.is_outside_topic(topic) ||
+          std::ranges::any_of(scenario_.applications, [&, &names = applications](const ApplicationSpec& one) {
+            return !is_service(one) && !names.contains(one.name);
+          });
+      inferred.push_back(infer_outcome(
+          {std::move(records->inputs), std::move(records->results), may_write_elsewhere, !has_other_writer}, history));
+    }
+    return inferred;
+  }
+
+  ClusterRun& run_;
+  const Scenario& scenario_;
+  OutcomeAccess access_;
+  bool infers_ = scenario_.outcomes.empty() && scenario_.faults.empty() && !scenario_.swarm;
+  bool has_check_ = std::ranges::any_of(scenario_.applications, [](const ApplicationSpec& one) { return !one.check.empty(); });
+  std::vector<OutcomeSpec> specs_;  // with unique names
+  std::vector<OutcomeSource> sources_;
+  ProcessHistory history_;
+  ProgramFiles files_{history_, access_.outer_path};
+  TopicCopies topics_{run_.cluster, access_.logs, [this](const std::string& topic) { return copies_topic(topic); }};
+  std::map<std::string, std::map<std::string, std::int64_t>> writes_;  // by application and path
+  std::map<std::string, std::int64_t> input_lines_;                    // of each file, when the feeds had ended
+  std::map<std::string, RecordStreams> old_results_;                   // by file pattern, when the first program started
+  std::map<std::string, RecordStreams> listed_inputs_;                 // by outcome: its command's lines when the wait began
+  std::map<std::string, std::string> listing_errors_;                  // by outcome: why these lines are missing
+  std::size_t output_bytes_ = 0;
+  std::size_t write_count_ = 0;
+  bool is_still_working_ = false;
+  bool is_judged_ = false;
+};
+
+Outcomes::Outcomes(ClusterRun& run, OutcomeAccess access) : state_{std::make_unique<State>(run, std::move(access))} {}
+Outcomes::~Outcomes() = default;
+
+void Outcomes::started(const std::string& application, const std::string& replica, const std::string& directory,
+                       const std::map<std::string, std::string>& variables) {
+  state_->started({.application = application, .replica = replica, .directory = directory, .variables = variables});
+}
+void Outcomes::output(const std::string& replica, bool is_error, std::string_view text) {
+  state_->output(replica, is_error, text);
+}
+void Outcomes::wrote_file(const std::string& replica, std::string_view path) { state_->wrote_file(replica, path); }
+void Outcomes::paused(const std::string& replica) { state_->paused(replica); }
+void Outcomes::ended(const std::string& replica, ProcessEnd how) { state_->ended(replica, how); }
+void Outcomes::await_results() { state_->await_results(); }
+OutcomeReport Outcomes::judge() { return state_->judge(); }
+
+}  // namespace squall::scenarios

@@ -1,0 +1,52 @@
+// What the applications' processes did during a run, as far as outcomes need it.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/base/time.h"
+#include "sim/features/applications/outcome/outcomes.h"
+
+namespace squall::scenarios {
+
+struct CapturedOutput {
+  std::string text{};
+  std::vector<std::pair<std::size_t, Instant>> writes{};  // where each ends in `text`
+};
+
+// One start of a replica.
+struct ObservedProcess {
+  std::string application{};
+  std::string replica{};
+  Instant started{};
+  Instant ended = end_of_time;
+  ProcessEnd end = ProcessEnd::stopped;
+  std::vector<Instant> pauses{};
+  std::string directory{};
+  std::map<std::string, std::string> variables{};
+  std::array<CapturedOutput, 2> output{};  // stdout and stderr
+};
+
+struct ProcessHistory {
+  std::vector<ObservedProcess> processes{};  // in the order of their starts
+  std::vector<OffsetEvent> offsets{};
+  std::vector<std::pair<Instant, std::string>> faults{};
+  Instant draining_at{};  // the feeds had ended
+  Instant stopping_at{};  // the last wait for results ended
+  std::map<std::string, std::int64_t> file_writes{};
+
+  // The latest process of the replica that had started by then, or null.
+  [[nodiscard]] const ObservedProcess* process_at(const std::string& replica, Instant at) const {
+    const ObservedProcess* found = nullptr;
+    for (const ObservedProcess& one : processes) {
+      if (one.replica == replica && one.started <= at) found = &one;
+    }
+    return found;
+  }
+};
+
+}  // namespace squall::scenarios

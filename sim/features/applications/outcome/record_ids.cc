@@ -1,0 +1,84 @@
+#include "sim/features/applications/outcome/record_ids.h"
+
+#include <algorithm>
+#include <cctype>
+
+#include "core/base/config_text.h"
+
+namespace squall::scenarios {
+namespace {
+
+bool is_binary_field(std::string_view text) {
+  return std::ranges::any_of(text, [](char one) { return static_cast<unsigned char>(one) < '\t'; });
+}
+
+}  // namespace
+
+std::string describe(const OutcomeSource& source) {
+  if (!source.topic.empty()) return source.topic == "*" ? "the output topics" : "the topic " + source.topic;
+  if (!source.file.empty()) return "the file " + source.file;
+  return "the output of " + (source.command.empty() ? source.output : source.command.front());
+}
+
+void KnownIds::add(const std::string& id) {
+  ids_.insert(id);
+  lengths_.insert(id.size());
+}
+
+void KnownIds::search(std::string_view text, std::vector<std::string>& into) const {
+  constexpr std::size_t unmistakable_length = 32;
+  const bool is_binary = is_binary_field(text);
+  const auto is_word = [&](std::size_t at) {
+    return at < text.size() && std::isalnum(static_cast<unsigned char>(text[at])) != 0;
+  };
+  const auto splits_word = [&](std::size_t at) { return !is_binary && at > 0 && is_word(at - 1) && is_word(at); };
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    for (const std::size_t length : lengths_) {
+      if (at + length > text.size() || (length < unmistakable_length && (splits_word(at) || splits_word(at + length))))
+        continue;
+      if (contains(text.substr(at, length))) into.emplace_back(text.substr(at, length));
+    }
+  }
+}
+
+IdReader::IdReader(const OutcomeSource& source) : searches_{source.searches_for_ids()} {
+  for (const std::string& field : source.id) {
+    if (!searches_) fields_.push_back(RecordField::parse(field).value());
+  }
+  for (const auto& [field, text] : source.where)
+    where_.emplace_back(RecordField::parse(field).value(), BytePattern::parse(text).value());
+  for (const auto& [field, text] : source.unless)
+    unless_.emplace_back(RecordField::parse(field).value(), BytePattern::parse(text).value());
+}
+
+bool IdReader::selects(const UserRecord& record) const {
+  const auto matches = [&](const auto& filter) {
+    const std::optional<std::string> text = filter.first.of(record);
+    return text && filter.second.matches_whole(*text);
+  };
+  return std::ranges::all_of(where_, matches) && std::ranges::none_of(unless_, matches);
+}
+
+std::optional<std::string> IdReader::id_of(const UserRecord& record) const {
+  std::string id;
+  for (const RecordField& field : fields_) {
+    const std::optional<std::string> part = field.of(record);
+    if (!part) return std::nullopt;
+    id.append(id.empty() ? "" : "/").append(is_binary_field(*part) ? std::string_view{*part} : config_text::trim(*part));
+  }
+  return id.empty() ? std::nullopt : std::optional{id};
+}
+
+std::vector<std::string> IdReader::ids_of(const UserRecord& record, const KnownIds& known) const {
+  std::vector<std::string> ids;
+  if (auto id = id_of(record)) ids.push_back(*std::move(id));
+  if (!searches_) return ids;
+  known.search(record.key.value_or(""), ids);
+  known.search(record.value.value_or(""), ids);
+  for (const auto& [name, value] : record.headers) known.search(value.value_or(""), ids);
+  std::set<std::string> seen;
+  std::erase_if(ids, [&](const std::string& id) { return !seen.insert(id).second; });
+  return ids;
+}
+
+}  // namespace squall::scenarios

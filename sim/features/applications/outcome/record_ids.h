@@ -1,0 +1,60 @@
+// Applies the filters and the `id` of a source to its records.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sim/features/applications/topics/record_stream.h"
+#include "sim/scenario/language/outcome_spec.h"
+
+namespace squall::scenarios {
+
+struct SourceRecords {
+  OutcomeSource source{};
+  RecordStreams streams{};
+};
+
+struct OutcomeRecords {
+  SourceRecords inputs{};
+  std::vector<SourceRecords> results{};
+};
+
+// Such as `the topic orders`. Not printable yet.
+[[nodiscard]] std::string describe(const OutcomeSource& source);
+
+class KnownIds {
+ public:
+  void add(const std::string& id);
+  [[nodiscard]] bool contains(std::string_view id) const { return ids_.contains(id); }
+  [[nodiscard]] std::size_t size() const { return ids_.size(); }
+  // The ids in `text`, in order. In plain text a short id must be a whole word.
+  void search(std::string_view text, std::vector<std::string>& into) const;
+
+ private:
+  std::set<std::string, std::less<>> ids_;
+  std::set<std::size_t, std::greater<>> lengths_;
+};
+
+class IdReader {
+ public:
+  // `source` has passed the parser.
+  explicit IdReader(const OutcomeSource& source);
+
+  [[nodiscard]] bool selects(const UserRecord& record) const;
+  // The fields, trimmed and joined by "/". Empty if one is absent.
+  [[nodiscard]] std::optional<std::string> id_of(const UserRecord& record) const;
+  // That id, or for "contains" each known id that the record has.
+  [[nodiscard]] std::vector<std::string> ids_of(const UserRecord& record, const KnownIds& known) const;
+
+ private:
+  bool searches_;
+  std::vector<RecordField> fields_;
+  std::vector<std::pair<RecordField, BytePattern>> where_;
+  std::vector<std::pair<RecordField, BytePattern>> unless_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,188 @@
+#include "sim/features/applications/programs/application_replica.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <csignal>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "core/protocol/api.h"
+#include "core/protocol/messages/fetch.h"
+#include "core/protocol/request.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr Duration program_back_off_max = std::chrono::seconds{16};
+constexpr Duration program_back_off_reset = std::chrono::seconds{30};
+
+int stop_signal_number(std::string_view name) {
+  if (name == "SIGINT") return SIGINT;
+  if (name == "SIGQUIT") return SIGQUIT;
+  return name == "SIGHUP" ? SIGHUP : SIGTERM;
+}
+
+bool fetch_returned_records(const RequestMoment& moment) {
+  protocol::Reader request{moment.request};
+  protocol::RequestHeader sent;
+  if (!protocol::decode_request_header(request, sent)) return false;
+  protocol::Reader reader{moment.response};
+  protocol::ResponseHeader header;
+  protocol::FetchResponse response;
+  const std::int16_t version = sent.request_api_version;
+  if (!decode(reader, protocol::response_header_version(moment.api_key, version), header)) return false;
+  if (!decode(reader, version, response)) return false;
+  return std::ranges::any_of(response.responses, [](const auto& topic) {
+    return std::ranges::any_of(topic.partitions, [](const auto& data) { return !data.records.bytes.empty(); });
+  });
+}
+
+}  // namespace
+
+ApplicationReplica::ApplicationReplica(ProgramSite& site, ProgramSlot slot, ApplicationReplicaObserver& observer)
+    : cluster_{site.cluster},
+      slot_{slot},
+      spec_{cluster_.plan.applications[slot.application]},
+      observer_{observer},
+      program_{site, slot, cluster_.node_names[slot.node], callbacks()},
+      readiness_{site, slot, program_, env_, [this] { runs_.back().ready = cluster_.now(); }} {}
+
+ProgramCallbacks ApplicationReplica::callbacks() {
+  const auto on_line = [this](const OutputLine& line) {
+    readiness_.saw_line(line.text);
+    observer_.acted(*this, TriggerSource::output, line.text);
+  };
+  return {
+      .on_exit = [this](supervisor::Exit exit) { exited(exit); },
+      .on_output = [this](supervisor::OutputStream stream, std::string_view text) { observer_.printed(*this, stream, text); },
+      .on_line = on_line,
+      .on_write = [this](std::string_view path) { observer_.acted(*this, TriggerSource::write, path); },
+      .on_moment = [this](const RequestMoment& moment) { return reach_moment(moment); }};
+}
+
+bool ApplicationReplica::reach_moment(const RequestMoment& moment) {
+  using protocol::ApiKey;
+  const protocol::ApiInfo* api = protocol::api_info(moment.api_key);
+  if (api == nullptr || moment.kind == RequestMoment::Kind::before_response) return false;
+  const auto key = static_cast<ApiKey>(moment.api_key);
+  if (moment.kind == RequestMoment::Kind::after_response) {
+    if (!is_running() || (key == ApiKey::fetch && !fetch_returned_records(moment))) return false;
+    return observer_.acted(*this, TriggerSource::response, api->name);
+  }
+  ++requests_;
+  has_consumed_ = has_consumed_ || key == ApiKey::fetch || key == ApiKey::join_group || key == ApiKey::consumer_group_heartbeat;
+  readiness_.saw_request(api->name);
+  return is_running() && observer_.acted(*this, TriggerSource::request, api->name);
+}
+
+void ApplicationReplica::note(std::string text) const {
+  cluster_.timeline.add(cluster_.now(), EntryKind::event, std::move(text), name());
+}
+
+void ApplicationReplica::set_wanted(bool is_wanted) {
+  is_wanted_ = is_wanted;
+  cluster_.client_at(slot_.node)->incarnations = is_wanted ? 1 : 0;  // for any.client
+  is_wanted ? start_at(cluster_.now()) : stop();
+}
+
+// Always from a timer, because the caller may be a fiber with a small stack.
+void ApplicationReplica::start_at(Instant time) {
+  next_start_ = std::max(next_start_, time);
+  cluster_.target.after(next_start_ - cluster_.now(), [this] { start_if_due(); });
+}
+
+void ApplicationReplica::start_if_due() {
+  if (is_running() || !is_active() || fault_holds_ + step_holds_ + pauses_ > 0 || cluster_.now() < next_start_) return;
+  auto launch = program_.start("command", command_, env_);
+  if (!launch) return;
+  launch_ = *std::move(launch);
+  program_.process().set_clock_skew(clock_skew_);
+  runs_.push_back({.started = cluster_.now()});
+  note(runs_.size() == 1 ? "started" : "restarted");
+  observer_.changed(*this, ProcessChange::started);
+  readiness_.start();
+}
+
+void ApplicationReplica::hold(Holder holder) { ++(holder == Holder::fault ? fault_holds_ : step_holds_); }
+
+void ApplicationReplica::release(Holder holder) {
+  int& holds = holder == Holder::fault ? fault_holds_ : step_holds_;
+  SQUALL_ASSERT(holds > 0, "each release has a hold");
+  --holds;
+  start_at(cluster_.now());
+}
+
+void ApplicationReplica::stop() {
+  if (!is_running() || is_stopping_) return;
+  is_stopping_ = true;
+  readiness_.cancel();
+  observer_.changed(*this, ProcessChange::stopping);
+  program_.process().signal(stop_signal_number(spec_.stop_signal));
+  cluster_.target.after(spec_.stop_timeout, [this, number = runs_.size()] {
+    if (!is_running() || runs_.size() != number) return;
+    note(fmt::format("killed, because it still ran {} after {}", show(spec_.stop_timeout), spec_.stop_signal));
+    program_.kill();
+    end_run(ProgramRun::End::stop_timeout, ProcessChange::killed);
+  });
+}
+
+void ApplicationReplica::kill() {
+  if (!is_running()) return;
+  program_.kill();
+  is_finished_ = spec_.restart == "never" && !is_stopping_;
+  end_run(ProgramRun::End::killed, ProcessChange::killed);
+}
+
+void ApplicationReplica::exited(supervisor::Exit exit) {
+  const ProcessChange change = is_clean_exit(exit) ? ProcessChange::completed : ProcessChange::failed;
+  runs_.back().exit = exit;
+  note((is_stopping_ ? "stopped: it " : "") + program_exit_text(exit));
+  if (is_stopping_) return end_run(ProgramRun::End::stopped, change);
+  is_finished_ = spec_.restart == "never" || (spec_.restart == "on-failure" && is_clean_exit(exit));
+  if (cluster_.now() - runs_.back().started >= program_back_off_reset) back_off_ = {};
+  back_off_ = std::max(spec_.restart_delay, std::min(2 * back_off_, program_back_off_max));
+  next_start_ = cluster_.now() + back_off_;
+  end_run(ProgramRun::End::exited, change);
+}
+
+void ApplicationReplica::end_run(ProgramRun::End end, ProcessChange change) {
+  SQUALL_ASSERT(!is_running() && runs_.back().end == ProgramRun::End::running, "a process ends once");
+  runs_.back().ended = cluster_.now();
+  runs_.back().end = end;
+  is_stopping_ = false;
+  readiness_.cancel();
+  observer_.changed(*this, change);
+  start_at(cluster_.now());
+}
+
+void ApplicationReplica::pause() {
+  if (++pauses_ > 1 || !is_running()) return;
+  program_.process().set_paused(true);
+  observer_.changed(*this, ProcessChange::paused);
+}
+
+void ApplicationReplica::resume() {
+  SQUALL_ASSERT(pauses_ > 0, "each resume has a pause");
+  if (--pauses_ > 0) return;
+  program_.process().set_paused(false);
+  is_running() ? observer_.changed(*this, ProcessChange::resumed) : start_at(cluster_.now());
+}
+
+void ApplicationReplica::jump_clock(Duration by) {
+  clock_skew_ += by;
+  program_.process().set_clock_skew(clock_skew_);
+}
+
+void ApplicationReplica::heal() {
+  while (pauses_ > 0) resume();
+  while (fault_holds_ > 0) release(Holder::fault);
+  jump_clock(-clock_skew_);
+}
+
+void ApplicationReplica::reconfigure(const CommandWords& command, const Variables& env) {
+  if (!command.empty()) command_ = command;
+  for (const auto& [variable, text] : env) env_[variable] = text;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,105 @@
+// One replica of an application: it starts, stops and restarts its program as a process manager does, and judges nothing.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sim/features/applications/programs/hosted_program.h"
+#include "sim/features/applications/programs/readiness.h"
+#include "sim/features/applications/traffic/traffic_source.h"
+
+namespace squall::scenarios {
+
+class ApplicationReplica;
+
+class ApplicationReplicaObserver {
+ public:
+  virtual ~ApplicationReplicaObserver() = default;
+  // The replica's state is already updated.
+  virtual void changed(const ApplicationReplica& replica, ProcessChange change) = 0;
+  virtual void printed(const ApplicationReplica& replica, supervisor::OutputStream stream, std::string_view text) = 0;
+  // Returns whether a fault fires at this instant.
+  virtual bool acted(const ApplicationReplica& replica, TriggerSource source, std::string_view what) = 0;
+};
+
+// Invariant: the program runs if the replica is wanted, unless it has finished, is held or paused, or waits for its back-off.
+class ApplicationReplica {
+ public:
+  enum class Holder : std::uint8_t { fault, step };
+
+  ApplicationReplica(ProgramSite& site, ProgramSlot slot, ApplicationReplicaObserver& observer);
+  ApplicationReplica(const ApplicationReplica&) = delete;
+  ApplicationReplica& operator=(const ApplicationReplica&) = delete;
+
+  // Starts the program, or stops it gracefully.
+  void set_wanted(bool is_wanted);
+  // While it is held, no process starts.
+  void hold(Holder holder);
+  void release(Holder holder);
+  // Sends the stop signal, and kills the program after its `stop_timeout`.
+  void stop();
+  void kill();
+  void empty_scratch_folder() { program_.empty_scratch_folder(); }
+  // Pauses can overlap.
+  void pause();
+  void resume();
+  void jump_clock(Duration by);
+  // Ends the holds of faults, all pauses and the clock skew.
+  void heal();
+  // For the following starts. An empty `command` keeps the present one.
+  void reconfigure(const CommandWords& command, const Variables& env);
+
+  [[nodiscard]] const ApplicationSpec& spec() const { return spec_; }
+  [[nodiscard]] const ProgramSlot& slot() const { return slot_; }
+  [[nodiscard]] const std::string& name() const { return program_.name(); }
+  [[nodiscard]] const std::vector<ProgramRun>& runs() const { return runs_; }
+  [[nodiscard]] const supervisor::Launch& last_launch() const { return launch_; }
+  [[nodiscard]] std::uint64_t requests() const { return requests_; }
+  [[nodiscard]] bool has_consumed() const { return has_consumed_; }
+  [[nodiscard]] bool is_running() const { return program_.is_running(); }
+  [[nodiscard]] bool is_ready() const { return is_running() && !is_stopping_ && runs_.back().ready.has_value(); }
+  [[nodiscard]] bool is_stopping() const { return is_stopping_; }
+  [[nodiscard]] bool is_wanted() const { return is_wanted_; }
+  // It has ended, and its restart policy does not start it again.
+  [[nodiscard]] bool is_finished() const { return is_finished_; }
+  // It runs, or will run again.
+  [[nodiscard]] bool is_active() const { return is_running() || (is_wanted_ && !is_finished_); }
+  [[nodiscard]] std::string unmet_condition() const { return readiness_.unmet_condition(); }
+  [[nodiscard]] std::string evidence() const { return program_.evidence(); }
+
+ private:
+  [[nodiscard]] ProgramCallbacks callbacks();
+  void start_if_due();
+  void start_at(Instant time);
+  void exited(supervisor::Exit exit);
+  void end_run(ProgramRun::End end, ProcessChange change);
+  bool reach_moment(const RequestMoment& moment);
+  void note(std::string text) const;
+
+  Cluster& cluster_;
+  ProgramSlot slot_;
+  const ApplicationSpec& spec_;
+  ApplicationReplicaObserver& observer_;
+  CommandWords command_ = spec_.command;
+  Variables env_ = spec_.env;
+  HostedProgram program_;
+  ReadinessProbe readiness_;
+  supervisor::Launch launch_;
+  std::vector<ProgramRun> runs_;
+  std::uint64_t requests_ = 0;
+  Instant next_start_{};
+  Duration back_off_{};
+  Duration clock_skew_{};
+  int fault_holds_ = 0;
+  int step_holds_ = 0;
+  int pauses_ = 0;
+  bool is_wanted_ = false;
+  bool is_finished_ = false;
+  bool is_stopping_ = false;
+  bool has_consumed_ = false;
+};
+
+}  // namespace squall::scenarios

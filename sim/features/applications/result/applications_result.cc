@@ -1,0 +1,26 @@
+#include "sim/features/applications/result/applications_result.h"
+
+#include <array>
+#include <utility>
+
+namespace squall::scenarios {
+
+std::string_view application_remedy(std::string_view check, std::string_view code) {
+  constexpr auto remedies = std::to_array<std::pair<std::string_view, std::string_view>>({
+      {"setup_failed", "Correct `setup`, or list the applications that it needs in `after`."},
+      {"not_ready", "Check `command`, `env` and `ready`. The program must connect to BOOTSTRAP_SERVERS, and listen on PORT."},
+      {"exit_without_fault", R"(Fix the error in its output. If such exits are intended, set restart = "always".)"},
+      {"stays_down", "Handle the error and continue, or exit with a code that the restart policy restarts."},
+      {"crash_loop", "Make a restart succeed: tolerate redelivered records and half-written files, and skip invalid records."},
+      {"not_completed", "Give each wait a timeout, and retry failed requests. If it is only slow, raise `completion_timeout`."},
+      {"failed", "If results are missing, store each before its offset is committed. If they repeat, store idempotently."},
+      {"timeout", "Make the check command exit, or raise `command_timeout`."},
+  });
+  if (check != "application_runs" && check != "application_check") return {};
+  for (const auto& [known, remedy] : remedies) {
+    if (known == code) return remedy;
+  }
+  return {};
+}
+
+}  // namespace squall::scenarios

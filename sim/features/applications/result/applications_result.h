@@ -1,0 +1,96 @@
+// The part of a run's result that describes its applications. All text from a program is unchecked bytes.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/time.h"
+#include "sim/programs/host.h"
+
+namespace squall::scenarios {
+
+struct ApplicationReport;
+
+struct OutcomeReport;
+
+struct OutputLine {
+  Instant at;
+  std::string node;  // "billing-1", or for a command "billing-1-ready", "billing-setup" or "billing-check"
+  supervisor::OutputStream stream{};
+  std::string text;  // without the line end
+};
+
+// One start of a replica's command.
+struct ProgramRun {
+  enum class End : std::uint8_t {
+    running,       // the run ended first
+    exited,        // by itself
+    stopped,       // after the stop signal
+    stop_timeout,  // killed, because it ignored the stop signal
+    killed,        // by a fault
+  };
+
+  Instant started;
+  std::optional<Instant> ready{};
+  Instant ended{};
+  End end = End::running;
+  supervisor::Exit exit{};  // only for `exited` and `stopped`
+};
+
+struct ReplicaResult {
+  std::string application;
+  std::string node;
+  bool is_service = false;
+  std::uint64_t requests = 0;  // to brokers
+  std::vector<ProgramRun> runs{};
+  std::uint64_t output_lines = 0;  // including those that were not kept
+};
+
+struct ProgramProblem {
+  Instant at;
+  std::string node;
+  supervisor::Problem problem;
+};
+
+// A file that an application wrote after all were ready. Known only in virtual time.
+struct WrittenFile {
+  std::string application;
+  std::string path;
+  std::uint64_t writes = 0;
+};
+
+// A fault of the scenario that had no effect.
+struct IdleFault {
+  std::string name;
+  std::string reason;  // such as "its trigger never fired"
+};
+
+struct ApplicationsResult {
+  supervisor::TimeMode mode{};
+  std::string fallback_reason;  // not empty if `run.time = "auto"` could not use virtual time; names the remedy
+  Instant launched_at;          // the first program started
+  Instant ready_at;             // all were ready: faults and workloads count from here
+  Instant load_ended_at;        // before `run.duration` is over if all programs had completed
+  std::vector<ReplicaResult> replicas;
+  std::vector<ProgramProblem> problems;
+  std::vector<OutputLine> output;  // in time order; the first and the last lines of each node
+  std::uint64_t output_lines_dropped = 0;
+  std::uint64_t output_hash = 0;  // of all output bytes, by node and stream, without their times
+  std::shared_ptr<const ApplicationReport> traffic;
+  std::shared_ptr<const OutcomeReport> outcomes;  // null if the run ended before they were judged
+  std::vector<WrittenFile> written_files;
+  std::vector<IdleFault> idle_faults;
+  std::vector<std::string> notes;             // sentences for the report
+  std::map<std::string, std::string> inputs;  // `Host::inputs`, if a check failed or with `RunnerOptions::record_inputs`
+  int check_exit_code = 0;                    // of the last `check` command; a failed one ends the run
+};
+
+// The usual fix for a violation of `application_runs` or `application_check`. Empty for other checks.
+[[nodiscard]] std::string_view application_remedy(std::string_view check, std::string_view code);
+
+}  // namespace squall::scenarios

@@ -1,0 +1,48 @@
+// Records in a known order: a partition, a file, or the output of one process.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/base/time.h"
+#include "sim/scenario/language/record_field.h"
+
+namespace squall::scenarios {
+
+enum class StreamRecordState : std::uint8_t {
+  committed,
+  aborted,
+  open,       // its transaction has not ended
+  lost,       // it was committed, and then the log was truncated
+  uncertain,  // a torn line, or a part of a binary file: it shows that a result exists, but not how often or in which order
+};
+
+struct StreamRecord {
+  UserRecord content{};
+  std::optional<Instant> at{};
+  StreamRecordState state = StreamRecordState::committed;
+};
+
+// The committed offsets [from, to) were removed from the end of a log.
+struct StreamTruncation {
+  Instant at{};
+  std::int64_t from = 0;
+  std::int64_t to = 0;
+};
+
+struct RecordStream {
+  std::string name{};           // a topic, a file, a command or a replica
+  std::int32_t partition = -1;  // -1: the records are lines
+  std::vector<StreamRecord> records{};
+  std::vector<StreamTruncation> truncations{};
+  bool is_widened = false;                 // partitions were added to its topic
+  std::int64_t late_from = INT64_MAX;      // the first offset or line written after the run began to wait for results
+  std::vector<std::int64_t> late_lines{};  // the same for a command, which may print its lines in any order
+
+  [[nodiscard]] bool is_partition() const { return partition >= 0; }
+};
+using RecordStreams = std::vector<RecordStream>;
+
+}  // namespace squall::scenarios

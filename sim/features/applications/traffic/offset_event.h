@@ -1,0 +1,24 @@
+// What a consumer's traffic shows about its position in a partition.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "core/base/time.h"
+
+namespace squall::scenarios {
+
+struct OffsetEvent {
+  enum class Kind : std::uint8_t { fetched, committed };
+
+  Kind kind = Kind::fetched;
+  Instant at{};         // when the records arrived, or when the commit was sent
+  std::string replica;  // the name of its node
+  std::string topic;
+  std::int32_t partition = 0;
+  std::int64_t from = 0;  // fetched: the offsets [from, to)
+  std::int64_t to = 0;    // committed: the offset; the broker has not rejected it, but may not have responded
+  bool is_transactional = false;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,232 @@
+#include "sim/features/applications/traffic/traffic_watch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "raft/metadata/metadata_image.h"
+#include "sim/engine/cluster_run.h"
+#include "sim/features/applications/topics/leader_logs.h"
+#include "sim/features/applications/traffic/idle_faults.h"
+#include "sim/features/applications/traffic/traffic_monitor.h"
+#include "sim/targets/node_inspector.h"
+#include "sim/verdict/impact/loss_cause.h"
+#include "sim/verdict/impact/meter.h"
+
+namespace squall::scenarios {
+namespace {
+
+struct LeaderReplica {
+  NodeIndex node = 0;
+  ReplicaStatus status;
+  bool is_replicated = false;
+};
+
+std::optional<LeaderReplica> find_leader_replica(const Cluster& context, const LeaderLogs& logs, const NamedPartition& name) {
+  const auto view = context.view().partition(name.topic, name.index);
+  if (!view) return std::nullopt;
+  for (const ServerNode& server : context.servers) {
+    if (server.plan->id != view->leader) continue;
+    for (ReplicaStatus& replica : logs.led_by(server)) {
+      if (logs.is_whole(replica) && replica.partition == name.index && replica.topic == name.topic) {
+        return LeaderReplica{server.node, std::move(replica), view->replicas.size() > 1};
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+// The recovery phase waits only for the scenario's own topics, so the leader of another one may still be missing.
+std::optional<FinalLog> read_final_log(ClusterRun& run, const LeaderLogs& logs, const Journal& journal,
+                                       const NamedPartition& name, Instant deadline) {
+  Cluster& context = run.cluster;
+  if (!context.view().partition(name.topic, name.index)) return std::nullopt;
+  std::optional<LeaderReplica> leader = find_leader_replica(context, logs, name);
+  while (!leader && !run.stopped() && context.now() < deadline) {
+    run.driver.run_until("waiting for leaders", context.now() + RunDriver::step, nullptr);
+    leader = find_leader_replica(context, logs, name);
+  }
+  if (!leader) return std::nullopt;
+  FinalLog log{.start = leader->status.log_start.value(),
+               .end = leader->status.log_end.value(),
+               .batches = logs.batches(leader->node, leader->status),
+               .is_replicated = leader->is_replicated,
+               .storage_fault = latest_storage_harm(context.target.fault_statistics().entries())};
+  const std::string subject = fmt::format("{}-{}", name.topic, name.index);
+  for (const Journal::Entry& entry : journal.entries()) {
+    if (entry.step.kind != "election" || entry.subject != subject) continue;
+    log.elections.push_back({entry.step.at, entry.is_unclean_election});
+  }
+  return log;
+}
+
+bool serves_all_partitions(const Cluster& cluster) {
+  const auto image = cluster.newest_image();
+  if (image == nullptr || !cluster.has_active_controller()) return false;
+  for (const ServerNode& server : cluster.servers) {
+    if (server.is_current_broker() && (!server.serving || !cluster.is_up(server) || !image->is_active(server.plan->id)))
+      return false;
+  }
+  for (const auto& [name, topic] : image->topics) {
+    for (std::size_t index = 0; index < topic->partitions.size(); ++index) {
+      if (topic->partitions[index].leader == no_node) return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+class TrafficWatch::State {
+ public:
+  State(ClusterRun& its_run, ImpactMeter& its_impact) : run{its_run}, impact{its_impact} {}
+
+  [[nodiscard]] Instant now() const { return run.cluster.now(); }
+
+  void follow_logs(const runtime::ProductEvent& event) {
+    if (run.cluster.inspector == nullptr) return;
+    const bool grew = event.name == runtime::EventName::high_watermark_moved;
+    if (!grew && event.name != runtime::EventName::leader_elected) return;
+    const std::optional<std::string_view> name = event.text("partition");
+    const std::optional<std::int64_t> offset = event.number(grew ? "offset" : "log_end");
+    if (!name || !offset || name->starts_with("__")) return;
+    const Subject subject = log_subject(*name);
+    const NamedPartition partition{std::string{subject.topic}, subject.partition};
+    grew ? monitor.reads().log_grew(partition, *offset, event.at) : monitor.reads().log_truncated(partition, *offset);
+  }
+
+  void sample() {
+    if (!monitor.has_clients() || !leaders.is_readable()) return;
+    monitor.sample(!has_active_fault() && serves_all_partitions(run.cluster), now());
+  }
+
+  void update_report(const FinalLogReader& logs) {
+    report = monitor.report(logs, ended_at.value_or(now()));
+    // The result of applications lists them itself.
+    if (!run.cluster.scenario.applications.empty()) return;
+    for (const IdleFault& fault : faults_without_effect(run.cluster, report.clients))
+      report.idle_faults.push_back(fmt::format("the fault {} had no effect: {}", fault.name, fault.reason));
+  }
+
+  void fail_checks() {
+    is_judged = true;
+    (void)impact.so_far();  // computes the failures, with the workloads' share of each bound
+    for (const Finding& failure : failures) {
+      const CheckInfo* const check = find_check(failure.check);
+      SQUALL_ASSERT(check != nullptr, "each finding and each bound has a check");
+      Check{run.checks, *check}.at(failure.at).fail(failure.code, failure.subject.as<std::string_view>(), failure.what);
+    }
+  }
+
+  ClusterRun& run;
+  ImpactMeter& impact;
+  LeaderLogs leaders{run};
+  TrafficMonitor monitor;
+  std::optional<Instant> ended_at;
+  bool has_read_logs = false;
+  bool is_judged = false;
+  ApplicationReport report;
+  std::vector<Finding> failures;
+
+ private:
+  // A fault that waits for a request is active only when it hits one.
+  [[nodiscard]] bool has_active_fault() {
+    if (run.cluster.healed) return false;
+    std::uint64_t activity = 0;
+    for (const FaultEntry& fault : run.cluster.target.fault_statistics().entries()) activity += 1 + fault.effects;
+    if (std::exchange(fault_activity_, activity) != activity) return true;
+    return std::ranges::any_of(run.faults.statuses(), [](const FaultStatus& one) {
+      return one.state != FaultStatus::State::scheduled && !is_request_fault(one.spec->kind);
+    });
+  }
+
+  std::uint64_t fault_activity_ = 0;
+};
+
+TrafficWatch::TrafficWatch(ClusterRun& run, ImpactMeter& impact) : state_{std::make_unique<State>(run, impact)} {
+  State* const state = state_.get();
+  run.hooks.on_event([state](const runtime::ProductEvent& event) { state->follow_logs(event); });
+  logs().observe([state](NodeIndex /*leader*/, const ReplicaStatus& log) {
+    state->monitor.reads().log_truncated({log.topic, log.partition}, log.log_end.value());
+    state->monitor.reads().log_grew({log.topic, log.partition}, log.high_watermark.value(), state->now());
+  });
+  run.hooks.on_sample([state] { state->sample(); });
+  impact.add_outside_clients([state](Impact& total) {
+    if (!state->has_read_logs) state->update_report(nullptr);
+    merge_impact(state->report.impact, total);
+    state->failures = application_failures(state->report, total, state->run.cluster.scenario.expect.impact,
+                                           state->ended_at.value_or(state->now()));
+  });
+}
+
+TrafficWatch::~TrafficWatch() = default;
+
+void TrafficWatch::request(TrafficConnectionId connection, const TrafficSource& source, NodeId broker, ByteView frame) {
+  state_->monitor.request(connection, source, broker, frame, state_->now());
+}
+
+void TrafficWatch::response(TrafficConnectionId connection, ByteView frame) {
+  state_->monitor.response(connection, frame, state_->now());
+  if (!state_->monitor.reads().has_storm() || state_->is_judged) return;
+  const auto& allowed = state_->run.cluster.scenario.expect.impact.allow_findings;
+  if (std::ranges::count(allowed, info_of(FindingKind::no_progress).name) == 0) state_->fail_checks();
+}
+
+void TrafficWatch::closed(TrafficConnectionId connection) { state_->monitor.closed(connection, state_->now()); }
+
+void TrafficWatch::process_changed(const TrafficSource& source, ProcessChange change) {
+  state_->monitor.process_changed(source, change, state_->now());
+}
+
+LeaderLogs& TrafficWatch::logs() { return state_->leaders; }
+
+TrafficProgress TrafficWatch::progress() { return state_->monitor.progress(state_->now()); }
+
+std::vector<OffsetEvent> TrafficWatch::offset_events() const { return state_->monitor.offset_events(); }
+
+void TrafficWatch::end_measuring() {
+  state_->ended_at = state_->ended_at.value_or(state_->now());
+  state_->monitor.reads().end_measuring();
+}
+
+void TrafficWatch::read_logs() {
+  if (state_->has_read_logs) return;
+  ClusterRun& run = state_->run;
+  const Instant deadline = state_->now() + settle_limit;
+  // Before the recovery, a leader's log may lack records that are not lost.
+  if (!run.cluster.healed || !logs().is_readable()) return;
+  end_measuring();
+  logs().catch_up();
+  state_->update_report(
+      [&](const NamedPartition& name) { return read_final_log(run, logs(), state_->impact.journal(), name, deadline); });
+  state_->has_read_logs = true;
+
+  const ImpactBounds& bounds = run.cluster.scenario.expect.impact;
+  const std::vector<WorkloadPlan>& workloads = run.cluster.plan.workloads;
+  const bool has_reader =
+      !state_->report.impact.consumers.empty() || std::ranges::any_of(workloads, [](const WorkloadPlan& one) {
+        return one.kind == WorkloadKind::consume || one.kind == WorkloadKind::table || one.kind == WorkloadKind::transactions;
+      });
+  std::int64_t requests = 0;
+  for (const ClientTotals& client : state_->report.clients) requests += client.requests;
+  if (requests < bounds.requests_min) {
+    run.hooks.add_unmet_requirement(
+        requests == 0 ? "no real client sent a request; connect to BOOTSTRAP_SERVERS, or set expect.requests_min = 0"
+                      : fmt::format("real clients sent only {} of at least {} requests", requests, bounds.requests_min));
+  }
+  for (const ImpactBoundKey& key : impact_bound_keys) {
+    if (!has_reader && (bounds.*key.member) && (key.subject == BoundSubject::consumed || key.subject == BoundSubject::reads))
+      run.hooks.add_unmet_requirement(fmt::format("{} is set, but no consumer got a fetch response", key.name));
+  }
+}
+
+void TrafficWatch::judge() {
+  if (state_->is_judged) return;
+  read_logs();
+  state_->fail_checks();
+}
+
+const ApplicationReport& TrafficWatch::report() const { return state_->report; }
+const std::vector<Finding>& TrafficWatch::failures() const { return state_->failures; }
+
+}  // namespace squall::scenarios

@@ -1,0 +1,109 @@
+// Finds reordered, resent and missing records by comparing a WriteLedger with the final log.
+#include <algorithm>
+
+#include "core/base/plural.h"
+#include "core/base/sort.h"
+#include "sim/features/applications/traffic/write_ledger.h"
+
+namespace squall::scenarios {
+
+// Only the first copy of a record counts. Records without a key count as one key.
+void WriteLedger::report_reordering(const std::string& name, std::span<const Stored> stored, FindingLog& findings) const {
+  if (by_content_.empty() && by_content_and_time_.empty()) return;
+  const bool needs_time = repeats_content(stored);
+  struct Newest {
+    std::uint64_t serial = 0;  // of its first attempt
+    std::int64_t offset = 0;
+  };
+  std::map<std::pair<std::size_t, std::optional<std::uint64_t>>, Newest> by_client_and_key;
+  std::set<const RetryChains::Chain*> seen;  // only for look-up
+  for (const Stored& one : stored) {
+    const RetryChains::Chain* const chain = chain_of(*one.record, needs_time);
+    if (chain == nullptr ? one.acked == nullptr : (is_stranger(one, *chain) || !seen.insert(chain).second)) continue;
+    const ClientActivity& client = chain == nullptr ? *writers_[one.acked->writer].client : *chain->first.client;
+    const std::uint64_t serial = chain == nullptr ? one.acked->serial : chain->first.serial;
+    Newest& newest = by_client_and_key[{client.number, one.record->key}];
+    if (serial >= newest.serial) {
+      newest = {serial, one.record->offset.value()};
+    } else if (chain != nullptr) {
+      findings.add(FindingKind::reordered_by_retry, client, 1, chain->first.sent,
+                   fmt::format("{}: the record at offset {} was first sent before that at offset {}{}", name,
+                               one.record->offset.value(), newest.offset, one.record->key ? ", which has the same key" : ""),
+                   "enable.idempotence=true, or max.in.flight.requests.per.connection=1");
+    }
+  }
+}
+
+// Equal records are resends only if each has a reason, and the partition's other records are unique.
+void WriteLedger::report_resends(std::span<const Stored> stored, const std::set<std::int64_t>& retried, FindingLog& findings,
+                                 PartitionImpact& partition, Impact& impact) const {
+  std::vector<const Stored*> sorted;
+  for (const Stored& one : stored) {
+    if (one.is_visible && !retried.contains(one.record->offset.value())) sorted.push_back(&one);
+  }
+  stable_sort_by(sorted, [](const Stored* one) { return one->record->content; });
+  struct Resend {
+    const Stored* first = nullptr;
+    const Stored* again = nullptr;  // an acknowledged copy
+    std::int64_t count = 0;
+    std::string_view reason;
+  };
+  std::vector<Resend> resends;
+  bool has_unique = false;
+  const auto client_of = [this](const Stored* one) { return writers_[one->acked->writer].client; };
+  for (auto next = sorted.begin(); next != sorted.end();) {
+    const auto begin = next;
+    const Stored* const first = *begin;
+    next = std::find_if(begin, sorted.end(), [&](const Stored* one) { return one->record->content != first->record->content; });
+    has_unique = has_unique || (next - begin == 1 && first->acked != nullptr);
+    const auto again = std::find_if(begin + 1, next, [](const Stored* one) { return one->acked != nullptr; });
+    if (again == next) continue;
+    std::string_view reason;
+    if (first->acked == nullptr) {
+      reason = "got no acknowledgement";
+    } else if (client_of(first)->source != client_of(*again)->source) {
+      reason = "came from another process";
+    } else if (first->acked->was_slow && first->acked != (*again)->acked && client_of(first) == client_of(*again)) {
+      reason = "was acknowledged late";
+    }
+    resends.push_back({first, *again, next - begin - 1, reason});
+  }
+  const bool is_ambiguous = !has_unique || std::ranges::any_of(resends, [](const Resend& one) { return one.reason.empty(); });
+  std::ranges::sort(resends, {}, [](const Resend& one) { return one.first->record->offset; });
+  for (const auto& [first, again, count, reason] : resends) {
+    (is_ambiguous ? impact.records_ambiguous : partition.duplicated) += count;
+    if (is_ambiguous) continue;
+    findings.add(FindingKind::records_resent, *client_of(again), count, again->acked->at,
+                 fmt::format("{}: the record at offset {} equals that at offset {}, which {}", partition.partition,
+                             again->record->offset.value(), first->record->offset.value(), reason),
+                 "the application's own retries, and the work that it repeats after a restart");
+  }
+}
+
+void WriteLedger::report_unacked(const std::string& name, std::span<const Stored> stored,
+                                 const CommittedTransactions& committed, FindingLog& findings) const {
+  std::map<std::uint64_t, Unacked> missing = unacked_;
+  for (const Stored& one : stored) missing.erase(one.record->content);
+  std::map<std::uint64_t, std::pair<Unacked, std::int64_t>> batches;  // with their records, by serial
+  for (const auto& [content, one] : missing) ++batches.try_emplace(one.serial, one, 0).first->second.second;
+  for (const auto& [serial, entry] : batches) {
+    const auto& [batch, records] = entry;
+    if (batch.transaction != 0 && !committed[batch.transaction]) continue;
+    const auto first = first_batches_.find(batch.producer);
+    if (first != first_batches_.end() && batch.sequence < first->second.sequence) {
+      // A client that tried the batch again, or got a final error, knows that it failed.
+      const bool is_silent = !batch.is_final && serial < first->second.serial && !batch.client->has_crashed();
+      findings.add(FindingKind::sequence_skipped, *batch.client, records, batch.sent,
+                   fmt::format("{}: sequence {} of producer {} failed and is not in the log, but sequence {} was acknowledged",
+                               name, batch.sequence, batch.producer.first, first->second.sequence),
+                   "max.in.flight.requests.per.connection", is_silent);
+    } else if (!batch.client->has_crashed()) {
+      findings.add(FindingKind::writes_abandoned, *batch.client, records, batch.sent,
+                   fmt::format("{}: the log lacks {} of a Produce request that failed or got no response", name,
+                               counted(records, "record")),
+                   "delivery results; flush() before the exit; retries and delivery.timeout.ms");
+    }
+  }
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,95 @@
+#include "sim/features/groups/groups_feature.h"
+
+#include <algorithm>
+
+#include "sim/engine/cluster_run.h"
+#include "sim/features/records/record_clients.h"
+
+namespace squall::scenarios {
+namespace {
+
+// A commit below replica.fetch.min.bytes is replicated only when the followers' fetches time out. A member that commits after
+// each poll then reads one segment per partition in each replica.fetch.wait.max.ms, as in Kafka.
+bool polls_wait_for_followers(const Plan& plan) {
+  const auto commits_each_poll = [](const WorkloadPlan& one) { return one.group && !one.group->auto_commit; };
+  return parse_quantity(plan.broker_value("replica.fetch.min.bytes").value_or(""), Unit::count).value_or(1) > 1 &&
+         std::ranges::any_of(plan.workloads, commits_each_poll);
+}
+
+// Grows only when a group processes a record for the first time.
+std::int64_t group_progress(const Plan& plan, const GroupChecks& checks) {
+  std::int64_t sum = 0;
+  for (const WorkloadPlan& workload : plan.workloads) {
+    for (PartitionId id = 0; workload.group && id < checks.history.size(); ++id) {
+      sum += checks.delivered.frontier(workload.group->name, id);
+    }
+  }
+  return sum;
+}
+
+}  // namespace
+
+GroupsFeature::GroupsFeature(ClusterRun& run, ImpactMeter& impact, HistoryChecks& records, TransactionChecks& transactions)
+    : run_{run},
+      checks_{run.checks, run.model.history},
+      members_{checks_, records, impact},
+      watch_{run.cluster, run.model, checks_},
+      coordinators_{run.cluster, run.model, checks_, transactions} {
+  run.observe_groups = [this](NodeIndex node) { return coordinators_.process_started(node); };
+  Hooks& hooks = run.hooks;
+  hooks.add_workload(
+      [](const WorkloadPlan& workload) { return workload.kind == WorkloadKind::consume && workload.group; },
+      [this](ClientNode& node, runtime::World& world) { run_group_member(run_.cluster, run_.model, members_, node, world); });
+  hooks.on(RunStage::track, [this] { track(); });
+  hooks.on(RunStage::start, [this] { watch_.start(); });
+  hooks.on(RunStage::healed, [this] { watch_.healed(); });
+  hooks.on(RunStage::repair, [this] { repairs_from_ = run_.cluster.now(); }, Turn::early);
+  hooks.on(RunStage::repair, [this] { watch_.waited_for_repairs(run_.cluster.now() - repairs_from_); }, Turn::late);
+  hooks.on(RunStage::stabilise, [this] { stabilise(); });
+  hooks.on(RunStage::drain, [this] { drain(); }, Turn::early);
+  hooks.on_sample([this] {
+    watch_.sample();
+    coordinators_.sample();
+  });
+}
+
+// Faults affect a group's partition of the offsets topic like any other partition.
+void GroupsFeature::track() {
+  const Plan& plan = run_.cluster.plan;
+  for (const WorkloadPlan& workload : plan.workloads) {
+    if (!workload.group) continue;
+    const std::string& name = workload.group->name;
+    checks_.place(name, run_.model.track(offsets_topic, plan.offsets_partition_of(name)));
+  }
+}
+
+void GroupsFeature::stabilise() {
+  if (!watch_.has_groups()) return;
+  for (int restarts = -1; restarts != watch_.deadline_restarts();) {
+    restarts = watch_.deadline_restarts();
+    run_.driver.run_until("groups stabilise", watch_.settle_by(), [this] { return watch_.settled(); });
+  }
+  if (!run_.stopped()) watch_.judge_rest();
+}
+
+void GroupsFeature::drain() {
+  if (!watch_.has_groups()) return;
+  watch_.ended();
+  // A partition with permitted loss counts as drained at once, but a run should not end before it has read any record.
+  const Tally& tally = run_.model.tally;
+  const auto has_read = [&] {
+    return tally.records_read > 0 || tally.records_acked == 0 || !run_.model.atlas.lost_partitions().empty();
+  };
+  const auto is_done = [&] { return watch_.drained() && has_read(); };
+  // A backlog in a slow object store can take a download for each batch.
+  const bool has_slow_polls = run_.cluster.plan.store || polls_wait_for_followers(run_.cluster.plan);
+  const std::int64_t required = has_slow_polls ? 1 : steady_progress_records(run_.cluster.plan);
+  for (bool continues = true; continues;) {
+    const std::int64_t before = group_progress(run_.cluster.plan, checks_);
+    const bool done = run_.driver.run_until("groups catch up", run_.cluster.now() + stop_limit, is_done);
+    continues = !done && !run_.stopped() && group_progress(run_.cluster.plan, checks_) - before >= required;
+  }
+  if (!run_.stopped()) watch_.judge_end();
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,83 @@
+// The checks on records. Clients report every observation here. It is compared with the history, and then added to it.
+#pragma once
+
+#include <map>
+#include <tuple>
+#include <vector>
+
+#include "sim/features/records/history/record_checks.h"
+#include "sim/features/records/history/stays_available.h"
+#include "sim/model/observations.h"
+#include "sim/model/tally.h"
+#include "sim/verdict/check.h"
+
+namespace squall::scenarios {
+
+class HistoryChecks {
+ public:
+  HistoryChecks(CheckList& list, History& history, Tally& tally, AvailabilityBounds bounds = {});
+  HistoryChecks(const HistoryChecks&) = delete;
+  HistoryChecks& operator=(const HistoryChecks&) = delete;
+
+  [[nodiscard]] CheckList& list() const { return list_; }
+  [[nodiscard]] StaysAvailable& availability() { return availability_; }
+
+  void acked(const AckedBatch& batch);
+  // Updates `batch.session`.
+  void read(const ReadBatch& batch);
+  void looked_up(const TimeLookup& lookup) { check_time_lookup(list_, history_.partition(lookup.partition), lookup); }
+  void thrown_out(const ThrownOut& consumer) { check_out_of_range(list_, history_.partition(consumer.partition), consumer); }
+  // A producer got a sequence error for the batch after its last acknowledged record, which was sent at `sent`.
+  void sequence_lost(PartitionId id, std::string_view node, std::string_view error, Instant sent, std::int64_t offset);
+  // `fault` is one that may have corrupted the partition's files, or empty.
+  void met_corruption(PartitionId id, Instant begun, std::string_view fault);
+  // Fills in `tag`, `state` and `foreign` from the bytes of a record's value.
+  void identify(PartitionId partition, ByteView value, ObservedRecord& record) const;
+  // Call after the final read.
+  void finish(Instant at);
+
+  // ---- events that open waivers ----
+  struct Producer {
+    ClientId client = 0;
+    std::string_view node{};
+    std::string_view acks = "all";  // acks=1 with one replica counts as "all"
+    bool is_idempotent = true;
+    std::string_view workload{};
+  };
+  void first_sent(PartitionId id, const Producer& producer);
+  // The client continues with a new producer id, and no broker fences the old one.
+  void producer_id_abandoned(PartitionId id, ClientId client);
+  // `error` is `out_of_range_error` or `sequence_error`.
+  void error_injected(std::string_view node, std::string_view error);
+  // The replica continues with an empty log at `start`, without the producer state of the earlier records.
+  void log_restarted(PartitionId id, NodeId replica, std::int64_t start);
+  void elected(PartitionId id, NodeId leader);
+  // The final read of a partition that cannot be repaired got no further than `offset`.
+  void read_abandoned(PartitionId id, std::int64_t offset);
+
+ private:
+  // The election of a restarted replica, for one producer.
+  struct SkippedRecords {
+    std::int64_t start = 0;  // of the replica's log
+    std::int64_t sent = 0;   // the producer's record count at the election
+    WaiverCause cause{};
+    WaiverRecord* waiver = nullptr;  // opened at the first skipped record
+  };
+
+  void cover_if_skipped(PartitionId id, const RecordRun& run);
+  void on_loss(PartitionId id, const WaiverRecord& loss);
+  void waive_order(const WaiverRule& rule, PartitionId id, ClientId client, SubjectRange sequences, const WaiverCause& cause);
+  void divide(const ReadBatch& batch);
+
+  CheckList& list_;
+  History& history_;
+  Tally& tally_;
+  StaysAvailable availability_;
+  std::map<std::pair<PartitionId, NodeId>, std::int64_t> restarted_logs_;                       // until the replica leads
+  std::map<std::tuple<std::string_view, PartitionId, ClientId>, WaiverRecord*> order_waivers_;  // the latest, by rule
+  std::multimap<std::pair<PartitionId, ClientId>, SkippedRecords> skipped_;
+  std::map<PartitionId, std::int64_t> unread_;
+  std::vector<ReadRun> runs_;  // of the current read
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,234 @@
+#include "sim/features/servers/replica_comparison.h"
+
+#include <algorithm>
+#include <span>
+#include <tuple>
+#include <utility>
+
+#include "core/client/connection.h"
+#include "core/client/offsets.h"
+#include "core/protocol/messages/describe_quorum.h"
+#include "raft/metadata/metadata_topic.h"
+#include "sim/engine/retention_bound.h"
+#include "sim/features/compaction/nodes/compaction_rules.h"
+#include "sim/features/quorum/nodes/quorum_checks.h"
+#include "sim/features/replication/nodes/replication_invariants.h"
+#include "sim/model/invariant_scope.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr std::string_view comparing_replicas_phase = "comparing replicas";
+constexpr Duration committed_request_limit = std::chrono::seconds{10};
+
+Offset request_metadata_high_watermark(client::Cluster& brokers, Instant deadline) {
+  protocol::DescribeQuorumRequest request;
+  auto& topic = request.topics.emplace_back();
+  topic.topic_name = log_subject(raft::metadata_log_name).topic;
+  topic.partitions.emplace_back().partition_index = 0;
+  for (std::uint32_t attempts = 0; attempts == 0 || brokers.wait_before_retry(attempts, deadline); ++attempts) {
+    const auto connection = brokers.any_connection(deadline);
+    if (!connection) continue;
+    const auto response = (*connection)->call(request, deadline);
+    if (!response || response->topics.empty() || response->topics.front().partitions.empty()) continue;
+    const auto& quorum = response->topics.front().partitions.front();
+    if (quorum.error_code == 0 && quorum.high_watermark >= 0) return Offset{quorum.high_watermark};
+  }
+  return no_offset;
+}
+
+// Replicas delete old segments independently, so each is compared with the one that starts first.
+std::vector<std::vector<ReplicaContent>> pairs_with_longest(std::vector<ReplicaContent> contents) {
+  std::ranges::sort(contents, {}, [](const ReplicaContent& one) { return std::tie(one.log_start, one.node); });
+  std::vector<std::vector<ReplicaContent>> pairs;
+  for (std::size_t at = 1; at < contents.size(); ++at) pairs.push_back({contents.front(), contents[at]});
+  return pairs;
+}
+
+}  // namespace
+
+ReplicaComparison::ReplicaComparison(Cluster& cluster, const ClusterModel& model, RunDriver& driver, CheckList& checks)
+    : cluster_{cluster}, model_{model}, driver_{driver}, equal_{checks} {
+  cluster.setting_observers.emplace_back([this](std::string_view topic, std::string_view key) {
+    if (key.ends_with("cleanup.policy") || key.ends_with("delete.retention.ms")) reconfigured_.emplace(topic);
+  });
+}
+
+std::optional<ComparedReplicas> ReplicaComparison::run() {
+  // After this time, the polled view shows any ISR change that preceded the responses.
+  constexpr Duration view_delay = std::chrono::milliseconds{600};
+  if (const auto image = cluster_.newest_image()) {
+    for (const auto& [name, topic] : image->topics) {
+      for (std::int32_t index = 0; const auto view = cluster_.view().partition(name, index); ++index) {
+        partitions_.push_back({.topic = name, .index = index, .view = *view});
+      }
+    }
+  }
+  driver_.run_control_task(comparing_replicas_phase, final_read_limit,
+                           std::bind_front(&ReplicaComparison::request_offsets, this));
+  driver_.run_until(comparing_replicas_phase, cluster_.now() + view_delay, nullptr);
+  if (driver_.stopped()) return std::nullopt;
+  for (const Committed& partition : partitions_) compare_partition(partition);
+  if (!cluster_.ensemble.empty()) omit("ZooKeeper's files", "they are not segment files");
+  if (!cluster_.znodes_decide) compare_metadata_logs();
+  return result_;
+}
+
+void ReplicaComparison::request_offsets(runtime::World& world, Instant deadline) {
+  client::Cluster brokers{world, cluster_.cluster_options("sweep", committed_request_limit)};
+  const auto soon = [&] { return std::min(deadline, world.now() + committed_request_limit); };
+  if (!cluster_.znodes_decide && cluster_.servers.size() > 1) {
+    metadata_committed_ = request_metadata_high_watermark(brokers, soon());
+  }
+  for (Committed& one : partitions_) {
+    if (one.view.leader == no_node || one.view.replicas.size() < 2) continue;
+    const auto request = [&](client::OffsetSpec spec) {
+      const auto found = client::find_offset(brokers, {one.topic, PartitionIndex{one.index}}, spec,
+                                             client::IsolationLevel::read_uncommitted, soon());
+      return found ? found->offset : no_offset;
+    };
+    one.start = request(client::OffsetSpec::earliest());
+    if (one.start != no_offset) one.end = request(client::OffsetSpec::latest());
+  }
+  brokers.close();
+}
+
+void ReplicaComparison::omit(std::string subject, std::string reason) {
+  result_.omissions.push_back({std::move(subject), std::move(reason)});
+}
+
+void ReplicaComparison::miss(const Subject& log, std::string subject, std::string reason) {
+  if (missed_.empty() && !Check{equal_.list(), recovers_check}.is_waived("isr_incomplete", log)) {
+    missed_ = fmt::format("the files of {} were not compared: {}", subject, reason);
+  }
+  omit(std::move(subject), std::move(reason));
+}
+
+void ReplicaComparison::compare_partition(const Committed& partition) {
+  const Subject whole{.topic = partition.topic, .partition = partition.index};
+  const std::string name = fmt::format("{}/{}", partition.topic, partition.index);
+  const auto now = cluster_.view().partition(partition.topic, partition.index);
+  if (!now) return omit(name, "deleted meanwhile");
+  if (partition.view.replicas.size() < 2) return omit(name, "only one replica");
+  if (partition.view.leader == no_node) return omit(name, "no leader");  // `recovers` has decided that
+  if (partition.end == no_offset) return miss(whole, name, "no leader reported a high watermark");
+  std::vector<Copy> copies;
+  std::vector<ReplicaContent> contents;
+  for (const NodeId id : partition.view.replicas) {
+    const ServerNode* const server = find_server_node(cluster_, id);
+    if (server == nullptr) continue;
+    const bool is_in_sync = std::ranges::count(partition.view.in_sync, id) > 0 && std::ranges::count(now->in_sync, id) > 0;
+    auto files = SegmentFiles::read(cluster_, *server, fmt::format("{}-{}", partition.topic, partition.index));
+    if (!is_in_sync) {
+      omit(fmt::format("{} on {}", name, server->name), "not in the ISR");
+    } else if (!files) {
+      miss(whole, fmt::format("{} on {}", name, server->name), files.error());
+    } else if (equal_.skips("content_differs", {.topic = partition.topic, .partition = partition.index, .server = id})) {
+      omit(fmt::format("{} on {}", name, server->name), "the check is waived");
+    } else {
+      contents.push_back(
+          {server->name, std::max(partition.start, files->start()), std::min(partition.end, files->end()), files->batches()});
+      const Offset required_from = required_start(partition, *server, files->start());
+      check_complete(partition, copies.emplace_back(Copy{server, *std::move(files), required_from}));
+    }
+  }
+  if (copies.size() < 2) return;
+  ++result_.partitions;
+  if (partition.topic.starts_with("__")) ++result_.internal_partitions;
+  ContentComparison found;
+  for (const auto& pair : pairs_with_longest(std::move(contents))) {
+    const ContentComparison one = compare_contents(pair);
+    found.batches += one.batches;
+    if (!found.difference) found.difference = one.difference;
+  }
+  const auto starts_late = [](const Copy& copy) { return copy.files.start() > copy.required_from; };
+  if ((found.difference || std::ranges::any_of(copies, starts_late)) && may_be_compacted(partition.topic)) {
+    ++result_.compacted_partitions;
+    found = compare_records(partition, copies);
+  }
+  equal_.report(whole, found);
+}
+
+// Each replica applies retention by itself, so it may start after its leader.
+Offset ReplicaComparison::required_start(const Committed& partition, const ServerNode& server, Offset first_segment) {
+  const bool is_known = has_known_retention(cluster_.plan, partition.topic);
+  const Offset start =
+      is_known ? Offset{permitted_log_start(cluster_, model_, partition.topic, partition.index, first_segment.value())}
+               : first_segment;
+  if (start <= partition.start) return partition.start;
+  omit(
+      fmt::format("offsets {} to {} of {}/{} on {}", partition.start, start - 1, partition.topic, partition.index, server.name),
+      is_known ? "deleted, as retention or DeleteRecords permits" : "deleted, and the topic's retention is not known");
+  return start;
+}
+
+void ReplicaComparison::check_complete(const Committed& partition, const Copy& copy) const {
+  const Subject replica{.topic = partition.topic, .partition = partition.index, .server = copy.server->plan->id};
+  equal_.in_sync(replica, copy.server->name, copy.files.end(), partition.end);
+  if (may_be_compacted(partition.topic)) return;  // `compare_records` decides
+  equal_.expect(copy.files.start() <= copy.required_from, "in_sync_short", replica,
+                "{} is in sync in {}/{}, but its log starts at {} and the leader's at {}", copy.server->name, partition.topic,
+                partition.index, copy.files.start(), partition.start);
+}
+
+// The settings of a topic that a client has created are not known.
+bool ReplicaComparison::may_be_compacted(const std::string& topic) const {
+  return topic.starts_with("__") || !compaction_times(cluster_.plan, topic) || reconfigured_.contains(topic) ||
+         reconfigured_.contains("") ||
+         cluster_.plan.topic_value(topic, "cleanup.policy", "log.cleanup.policy").value_or("").contains("compact");
+}
+
+ContentComparison ReplicaComparison::compare_records(const Committed& partition, const std::vector<Copy>& copies) const {
+  const PartitionHistory* const history = model_.history.find(partition.topic, partition.index);
+  const auto loses_data = [](FaultKind kind) { return fault_info(kind).harm != Harm::none; };
+  const bool follows_loss = history != nullptr ? history->excused_until() != Instant{}
+                                               : std::ranges::any_of(model_.quiet.injected_kinds(), loses_data);
+  std::vector<CompactedReplica> replicas;
+  replicas.reserve(copies.size());
+  for (const Copy& copy : copies) {
+    replicas.push_back({copy.server->name, copy.required_from, std::min(partition.end, copy.files.end()),
+                        copy.files.batches_with_records(), follows_loss});
+  }
+  const auto times = compaction_times(cluster_.plan, partition.topic);
+  const bool horizon_may_have_passed = !times || !reconfigured_.empty() || model_.quiet.had_fault(FaultKind::clock_jump) ||
+                                       times->delete_retention_ms < to_ms(Duration{std::chrono::days{1}});
+  return compare_compacted(replicas, horizon_may_have_passed);
+}
+
+// A quorum has no ISR. A follower may lag, and may still have the uncommitted tail of an earlier leader, but not for long.
+void ReplicaComparison::compare_metadata_logs() {
+  const std::string name = "the metadata log";
+  const LogMatching matching{equal_.list()};
+  if (cluster_.servers.size() < 2) return omit(name, "only one replica");
+  if (matching.skips("files", {})) return omit(name, "the check is waived");
+  if (metadata_committed_ == no_offset) return miss({}, name, "no leader reported a high watermark");
+  const auto is_short = [this](const ReplicaContent& one) { return one.high_watermark < metadata_committed_; };
+  const auto differs = [](const auto& pair) { return compare_contents(pair).difference.has_value(); };
+  const std::size_t omitted = result_.omissions.size();
+  const Instant deadline = cluster_.now() + stop_limit;
+  std::vector<ReplicaContent> logs;
+  while (true) {
+    logs.clear();
+    result_.omissions.resize(omitted);
+    for (const ServerNode& server : cluster_.servers) {
+      if (server.absent) continue;
+      const auto files = SegmentFiles::read(cluster_, server, std::string{raft::metadata_log_name});
+      if (files) logs.push_back({server.name, files->start(), std::min(metadata_committed_, files->end()), files->batches()});
+      if (!files) miss({}, fmt::format("{} on {}", name, server.name), files.error());
+    }
+    const bool has_converged = std::ranges::none_of(logs, is_short) && std::ranges::none_of(pairs_with_longest(logs), differs);
+    if (has_converged || cluster_.now() >= deadline) break;
+    driver_.run_until(comparing_replicas_phase, cluster_.now() + std::chrono::seconds{1}, nullptr);
+    if (driver_.stopped()) return omit(name, "the run ended first");
+  }
+  result_.metadata_copies = logs.size();
+  for (const auto& pair : pairs_with_longest(logs)) matching.files(pair);
+  for (const ReplicaContent& copy : logs) {
+    Check{equal_.list(), recovers_check}.expect(
+        !is_short(copy), "metadata_lags", {.node = copy.node},
+        "the metadata log of {} ends at {}, although offset {} was committed {} earlier", copy.node, copy.high_watermark,
+        metadata_committed_ - 1, show(stop_limit));
+  }
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,106 @@
+#include "sim/features/servers/servers_feature.h"
+
+#include <utility>
+
+#include "sim/engine/cluster_run.h"
+#include "sim/features/applications/result/applications_result.h"
+#include "sim/features/servers/group_tombstones.h"
+#include "sim/features/servers/isr_recovery.h"
+#include "sim/features/servers/late_markers.h"
+#include "sim/features/servers/log_timeline.h"
+#include "sim/features/servers/replica_comparison.h"
+#include "sim/features/servers/server_failures.h"
+#include "sim/targets/server_programs.h"
+#include "sim/verdict/impact/meter.h"
+
+namespace squall::scenarios {
+
+struct ServersFeature::Parts final : ServerProgramObserver {
+  Parts(ClusterRun& its_run, Journal& journal, GroupChecks& groups, TransactionChecks& transactions)
+      : run{its_run},
+        lines{its_run.cluster, journal},
+        tombstones{its_run.cluster, groups, transactions},
+        markers{its_run.cluster, transactions} {}
+
+  void logged(NodeIndex node, const ServerLogLine& line) override {
+    ++evidence.log_lines;
+    if (line.level == ServerLogLine::Level::warning) ++evidence.warnings;
+    if (line.level == ServerLogLine::Level::error) ++evidence.errors;
+    if (on_output) on_output({.at = run.cluster.now(), .node = run.cluster.node_names[node], .text = std::string{line.text}});
+    const bool is_trigger = run.faults.program_activity({.node = node, .source = TriggerSource::log, .name = line.text});
+    lines.add(node, line, is_trigger);
+    failures.logged(node, line);
+    if (line.text.contains("Stopping serving logs in dir ") || line.text.contains(" event=log-dir-failed ")) {
+      failures.log_directory_failed(node, line);
+      note_failed_directory(node);
+    }
+  }
+  // The heal restarts such a server, as an operator would.
+  void note_failed_directory(NodeIndex node) {
+    ServerNode* const server = run.cluster.server_at(node);
+    if (server == nullptr) return;
+    server->dir_failed = true;
+    run.model.atlas.flushes_stopped(server->plan->id, run.cluster.now());
+    run.faults.event({run.cluster.now(), node, server->name, runtime::EventName::log_dir_failed, {}});
+  }
+  void exited_by_itself(NodeIndex node, const std::string& reason, bool was_ready) override {
+    failures.exited(node, reason, was_ready);
+  }
+  void writes(NodeIndex node, std::string_view path, ByteView bytes) override {
+    run.model.written.add(path, bytes);
+    appends.parse(node, path, bytes, [this](const SegmentAppend& append) {
+      tombstones.appended(append);
+      markers.appended(append);
+    });
+  }
+  void got_disk_error(NodeIndex node) override { failures.got_disk_error(node); }
+  void failed_to_sync(NodeIndex node, std::string_view path) override {
+    if (const ServerNode* const server = run.cluster.server_at(node)) run.model.atlas.lost_writes_to(server->plan->id, path);
+  }
+  void compare_replicas() {
+    evidence.replicas = comparison.run();
+    if (!comparison.missed().empty()) run.hooks.add_unmet_requirement(comparison.missed());
+  }
+
+  ClusterRun& run;
+  LogTimeline lines;
+  SegmentAppends appends;
+  GroupTombstones tombstones;
+  LateMarkers markers;
+  ServerFailures failures{run.cluster, run.model.quiet, run.model.atlas, run.checks};
+  IsrRecovery recovery{run.cluster, run.driver, run.checks};
+  ReplicaComparison comparison{run.cluster, run.model, run.driver, run.checks};
+  ServerEvidence evidence;
+  std::function<void(const OutputLine&)> on_output;
+};
+
+ServersFeature::ServersFeature(ClusterRun& run, ImpactMeter& impact, GroupChecks& groups, TransactionChecks& transactions) {
+  ServerPrograms* const programs = run.cluster.target.server_programs();
+  if (programs == nullptr) return;
+  parts_ = std::make_unique<Parts>(run, impact.journal(), groups, transactions);
+  programs->observe_servers(*parts_);
+  run.hooks.on(RunStage::start, [this] { parts_->lines.cluster_started(); });
+  run.hooks.on_sample([this] { parts_->failures.sample(); });
+  run.hooks.on(RunStage::stop, [this] { parts_->lines.cluster_stopping(); });
+  run.hooks.on(RunStage::finish, [this] { parts_->failures.check(); });
+  if (!run.cluster.plan.has_brokers()) return;
+  run.hooks.on(RunStage::healed, [this] { parts_->recovery.healed(); });
+  run.hooks.on_sample([this] { parts_->recovery.sample(); });
+  run.hooks.on(RunStage::recover, [this] { parts_->recovery.await(); });
+  run.hooks.on(RunStage::compare, [this] { parts_->recovery.confirm(); });
+  run.hooks.on(RunStage::compare, [this] { parts_->compare_replicas(); }, Turn::late);
+}
+
+ServersFeature::~ServersFeature() = default;
+
+void ServersFeature::observe_output(std::function<void(const OutputLine&)> observer) {
+  if (parts_) parts_->on_output = std::move(observer);
+}
+
+ServerEvidence ServersFeature::finish(std::vector<TimelineEntry>& timeline) {
+  parts_->lines.finish(timeline, !parts_->run.checks.findings().empty());
+  parts_->evidence.failures = parts_->failures.all();
+  return parts_->evidence;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,26 @@
+// The limits of the checks of tiered storage (docs/reference/tiered-scenarios.md).
+#pragma once
+
+#include "sim/verdict/catalogue.h"
+
+namespace squall::scenarios {
+
+inline const WaiverRule remote_metadata_lost_waiver{
+    "remote_metadata_lost", WaiverBasis::fault,
+    "tiered_deletes_safe/object_missing tiered_deletes_safe/last_copy tiered_deletes_safe/no_copy tiered_deletes_safe/no_cause "
+    "tiered_deletes_safe/retained tiered_uploads_progress tiered_no_leaks",
+    "the records of these copies may be lost"};
+inline const WaiverRule tiered_leader_damaged_waiver{
+    "tiered_leader_damaged", WaiverBasis::fault, "tiered_copies_identical/gap tiered_no_leaks/below_start",
+    "a damaged leader may have lost records, or moved the log start without a cause"};
+inline const WaiverRule tiered_retention_unobserved_waiver{"tiered_retention_unobserved", WaiverBasis::fault,
+                                                           "tiered_deletes_safe/no_cause",
+                                                           "retention on a damaged replica is not observed"};
+inline const WaiverRule deletion_cause_unrecorded_waiver{
+    "deletion_cause_unrecorded", WaiverBasis::fault, "tiered_no_leaks/below_start",
+    "the log start moved without a record of its cause, so the present leader must keep the copies"};
+inline const WaiverRule tiered_log_offline_waiver{"tiered_log_offline", WaiverBasis::fault,
+                                                  "tiered_uploads_progress tiered_no_leaks",
+                                                  "a log that peers cannot repair may be offline"};
+
+}  // namespace squall::scenarios

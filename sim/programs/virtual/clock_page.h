@@ -1,0 +1,35 @@
+// A replacement vDSO, through which programs read the virtual clock without a system call.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "core/base/random.h"
+#include "core/base/time.h"
+#include "sim/programs/virtual/tracee.h"
+
+namespace squall::supervisor {
+
+// The virtual time that a system call or a reading of the clock takes.
+inline constexpr Duration call_time = std::chrono::microseconds{1};
+
+// Shared with all programs. The vDSO's code depends on the layout.
+struct ClockPage {
+  Instant now;
+  std::int64_t reads_left = 0;  // then the vDSO makes the system call, so that other threads get their turn
+  Duration monotonic_offset{};
+  Duration wall_offset{};
+};
+
+// As the programs see it.
+inline constexpr std::string_view clock_file = "/run/.squall/clock";
+
+// Writes the vDSO and its page to a new file, and maps the page. Null on failure, with errno set.
+[[nodiscard]] std::shared_ptr<ClockPage> create_clock_file(const std::string& path);
+
+// For a thread that has just returned from execve: maps the vDSO, and seeds the random bytes of the auxiliary vector.
+// A JVM also gets options that make it cheaper to run.
+void prepare_image(Tracee& tracee, std::string_view executable, Random& entropy);
+
+}  // namespace squall::supervisor

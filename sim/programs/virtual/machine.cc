@@ -1,0 +1,200 @@
+#include "sim/programs/virtual/machine.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <csignal>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "sim/programs/virtual/call_table.h"
+#include "sim/programs/virtual/signals.h"
+#include "sim/programs/virtual/timers.h"
+#include "sim/programs/virtual/watchdog.h"
+
+namespace squall::supervisor {
+namespace {
+
+constexpr Duration turn_max = std::chrono::microseconds{200};
+constexpr std::int64_t clock_reads_per_call = 64;
+// A thread that polls with other calls than poll would need minutes of CPU time for each virtual second.
+constexpr std::uint32_t busy_after_calls = 50'000;
+// The same goes for threads that keep waking each other.
+constexpr std::uint32_t busy_after_waits = 10'000;
+constexpr Duration busy_call_time = std::chrono::microseconds{200};
+
+bool is_slowed_for_its_waits(const Thread& thread) {
+  return thread.wait == WaitKind::busy && thread.waits_since_idle > busy_after_waits;
+}
+
+// Returns false if the thread is not at RDTSC or RDTSCP. The counter runs at 2 GHz.
+bool emulate_time_stamp_counter(Tracee& tracee, Instant now) {
+  user_regs_struct registers = tracee.registers();
+  const auto code = tracee.get<std::array<std::uint8_t, 3>>(registers.rip);
+  const bool with_core = code == std::array<std::uint8_t, 3>{0x0F, 0x01, 0xF9};
+  if (!with_core && (code[0] != 0x0F || code[1] != 0x31)) return false;
+  const auto cycles = 2 * static_cast<Word>((now.time_since_epoch() + uptime_at_start).count());
+  registers.rax = cycles & UINT32_MAX;
+  registers.rdx = cycles >> 32U;
+  if (with_core) registers.rcx = 0;
+  registers.rip += with_core ? 3 : 2;
+  tracee.set_registers(registers);
+  return true;
+}
+
+}  // namespace
+
+TurnResult Machine::run(Instant start) {
+  const Watchdog::Scope watched;
+  now = std::max(now, start);
+  const Instant limit = now + turn_max;
+  shared.clock_page->monotonic_offset = uptime_at_start;
+  shared.clock_page->wall_offset = wall_offset();
+  while (now < limit && !turn.exit && !turn.is_aborted && !turn.used_host_sockets && !turn.sent_signal &&
+         turn.notifications.empty()) {
+    if (!timers.empty()) fire_timers(*this);
+    if (signals_changed) {
+      end_killed_processes();
+      signals_changed = false;
+      // The first thread to run takes a signal for its process.
+      if (Thread* const receiver = route_signals(*this)) current_ = receiver;
+      if (turn.exit) break;
+    }
+    if (current_ == nullptr) current_ = choose_thread();
+    if (current_ == nullptr) break;
+    if (!step(*current_)) current_ = nullptr;
+    turn.may_wake_others = turn.may_wake_others || descriptors_changed;
+  }
+  descriptors_changed = true;  // epoll_ctl is not traced, and may have ended another thread's wait
+  if (std::exchange(closed_sockets, false)) tcp.remove_closed();
+  return std::exchange(turn, {});
+}
+
+Instant Machine::next_turn() {
+  if (current_ != nullptr || signals_changed) return now;
+  poll_waiting_threads();
+  Instant next = next_timer(*this);
+  for (const auto& thread : threads) next = std::min(next, thread->wait == WaitKind::none ? now : thread->wake_at);
+  return std::max(next, now);
+}
+
+void Machine::poll_waiting_threads() {
+  if (!std::exchange(descriptors_changed, false)) return;
+  polled_.clear();
+  for (const auto& thread : threads) {
+    for (const auto& [watched, events] : thread->watched) polled_.push_back({watched->copy.get(), events, 0});
+  }
+  if (polled_.empty() || poll(polled_.data(), polled_.size(), 0) <= 0) return;
+  auto next = polled_.begin();
+  for (const auto& thread : threads) {
+    const auto first = std::exchange(next, next + std::ssize(thread->watched));
+    if (std::any_of(first, next, [](const pollfd& one) { return one.revents != 0; })) thread->wake();
+  }
+}
+
+Thread* Machine::choose_thread() {
+  poll_waiting_threads();
+  runnable_.clear();
+  for (const auto& thread : threads) {
+    if (thread->wake_at <= now) thread->wake();
+    if (thread->wait == WaitKind::none) runnable_.push_back(thread.get());
+  }
+  if (!runnable_.empty()) return runnable_[schedule.below(runnable_.size())];
+  if (std::ranges::none_of(threads, [](const auto& thread) { return is_slowed_for_its_waits(*thread); })) {
+    for (const auto& thread : threads) thread->waits_since_idle = 0;
+  }
+  return nullptr;
+}
+
+// Returns whether the call takes virtual time.
+bool Machine::run_pending_call(Thread& thread) {
+  Call call{*this, thread};
+  const CallState state = handle_call(call);
+  SQUALL_ASSERT((state == CallState::waiting) == (thread.wait != WaitKind::none), "only a blocked call waits");
+  if (!call.is_poll && !call.is_free) thread.empty_polls = 0;
+  if (state == CallState::waiting) {
+    call.pending.is_repeated = true;
+    thread.calls_without_wait = 0;
+    // The slowdown must end, or it could keep a program with real work from ever being idle.
+    if (++thread.waits_since_idle > 2 * busy_after_waits) thread.waits_since_idle = 0;
+    signals_changed = signals_changed || thread.process.has_pending_signals;
+  } else {
+    if (call.pending.descriptor.use_count() == 1) note_close();
+    thread.call.reset();
+  }
+  return !call.is_free;
+}
+
+// Runs the thread to its next stop. Returns whether it keeps its turn.
+bool Machine::step(Thread& thread) {
+  SQUALL_ASSERT(thread.wait == WaitKind::none, "a waiting thread does not run");
+  const bool had_call = thread.call.has_value();
+  const bool takes_time = !had_call || run_pending_call(thread);
+  if (thread.call || turn.is_aborted) return false;
+  // It must not take a signal that it has just sent to its process before the signal is routed.
+  if (had_call && signals_changed && !thread.tracee.is_at_entry()) return true;
+  ClockPage& page = *shared.clock_page;
+  page.now = takes_time ? now + call_time : now;
+  page.reads_left = takes_time ? clock_reads_per_call : clock_reads_left_;
+  const TraceStop stop = thread.tracee.resume(std::exchange(thread.signal, 0));
+  const Duration used = std::clamp(page.now - now, Duration{}, call_time * (clock_reads_per_call + 1));
+  now += used;
+  thread.cpu_time += used;
+  cpu_time += used;
+  clock_reads_left_ = page.reads_left;
+  switch (stop.kind) {
+    case TraceStop::Kind::call: thread.call.emplace(); break;
+    case TraceStop::Kind::signal: handle_signal_stop(thread, stop.value); break;
+    case TraceStop::Kind::cloned: add_child(thread, stop.value); return false;
+    case TraceStop::Kind::exiting: end_thread(thread); return false;
+    default: report_stuck(thread, stop.kind); return false;
+  }
+  if (++thread.calls_without_wait > busy_after_calls || thread.waits_since_idle > busy_after_waits) {
+    thread.wait = WaitKind::busy;
+    thread.wake_at = now + busy_call_time;
+    return false;
+  }
+  return !takes_time || !schedule.chance(1, switch_one_in_);
+}
+
+void Machine::handle_signal_stop(Thread& thread, int number) {
+  if (number == SIGSEGV && emulate_time_stamp_counter(thread.tracee, now)) return restore_fault_handler(thread);
+  if (stops_process(thread, number)) {
+    return report({Problem::Kind::unsupported_call, "it got a signal that stops a process, which was ignored",
+                   "use a `pause` fault, or --time real"});
+  }
+  thread.signal = number;
+}
+
+void Machine::report_stuck(const Thread& thread, TraceStop::Kind kind) {
+  const double seconds = std::chrono::duration<double>{shared.options.spin_limit}.count();
+  if (kind == TraceStop::Kind::spinning) {
+    return report(
+        {Problem::Kind::spinning_thread,
+         fmt::format("its thread \"{}\" used {:g} s of CPU time without a system call", thread.tracee.name(), seconds),
+         "threads switch only at system calls, so add a sleep or a yield to its loop, or use --time real", true});
+  }
+  // The file starts with the call's number.
+  const long number = std::atol(read_whole_file(fmt::format("/proc/{}/syscall", thread.tracee.id())).c_str());
+  report(
+      {Problem::Kind::unsupported_call,
+       fmt::format("its thread \"{}\" waited {:g} s in {}, which virtual time does not support for that kind of file or object",
+                   thread.tracee.name(), seconds, call_name(number)),
+       "use a socket or an unnamed pipe instead, or --time real", true});
+}
+
+void Machine::report(Problem problem) {
+  turn.is_aborted = turn.is_aborted || problem.is_fatal;
+  turn.problems.push_back(std::move(problem));
+}
+
+void Machine::report_file_change(const std::string& path, bool changes_content) {
+  descriptors_changed = true;  // for inotify
+  if (is_within(path, "/proc") || path.starts_with("/memfd:") || path.starts_with("/tmp/hsperfdata_")) return;
+  if (changes_content) turn.notifications.emplace_back([path](ProgramListener& listener) { listener.wrote_file(path); });
+  if (shared.namespaces->is_private(path)) return;
+  report({Problem::Kind::outside_file, fmt::format("it changed {}, which outlasts the run and can affect other runs", path),
+          "keep its files in $SQUALL_SCRATCH or $SQUALL_SHARED"});
+}
+
+}  // namespace squall::supervisor

@@ -1,0 +1,122 @@
+// The supervisor's record of a program's processes, threads and descriptors.
+#pragma once
+
+#include <sys/types.h>
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/base/time.h"
+#include "core/runtime/linux/unique_fd.h"
+#include "sim/programs/virtual/tracee.h"
+
+namespace squall::supervisor {
+
+struct TcpSocket;
+struct ProgramTimer;
+struct PendingStorageCall;
+
+using FileIdentity = std::pair<dev_t, ino_t>;
+
+// An open file description. The supervisor drops it before the program closes it, so its copy keeps nothing alive.
+struct Descriptor {
+  enum class Kind : std::uint8_t {
+    file,    // regular
+    other,   // a directory or device, which never blocks either
+    random,  // /dev/random or /dev/urandom
+    stream,  // a pipe, an eventfd or the like
+    socket,
+    udp,
+  };
+
+  Kind kind = Kind::other;
+  runtime::UniqueFd copy;  // if it can block: for testing readiness while its thread stays stopped
+  FileIdentity identity;
+  std::string path;
+  bool reaches_host = false;  // the host has the other end
+  std::shared_ptr<TcpSocket> tcp;
+  // A timerfd and a signalfd are really an eventfd that the supervisor writes.
+  std::shared_ptr<ProgramTimer> timer;
+  std::optional<SignalSet> signals;
+};
+using DescriptorPointer = std::shared_ptr<Descriptor>;
+
+struct Process {
+  pid_t id = 0;
+  runtime::UniqueFd handle;                      // a pidfd
+  std::map<int, DescriptorPointer> descriptors;  // those that it has used
+  std::map<int, std::shared_ptr<ProgramTimer>> timers;
+  std::optional<Tracee> exited_first_thread;
+  std::array<Word, 4> fault_action{};  // the kernel's sigaction for SIGSEGV
+  bool has_pending_signals = false;
+};
+
+// A word in private memory is identified by its process and address, and one in shared memory by its file and offset.
+struct FutexKey {
+  const Process* process = nullptr;
+  ino_t file = 0;
+  Word position = 0;
+
+  bool operator==(const FutexKey&) const = default;
+};
+
+enum class WaitKind : std::uint8_t {
+  none,
+  time,
+  futex,
+  descriptors,
+  child,
+  vfork,    // no signal ends this one
+  storage,  // nor this one
+  busy,     // nor this one: a thread that never waits is slowed down
+};
+
+// A system call that has not returned. It is tried again whenever its wait ends.
+struct PendingCall {
+  bool is_repeated = false;
+  bool is_woken = false;  // by FUTEX_WAKE
+  bool is_interrupted = false;
+  std::optional<Instant> deadline;
+  std::size_t progress = 0;      // bytes
+  Word signal_mask = 0;          // the address of the mask that applies during the call, if any
+  DescriptorPointer descriptor;  // on which it blocks; it stays open even if another thread closes it
+  SignalSet awaited_signals = 0;
+  FutexKey futex;
+  std::uint32_t futex_bits = 0;
+  std::uint64_t futex_order = 0;
+  std::shared_ptr<PendingStorageCall> stored;
+};
+
+struct Thread {
+  Tracee tracee;
+  Process& process;
+
+  // Invariant: a thread runs only if `wait` is `none`.
+  WaitKind wait = WaitKind::none;
+  Instant wake_at = end_of_time;
+  std::vector<std::pair<DescriptorPointer, short>> watched{};  // with poll events
+  std::optional<PendingCall> call{};
+  int signal = 0;  // to deliver when it resumes
+
+  Word exit_futex = 0;  // the kernel clears this word when the thread exits
+  pid_t vfork_parent = 0;
+  Duration cpu_time{};
+  std::uint32_t empty_polls = 0;  // in a row
+  std::uint32_t calls_without_wait = 0;
+  std::uint32_t waits_since_idle = 0;  // since all threads of the program last waited at once
+
+  void wake() {
+    wait = WaitKind::none;
+    wake_at = end_of_time;
+    watched.clear();
+  }
+};
+
+}  // namespace squall::supervisor

@@ -1,0 +1,130 @@
+#include "sim/programs/virtual/system_files.h"
+
+#include <fmt/format.h>
+#include <fnmatch.h>
+
+#include <algorithm>
+#include <initializer_list>
+#include <sstream>
+
+namespace squall::supervisor {
+namespace {
+
+// Every process seems to use this much memory.
+constexpr std::uint64_t shown_pages = 16384;
+
+bool matches_any(const std::string& text, std::initializer_list<const char*> patterns) {
+  return std::ranges::any_of(patterns, [&](const char* pattern) { return fnmatch(pattern, text.c_str(), 0) == 0; });
+}
+
+std::string hosts_text(const Machine& machine) {
+  std::string text = "127.0.0.1 localhost\n";
+  const auto add = [&text](const std::string& name, std::uint32_t ip) {
+    const std::string address = Address{.ip = ip}.to_string();
+    text += fmt::format("{} {}\n", address.substr(0, address.find(':')), name);
+  };
+  add(machine.name.host_name, machine.name.ip);
+  for (const auto& [name, ip] : machine.shared.options.host_names) {
+    if (name != machine.name.host_name) add(name, ip);
+  }
+  return text;
+}
+
+std::string uuid_text(Random& random) {
+  const std::uint64_t high = random.next();
+  const std::uint64_t low = random.next();
+  return fmt::format("{:08x}-{:04x}-4{:03x}-8{:03x}-{:012x}\n", high >> 32U, (high >> 16U) & 0xFFFFU, high & 0xFFFU,
+                     low & 0xFFFU, low >> 16U);
+}
+
+// Keeps the ids and addresses of /proc/PID/stat. The numbers of the fields are those of proc(5).
+std::string steady_process_stat(const std::string& real) {
+  const std::size_t name_end = real.rfind(')') + 1;
+  std::string text = real.substr(0, name_end);
+  std::istringstream fields{real.substr(name_end)};
+  int number = 3;
+  for (std::string field; fields >> field; ++number) {
+    const bool is_kept = number <= 8 || number == 20 || (number >= 25 && number <= 28) || number >= 45;
+    if (!is_kept) field = "0";
+    if (number == 3 && field != "Z") field = "S";
+    if (number == 22) field = "1";
+    if (number == 23 || number == 24) field = std::to_string(number == 23 ? shown_pages * 4096 : shown_pages);
+    text += ' ' + field;
+  }
+  return text + '\n';
+}
+
+std::string lines_matching(const std::string& real, std::initializer_list<const char*> patterns) {
+  std::string text;
+  std::istringstream lines{real};
+  for (std::string line; std::getline(lines, line) && !line.empty();) {
+    if (matches_any(line, patterns)) text += line + '\n';
+  }
+  return text;
+}
+
+std::optional<std::string> process_file_text(const Machine& machine, const std::string& path) {
+  const auto real = [&] { return read_whole_file(machine.shared.namespaces->outer_path(path)); };
+  if (path.ends_with("/stat")) return steady_process_stat(real());
+  if (path.ends_with("/statm")) return fmt::format("{0} {0} 0 1 0 {0} 0\n", shown_pages);
+  if (path.ends_with("/io"))
+    return "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n";
+  if (!path.ends_with("/status")) return std::nullopt;
+  return lines_matching(real(), {"Name:*", "Umask:*", "Tgid:*", "Pid:*", "PPid:*", "[UG]id:*", "NS*", "Threads:*", "Cap*"}) +
+         fmt::format(
+             "State:\tS (sleeping)\nTracerPid:\t0\nVmSize:\t{0} kB\nVmHWM:\t{0} kB\nVmRSS:\t{0} kB\n"
+             "voluntary_ctxt_switches:\t0\nnonvoluntary_ctxt_switches:\t0\n",
+             shown_pages * 4);
+}
+
+std::string cores_text() {
+  const std::string model = lines_matching(read_whole_file("/proc/cpuinfo"), {"vendor_id*", "cpu family*", "model*", "flags*"});
+  std::string text;
+  for (unsigned core = 0; core < virtual_cores; ++core) {
+    text += fmt::format("processor\t: {0}\n{1}cpu MHz\t\t: 2000.000\nphysical id\t: 0\ncore id\t\t: {0}\ncpu cores\t: {2}\n\n",
+                        core, model, virtual_cores);
+  }
+  return text;
+}
+
+std::string load_text(const Machine& machine, std::int64_t ticks) {
+  std::string text = fmt::format("cpu  0 0 0 {} 0 0 0 0 0 0\n", ticks * virtual_cores);
+  for (unsigned core = 0; core < virtual_cores; ++core) text += fmt::format("cpu{} 0 0 0 {} 0 0 0 0 0 0\n", core, ticks);
+  return text + fmt::format("intr 0\nctxt 0\nbtime {}\n", (machine.wall_offset() - uptime_at_start) / std::chrono::seconds{1});
+}
+
+}  // namespace
+
+bool is_hidden_file(const std::string& path) {
+  return (path.starts_with("/proc/") || path.starts_with("/sys/")) &&
+         matches_any(path, {"/sys/fs/cgroup/*", "/sys/*/cpufreq/*", "/sys/*/net/*", "/proc/cgroups", "/proc/*/cgroup",
+                            "/proc/*/mountinfo", "/proc/*/sched*", "/proc/*/smaps*", "/proc/*/net/if_inet6", "/proc/vmstat",
+                            "/proc/diskstats", "/proc/interrupts", "/proc/pressure/*"});
+}
+
+std::optional<std::string> replacement_text(Machine& machine, const std::string& path) {
+  if (path == "/etc/hosts") return hosts_text(machine);
+  if (path == "/etc/hostname") return machine.name.host_name + '\n';
+  if (path == "/etc/resolv.conf") return "nameserver 127.0.0.1\noptions attempts:1\n";
+  if (!path.starts_with("/proc/") && !path.starts_with("/sys/")) return std::nullopt;
+  if (matches_any(path, {"/proc/[0-9]*"})) return process_file_text(machine, path);
+  if (matches_any(path,
+                  {"/sys/devices/system/cpu/online", "/sys/devices/system/cpu/possible", "/sys/devices/system/cpu/present"})) {
+    return fmt::format("0-{}\n", virtual_cores - 1);
+  }
+  const std::int64_t ticks = (machine.now.time_since_epoch() + uptime_at_start) / std::chrono::milliseconds{10};
+  if (path == "/proc/cpuinfo") return cores_text();
+  if (path == "/proc/stat") return load_text(machine, ticks);
+  if (path == "/sys/kernel/mm/transparent_hugepage/enabled") return "always [madvise] never\n";
+  if (path == "/proc/loadavg") return "0.00 0.00 0.00 1/1 1\n";
+  if (path == "/proc/uptime") return fmt::format("{0}.{1:02} {0}.{1:02}\n", ticks / 100, ticks % 100);
+  if (path == "/proc/sys/kernel/random/uuid") return uuid_text(machine.entropy);
+  if (Random boot{machine.name.ip}; path == "/proc/sys/kernel/random/boot_id") return uuid_text(boot);
+  if (path != "/proc/meminfo") return std::nullopt;
+  return fmt::format(
+      "MemTotal: {0} kB\nMemFree: {1} kB\nMemAvailable: {1} kB\nBuffers: 0 kB\nCached: 0 kB\nActive: 0 kB\nInactive: 0 kB\n"
+      "SwapTotal: 0 kB\nSwapFree: 0 kB\nShmem: 0 kB\nHugepagesize: 2048 kB\n",
+      virtual_memory_bytes / 1024, virtual_memory_bytes / 1024 / 4 * 3);
+}
+
+}  // namespace squall::supervisor

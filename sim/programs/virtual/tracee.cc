@@ -1,0 +1,261 @@
+#include "sim/programs/virtual/tracee.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/ptrace.h>
+#include <sys/uio.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <bit>
+#include <cerrno>
+#include <csignal>
+#include <cstdlib>
+#include <sstream>
+
+#include "core/base/assert.h"
+#include "core/runtime/linux/unique_fd.h"
+#include "sim/programs/virtual/watchdog.h"
+
+namespace squall::supervisor {
+namespace {
+
+constexpr int call_stop_signal = SIGTRAP | 0x80;
+constexpr Word call_instruction_size = 2;
+constexpr useconds_t kernel_poll_us = 100;
+
+struct KernelState {
+  char letter = 'Z';
+  Duration cpu_time{};
+};
+
+KernelState kernel_state_of(pid_t id) {
+  const std::string text = read_whole_file(fmt::format("/proc/{0}/task/{0}/stat", id));
+  std::istringstream fields{text.substr(text.rfind(')') + 1)};
+  KernelState state;
+  fields >> state.letter;
+  std::array<std::int64_t, 12> numbers{};  // they end with the user and system time
+  for (std::int64_t& number : numbers) fields >> number;
+  state.cpu_time = Duration{std::chrono::seconds{numbers[10] + numbers[11]}} / sysconf(_SC_CLK_TCK);
+  return state;
+}
+
+}  // namespace
+
+std::string read_whole_file(const std::string& path) {
+  const runtime::UniqueFd file{open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+  std::string text;
+  std::array<char, 4096> block;
+  for (ssize_t count = 0; (count = ::read(file.get(), block.data(), block.size())) > 0;) {
+    text.append(block.data(), static_cast<std::size_t>(count));
+  }
+  return text;
+}
+
+Tracee::Tracee(pid_t id, Duration spin_limit) : id_{id}, spin_limit_{spin_limit} { static_cast<void>(wait()); }
+
+bool Tracee::set_options() const {
+  constexpr long options = PTRACE_O_EXITKILL | PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACESECCOMP | PTRACE_O_TRACEEXIT |
+                           PTRACE_O_TRACEEXEC | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK;
+  return !final_stop_ && ptrace(PTRACE_SETOPTIONS, id_, 0, options) == 0;
+}
+
+TraceStop Tracee::wait() {
+  using enum TraceStop::Kind;
+  std::optional<Duration> cpu_before;
+  Duration asleep{};
+  int status = 0;
+  while (waitpid(id_, &status, __WALL) < 0) {
+    SQUALL_ASSERT(errno == EINTR, "only the supervisor reaps a traced thread");
+    // The limits count CPU time and sleep, so a busy machine or a slow disk does not reach them.
+    const KernelState state = kernel_state_of(id_);
+    if (!cpu_before) cpu_before = state.cpu_time;
+    asleep = state.letter == 'S' ? asleep + Watchdog::interval : Duration{};
+    if (state.cpu_time - *cpu_before > spin_limit_) final_stop_ = {spinning};
+    if (asleep > spin_limit_) final_stop_ = {blocked};
+    if (state.letter == 'Z') final_stop_ = {exiting};
+    if (final_stop_) return *final_stop_;
+  }
+  return decode(status);
+}
+
+TraceStop Tracee::decode(int status) {
+  using enum TraceStop::Kind;
+  const int event = status >> 16;
+  if (!WIFSTOPPED(status)) exit_status_ = status;
+  if (exit_status_ || event == PTRACE_EVENT_EXIT) return *(final_stop_ = {exiting});
+  if (event == PTRACE_EVENT_SECCOMP) return {TraceStop::Kind::call};
+  if (event == PTRACE_EVENT_EXEC) return {executed};
+  if (event == 0) return WSTOPSIG(status) == call_stop_signal ? TraceStop{returned} : TraceStop{signal, WSTOPSIG(status)};
+  unsigned long child = 0;
+  if (ptrace(PTRACE_GETEVENTMSG, id_, 0, &child) != 0) return *(final_stop_ = {exiting});
+  return {cloned, static_cast<int>(child)};
+}
+
+TraceStop Tracee::resume(int signal) {
+  if (final_stop_) return *final_stop_;
+  ptrace(PTRACE_CONT, id_, 0, static_cast<long>(signal));
+  const TraceStop stop = wait();
+  is_at_entry_ = stop.kind == TraceStop::Kind::call;
+  if (!final_stop_) ptrace(PTRACE_GETREGS, id_, 0, &registers_);
+  return stop;
+}
+
+bool Tracee::run_to_call_stop() {
+  while (!final_stop_) {
+    ptrace(PTRACE_SYSCALL, id_, 0, 0);
+    if (wait().kind == TraceStop::Kind::returned) return true;
+  }
+  return false;
+}
+
+std::int64_t Tracee::run_call() {
+  SQUALL_ASSERT(is_at_entry_, "the call has not run yet");
+  is_at_entry_ = false;
+  return run_to_call_stop() ? ptrace(PTRACE_PEEKUSER, id_, offsetof(user_regs_struct, rax), 0) : -ESRCH;
+}
+
+std::int64_t Tracee::call(long number, const CallArguments& arguments) {
+  user_regs_struct changed = registers_;
+  changed.orig_rax = changed.rax = static_cast<Word>(number);
+  changed.rdi = arguments[0];
+  changed.rsi = arguments[1];
+  changed.rdx = arguments[2];
+  changed.r10 = arguments[3];
+  changed.r8 = arguments[4];
+  changed.r9 = arguments[5];
+  if (!is_at_entry_) changed.rip -= call_instruction_size;
+  ptrace(PTRACE_SETREGS, id_, 0, &changed);
+  if (!is_at_entry_) {
+    // The thread returns to user space to repeat its call instruction, and no handler may run there.
+    const SignalSet before = blocked_signals();
+    set_blocked_signals(~SignalSet{});
+    static_cast<void>(run_to_call_stop());
+    set_blocked_signals(before);
+    is_at_entry_ = true;
+  }
+  return run_call();
+}
+
+std::int64_t Tracee::inject_call(long number, const CallArguments& arguments) {
+  constexpr Word call_instruction = 0x050F;
+  const user_regs_struct before = registers_;
+  const long code = ptrace(PTRACE_PEEKTEXT, id_, before.rip, 0);
+  ptrace(PTRACE_POKETEXT, id_, before.rip, call_instruction);
+  registers_.rip += call_instruction_size;
+  const std::int64_t result = call(number, arguments);
+  ptrace(PTRACE_POKETEXT, id_, before.rip, code);
+  set_registers(before);
+  return result;
+}
+
+bool Tracee::execute(pid_t process, std::span<const pid_t> other_threads) {
+  SQUALL_ASSERT(is_at_entry_, "the call has not run yet");
+  is_at_entry_ = false;
+  ptrace(PTRACE_SYSCALL, id_, 0, 0);
+  std::optional<TraceStop> stop;
+  if (other_threads.empty()) stop = wait();
+  // The kernel waits until the other threads are reaped.
+  for (int status = 0; !stop; usleep(kernel_poll_us)) {
+    if (waitpid(id_, &status, __WALL | WNOHANG) > 0) stop = decode(status);
+    for (const pid_t other : other_threads) {
+      if (stop || waitpid(other, &status, __WALL | WNOHANG) <= 0) continue;
+      if (status >> 16 == PTRACE_EVENT_EXEC) stop = decode(status);
+      if (!stop) ptrace(PTRACE_CONT, other, 0, 0);
+    }
+  }
+  const bool succeeded = stop->kind == TraceStop::Kind::executed;
+  if (succeeded) {
+    id_ = process;
+    static_cast<void>(run_to_call_stop());
+  }
+  ptrace(PTRACE_GETREGS, id_, 0, &registers_);
+  return succeeded;
+}
+
+void Tracee::set_result(std::int64_t value) {
+  user_regs_struct changed = registers_;
+  changed.rax = static_cast<Word>(value);
+  if (is_at_entry_) changed.orig_rax = ~Word{};
+  ptrace(PTRACE_SETREGS, id_, 0, &changed);
+}
+
+void Tracee::set_registers(const user_regs_struct& registers) {
+  registers_ = registers;
+  ptrace(PTRACE_SETREGS, id_, 0, &registers_);
+}
+
+CallArguments Tracee::arguments() const {
+  return {registers_.rdi, registers_.rsi, registers_.rdx, registers_.r10, registers_.r8, registers_.r9};
+}
+
+bool Tracee::is_dying() const {
+  if (final_stop_) return final_stop_->kind == TraceStop::Kind::exiting;
+  siginfo_t info{};
+  return ptrace(PTRACE_GETSIGINFO, id_, 0, &info) != 0 ? errno == ESRCH : info.si_code >> 8 == PTRACE_EVENT_EXIT;
+}
+
+int Tracee::reap() {
+  while (!exit_status_) {
+    ptrace(PTRACE_CONT, id_, 0, 0);
+    int status = 0;
+    const pid_t ended = waitpid(id_, &status, __WALL);
+    SQUALL_ASSERT(ended > 0 || errno == EINTR, "only the supervisor reaps a traced thread");
+    if (ended > 0 && !WIFSTOPPED(status)) exit_status_ = status;
+  }
+  return *exit_status_;
+}
+
+void Tracee::leave_as_zombie() const {
+  ptrace(PTRACE_CONT, id_, 0, 0);
+  while (kernel_state_of(id_).letter != 'Z') usleep(kernel_poll_us);
+}
+
+SignalSet Tracee::blocked_signals() const {
+  SignalSet set = 0;
+  ptrace(PTRACE_GETSIGMASK, id_, sizeof set, &set);
+  return set;
+}
+
+void Tracee::set_blocked_signals(SignalSet set) const { ptrace(PTRACE_SETSIGMASK, id_, sizeof set, &set); }
+
+SignalSet Tracee::pending_signals(bool of_process) const {
+  std::array<siginfo_t, 16> queued;
+  __ptrace_peeksiginfo_args range{
+      .off = 0, .flags = of_process ? unsigned{PTRACE_PEEKSIGINFO_SHARED} : 0U, .nr = queued.size()};
+  SignalSet set = 0;
+  for (long count = range.nr; count == range.nr; range.off += queued.size()) {
+    count = ptrace(PTRACE_PEEKSIGINFO, id_, &range, queued.data());
+    for (long at = 0; at < count; ++at) set |= signal_bit(queued[static_cast<std::size_t>(at)].si_signo);
+  }
+  return set;
+}
+
+std::uint64_t Tracee::status_field(std::string_view name, int base) const {
+  const std::string text = read_whole_file(fmt::format("/proc/{}/status", id_));
+  const std::size_t line = text.find(fmt::format("\n{}:\t", name));
+  if (line == std::string::npos) return 0;
+  return std::strtoull(&text[text.rfind('\t', text.find('\n', line + 1))], nullptr, base);
+}
+
+std::string Tracee::name() const {
+  const std::string text = read_whole_file(fmt::format("/proc/{}/comm", id_));
+  return text.substr(0, text.find('\n'));
+}
+
+bool Tracee::read(Word address, void* bytes, std::size_t size) const {
+  const iovec local{bytes, size};
+  const iovec remote{std::bit_cast<void*>(address), size};
+  return size == 0 || process_vm_readv(id_, &local, 1, &remote, 1, 0) == static_cast<ssize_t>(size);
+}
+
+bool Tracee::write(Word address, const void* bytes, std::size_t size) const {
+  const iovec local{const_cast<void*>(bytes), size};
+  const iovec remote{std::bit_cast<void*>(address), size};
+  if (size == 0 || process_vm_writev(id_, &local, 1, &remote, 1, 0) == static_cast<ssize_t>(size)) return true;
+  // A part of the main stack that was never used is not mapped yet. This way of access grows the stack.
+  ptrace(PTRACE_PEEKDATA, id_, address, 0);
+  return process_vm_writev(id_, &local, 1, &remote, 1, 0) == static_cast<ssize_t>(size);
+}
+
+}  // namespace squall::supervisor

@@ -1,0 +1,122 @@
+// One thread under ptrace. It is stopped except during a call of `resume`, `call` or `execute`.
+#pragma once
+
+#include <sys/types.h>
+#include <sys/user.h>
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "core/base/time.h"
+
+namespace squall::supervisor {
+
+using Word = std::uint64_t;
+using CallArguments = std::array<Word, 6>;
+// Bit 0 is signal 1.
+using SignalSet = std::uint64_t;
+
+[[nodiscard]] constexpr SignalSet signal_bit(int number) { return SignalSet{1} << static_cast<unsigned>(number - 1); }
+
+// Empty if the file cannot be read.
+[[nodiscard]] std::string read_whole_file(const std::string& path);
+
+struct TraceStop {
+  enum class Kind : std::uint8_t {
+    call,      // before a system call that the filter traces
+    returned,  // after a system call
+    signal,    // `value` is about to be delivered
+    cloned,    // `value` is the id of a new thread or process
+    executed,  // a new image is about to start
+    exiting,   // it can only be reaped
+    spinning,  // still running, at the limit
+    blocked,   // still waiting in the kernel, at the limit
+  };
+
+  Kind kind{};
+  int value = 0;
+};
+
+class Tracee {
+ public:
+  // Waits for the first stop of a new thread. The limit takes effect only if signals interrupt the waits (watchdog.h).
+  Tracee(pid_t id, Duration spin_limit);
+
+  // In the supervisor's PID namespace.
+  [[nodiscard]] pid_t id() const { return id_; }
+  // For the first process of a program; its threads and children inherit the options.
+  [[nodiscard]] bool set_options() const;
+
+  // Runs to the next stop, and delivers `signal` if it is not 0.
+  [[nodiscard]] TraceStop resume(int signal);
+  // Makes a system call that does not block, in place of the one at which the thread is stopped, or after it.
+  // Returns a negative errno value on failure. Call `set_result` before resuming.
+  std::int64_t call(long number, const CallArguments& arguments);
+  // The same at any other stop. It leaves the registers as they were.
+  std::int64_t inject_call(long number, const CallArguments& arguments);
+  // Lets the call at which the thread is stopped run, and keeps its result.
+  std::int64_t run_call();
+  // The same for execve, which ends the other threads and gives this one the id of the process. Returns whether it succeeded.
+  [[nodiscard]] bool execute(pid_t process, std::span<const pid_t> other_threads);
+  // The call at which the thread is stopped returns this value, and is skipped if it has not run.
+  void set_result(std::int64_t value);
+  // Whether it is stopped before its call.
+  [[nodiscard]] bool is_at_entry() const { return is_at_entry_; }
+
+  // Whether SIGKILL has reached it.
+  [[nodiscard]] bool is_dying() const;
+  // Lets a dying thread end, and returns its wait status. The first thread of a process must come last.
+  int reap();
+  // The same for a first thread that exits before the others. It still has to be reaped.
+  void leave_as_zombie() const;
+
+  // As at the last stop.
+  [[nodiscard]] const user_regs_struct& registers() const { return registers_; }
+  void set_registers(const user_regs_struct& registers);
+  [[nodiscard]] long call_number() const { return static_cast<long>(registers_.orig_rax); }
+  [[nodiscard]] CallArguments arguments() const;
+
+  [[nodiscard]] SignalSet blocked_signals() const;
+  void set_blocked_signals(SignalSet set) const;
+  [[nodiscard]] SignalSet pending_signals(bool of_process) const;
+  // The last number in a line of /proc/ID/status.
+  [[nodiscard]] std::uint64_t status_field(std::string_view name, int base) const;
+  [[nodiscard]] std::string name() const;
+
+  // Both return false for a bad address.
+  bool read(Word address, void* bytes, std::size_t size) const;
+  bool write(Word address, const void* bytes, std::size_t size) const;
+  // Unused stack memory, below the red zone.
+  [[nodiscard]] Word scratch_address(std::size_t size) const { return registers_.rsp - 128 - size; }
+
+  template <class Value>
+  [[nodiscard]] Value get(Word address) const {
+    alignas(Value) std::array<char, sizeof(Value)> bytes{};
+    read(address, bytes.data(), bytes.size());
+    return __builtin_bit_cast(Value, bytes);
+  }
+  // Does nothing for a null pointer.
+  template <class Value>
+  void put(Word address, const Value& value) const {
+    if (address != 0) write(address, &value, sizeof value);
+  }
+
+ private:
+  [[nodiscard]] TraceStop wait();
+  [[nodiscard]] TraceStop decode(int status);
+  [[nodiscard]] bool run_to_call_stop();
+
+  pid_t id_;
+  Duration spin_limit_;
+  user_regs_struct registers_{};
+  bool is_at_entry_ = false;
+  std::optional<TraceStop> final_stop_;  // it has ended or is stuck
+  std::optional<int> exit_status_;
+};
+
+}  // namespace squall::supervisor

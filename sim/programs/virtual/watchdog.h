@@ -1,0 +1,35 @@
+// Interrupts the supervisor's waits for a thread, so that it notices one that never stops.
+#pragma once
+
+#include <ctime>
+
+#include "core/base/time.h"
+
+namespace squall::supervisor {
+
+class Watchdog {
+ public:
+  static constexpr Duration interval = std::chrono::milliseconds{250};
+
+  // The calling thread is interrupted only while a scope exists.
+  class Scope {
+   public:
+    Scope();
+    ~Scope();
+    Scope(const Scope&) = delete;
+    Scope& operator=(const Scope&) = delete;
+  };
+
+  Watchdog();
+  ~Watchdog();
+  Watchdog(const Watchdog&) = delete;
+  Watchdog& operator=(const Watchdog&) = delete;
+
+  [[nodiscard]] bool is_running() const { return is_running_; }
+
+ private:
+  timer_t timer_{};
+  bool is_running_ = false;
+};
+
+}  // namespace squall::supervisor

@@ -1,0 +1,43 @@
+// The features of one cluster. Each registers its hooks in its constructor, and may use the features above it.
+#pragma once
+
+#include "sim/engine/cluster_run.h"
+#include "sim/features/api/api_feature.h"
+#include "sim/features/applications/applications_feature.h"
+#include "sim/features/applications/feed/feeds.h"
+#include "sim/features/compaction/compaction_feature.h"
+#include "sim/features/groups/groups_feature.h"
+#include "sim/features/quorum/quorum_feature.h"
+#include "sim/features/records/records_feature.h"
+#include "sim/features/replication/replication_feature.h"
+#include "sim/features/security/security_feature.h"
+#include "sim/features/servers/servers_feature.h"
+#include "sim/features/storage/storage_feature.h"
+#include "sim/features/tiered/tiered_feature.h"
+#include "sim/features/transactions/transactions_feature.h"
+#include "sim/features/zookeeper/zookeeper_feature.h"
+
+namespace squall::scenarios {
+
+struct Features {
+  Features(ClusterRun& its_run, ImpactMeter& its_impact) : run{its_run}, impact{its_impact} {}
+
+  ClusterRun& run;
+  ImpactMeter& impact;
+  QuorumFeature quorum{run};
+  RecordsFeature records{run, impact, quorum.durable()};
+  ZooKeeperFeature zookeeper{run, impact, records.checks().availability()};
+  TransactionsFeature transactions{run, impact, records.checks()};
+  GroupsFeature groups{run, impact, records.checks(), transactions.checks()};
+  CompactionFeature compaction{run, impact, records.checks()};
+  ReplicationFeature replication{run, impact, records.checks(), groups.watch()};
+  StorageFeature storage{run, transactions.checks()};
+  TieredFeature tiered{run};
+  SecurityFeature security{run};
+  ApiFeature api{run, impact, {run.checks, records.checks(), quorum.durable(), quorum.linearizable()}};
+  ServersFeature servers{run, impact, groups.checks(), transactions.checks()};
+  Feeds feeds{run, impact};
+  ApplicationsFeature applications{run, impact};
+};
+
+}  // namespace squall::scenarios

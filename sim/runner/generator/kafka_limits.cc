@@ -1,0 +1,87 @@
+// Fits a generated scenario to Apache Kafka, which rejects some values that Squall accepts, and which is costly to start.
+#include <algorithm>
+#include <array>
+
+#include "sim/runner/generator/shared_parts.h"
+#include "sim/search/generator/script.h"
+
+namespace squall::generator {
+namespace {
+
+// A server that loses its only log directory exits, so disk errors are among them.
+constexpr auto restarting_actions = std::to_array<std::string_view>(
+    {"crash", "restart", "power_cut", "wipe", "disk_eio", "disk_fail_sync", "disk_full", "disk_capacity"});
+
+void clamp_setting(Table& config, std::string_view key, std::int64_t low, std::int64_t high = INT64_MAX) {
+  if (const Table::Entry* const entry = config.find(key))
+    config.number(key, std::clamp<std::int64_t>(std::stoll(entry->scalar), low, high));
+}
+
+// Kafka's segments have at least 1 MiB, so they roll by age instead.
+void roll_by_age(Table& config, const std::string& prefix) {
+  const Table::Entry* const size = config.find(prefix + "segment.bytes");
+  if (size == nullptr) return;
+  const auto age_ms = std::clamp<std::int64_t>(std::stoll(size->scalar), 1500, 8000);
+  if (!config.has(prefix + "segment.ms")) config.number(prefix + "segment.ms", age_ms);
+  config.erase(prefix + "segment.bytes").erase("preallocate");
+}
+
+std::int64_t servers_selected(const Draft& draft, const std::string& selector) {
+  if (selector.contains("client")) return 0;
+  if (selector.contains("all.brokers")) return draft.brokers;
+  if (selector.contains("all.controllers")) return draft.controllers;
+  if (selector.contains("all.zookeepers")) return draft.ensemble;
+  return selector.contains("all.") ? draft.brokers + draft.ensemble + (draft.combined ? 0 : draft.controllers) : 1;
+}
+
+}  // namespace
+
+void fit_workloads_to_kafka(Draft& draft) {
+  remove_workload(draft, "rare requests");  // it expects Squall's responses
+  for (Table& workload : draft.workloads) workload.erase("first_sequence");
+}
+
+void fit_settings_to_kafka(Draft& draft) {
+  Table& config = draft.config;
+  draft.tables.erase("cluster.broker_config");  // it puts the metadata directory inside a log directory
+  roll_by_age(config, "metadata.log.");
+  for (auto& [name, table] : draft.tables) roll_by_age(table, "metadata.log.");
+  for (Topic& topic : draft.topics) roll_by_age(topic.config, "");
+  for (Table& fault : draft.faults) {
+    if (Table::Entry* const step = fault.find("alter_config"))
+      roll_by_age(step->tables.front().find("config")->tables.front(), "");
+  }
+  config.erase("offsets.topic.segment.bytes").erase("transaction.state.log.segment.bytes");
+  config.erase("queued.max.request.bytes");                // it must hold the largest request
+  config.erase("initial.broker.registration.timeout.ms");  // a broker exits after it
+  config.erase("log.cleaner.io.buffer.load.factor");
+  config.erase("log.cleaner.dedupe.buffer.size");  // the sampled sizes are below the minimum of 1 MiB per thread
+  clamp_setting(config, "log.cleaner.io.buffer.size", 1024);
+  clamp_setting(config, "controller.quorum.election.backoff.max.ms", 100);
+  clamp_setting(config, "offsets.topic.replication.factor", 1, draft.brokers);
+  if (config.has("group.consumer.session.timeout.ms"))
+    config.number("group.consumer.min.session.timeout.ms", 1).number("group.consumer.min.heartbeat.interval.ms", 1);
+  // Kafka creates each index file at its full size.
+  if (!config.has("log.index.size.max.bytes")) config.number("log.index.size.max.bytes", 16'384);
+}
+
+void limit_restarts(const Draft& draft, std::vector<Table>& faults, const Choices& choices) {
+  const bool rolls = std::ranges::any_of(faults, [](const Table& one) { return one.has("rolling_restart"); });
+  std::int64_t left = rolls ? 0 : choices.one_of("count", {1, 1, 2, 2, 3});
+  for (Table& fault : faults) {
+    const auto* const action = std::ranges::find_if(restarting_actions, [&](std::string_view one) { return fault.has(one); });
+    if (action == restarting_actions.end()) continue;
+    Table parameters = fault.find(*action)->tables.front();
+    const std::string node = parameters.find("node")->scalar;
+    if (const std::int64_t servers = servers_selected(draft, node); servers <= left) {
+      left -= servers;
+      if (servers > 0 && (fault.has("every") || fault.has("times"))) fault.number("times", 1);
+      continue;
+    }
+    Table pause = Table{}.raw("node", node).time("for", draft.share(150));
+    if (const Table::Entry* const length = parameters.find("for")) pause.raw("for", length->scalar);
+    fault.erase(*action).erase("spare_last_copy").table("pause", pause);
+  }
+}
+
+}  // namespace squall::generator

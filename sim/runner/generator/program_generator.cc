@@ -1,0 +1,176 @@
+#include "sim/runner/generator/program_generator.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "sim/runner/generator/shared_parts.h"
+#include "sim/search/generator/faults.h"
+
+namespace squall::generator {
+namespace {
+
+// The others need Squall's promises, a larger cluster, or a view into the servers.
+constexpr auto features_of_programs = std::to_array<std::string_view>(
+    {"quorum", "ensemble", "brokers", "topics", "replication", "producers", "consumers", "groups", "admin", "compaction",
+     "transactions", "stale replica", "patterns", "stale epochs", "held messages", "dense load", "client options"});
+
+// A scenario that every target accepts. One more key or fault then shows whether the target accepts that.
+Draft probe_draft() {
+  Draft draft;
+  draft.unit = std::chrono::seconds{1};
+  draft.cluster.number("brokers", draft.brokers = 3).number("controllers", draft.controllers = 1);
+  draft.topics.push_back({.name = "orders", .replication = 3});
+  draft.workloads.push_back(Table{}.word("produce", "orders").word("name", "writers"));
+  draft.servers.push_back({"any.broker"});
+  draft.clients.push_back({"client(writers)"});
+  return draft;
+}
+
+std::string probe_with_fault(const Table& fault) {
+  Draft draft = probe_draft();
+  draft.faults.push_back(fault);
+  return write_toml(draft.document("probe"));
+}
+
+std::string probe_with_cluster(Table cluster) {
+  Draft draft = probe_draft();
+  draft.cluster = cluster.number("brokers", draft.brokers);
+  return write_toml(draft.document("probe"));
+}
+
+void sample_program_nodes(Draft& draft, const Choices& choices) {
+  if (draft.mode == Mode::zookeeper_mode) {
+    draft.cluster.number("brokers", draft.brokers = 3).number("ensemble", draft.ensemble = 1);
+    return;
+  }
+  const bool on_metadata = draft.focus == Focus::metadata;
+  draft.combined = choices.percent("combined", on_metadata ? 70 : 45);
+  draft.controllers = draft.combined || on_metadata ? 3 : 1;
+  draft.brokers = draft.combined ? 3 : on_metadata ? 2 : choices.one_of("brokers", {2, 2, 2, 3, 3, 3, 3, 3, 3, 4});
+  draft.cluster.number("brokers", draft.brokers).number("controllers", draft.controllers);
+  if (draft.combined) draft.cluster.flag("combined", true);
+}
+
+// The start of a program costs more than many seconds of its work. So a run has few servers, and is long and full of faults.
+void add_program_topology(Draft& draft, bool has_zookeeper, const Choices& choices) {
+  using std::chrono::seconds;
+  const std::string_view required = draft.required;
+  const bool is_free = required == "all" || required == "zookeeper";
+  const auto weight = [&](std::string_view name, std::int64_t usual) { return is_free || required == name ? usual : 0; };
+  draft.focus = choices.weighted<Focus>("focus", {{Focus::replication, weight("replication", 6)},
+                                                  {Focus::metadata, weight("quorum", 3)},
+                                                  {Focus::groups, weight("groups", 5)},
+                                                  {Focus::transactions, weight("transactions", 5)},
+                                                  {Focus::compaction, weight("compaction", 3)}});
+  if (required == "zookeeper" || (has_zookeeper && required != "quorum" && choices.percent("ZooKeeper", 20)))
+    draft.mode = Mode::zookeeper_mode;
+  sample_program_nodes(draft, choices);
+  if (choices.percent("disks", 15)) draft.cluster.number("disks", draft.disks = 2);
+  if (choices.percent("racks", 15)) draft.cluster.number("racks", draft.racks = 2);
+  if (choices.percent("skew", 10)) draft.cluster.word("clock_skew", "uniform(-20s, 20s)");
+  draft.unit = seconds{choices.one_of("unit", {2, 2, 2, 3})};
+  draft.duration = seconds{choices.between("duration", 30, 40)};
+  draft.sampled_faults_min = 8;
+  draft.has_late_requests = draft.focus == Focus::transactions && choices.percent("late requests", 35);
+  const Duration heal = seconds{150};  // a clock may jump back by two minutes
+  draft.run.time("duration", draft.duration).time("heal", heal);
+  draft.expect.number("faults_min", 0).word("full_isr_after_heal", "< " + time_text(heal));
+  draft.timeouts.push_back(draft.unit);
+  draft.servers.push_back({"any.server", 6});
+  draft.servers.push_back({"all.servers", 1});
+  for (const char* call : {"write", "sync"}) draft.transitions.push_back({{call, {}, 60, "disk"}, 4});
+  for (const char* call : {"rename", "truncate", "delete", "create"}) draft.transitions.push_back({{call, {}, 12, "disk"}, 2});
+}
+
+// A search has few runs, so more of them get a step.
+void add_frequent_steps(Draft& draft, const Choices& choices) {
+  const std::size_t before = draft.faults.size();
+  for (std::uint64_t attempt = 0; attempt < 3 && draft.faults.size() == before; ++attempt)
+    add_operator_steps(draft, choices.in("operator", attempt));
+}
+
+}  // namespace
+
+ProgramGenerator::ProgramGenerator(TargetCheck check, bool for_kafka)
+    : check_{std::move(check)},
+      for_kafka_{for_kafka},
+      has_zookeeper_{!rejection_of(probe_with_cluster(Table{}.number("ensemble", 1)))},
+      has_new_protocols_{!rejection_of(probe_with_cluster(Table{}.number("controllers", 1).number("transaction_version", 2)))} {
+}
+
+std::optional<scenarios::LanguageError> ProgramGenerator::rejection_of(const std::string& text) const {
+  const auto scenario = scenarios::parse_scenario(text, "generated", "generated");
+  if (!scenario) return scenario.error();
+  const auto checked = check_(*scenario);
+  return checked ? std::nullopt : std::optional{checked.error()};
+}
+
+void ProgramGenerator::remove_rejected_transitions(Draft& draft) {
+  std::erase_if(draft.transitions, [this](const Weighted<Transition>& one) {
+    const Table on = Table{}.word(one.value.source, one.value.subject);
+    const auto [entry, is_new] = accepted_.try_emplace(write_toml(on));
+    const Table pause = Table{}.word("node", "any.broker").word("for", "1s");
+    if (is_new) entry->second = !rejection_of(probe_with_fault(Table{}.table("on", on).table("pause", pause)));
+    return !entry->second;
+  });
+}
+
+void ProgramGenerator::remove_rejected_actions(Draft& draft, const Choices& choices) {
+  const Draft probe = probe_draft();
+  std::erase_if(draft.actions, [&](const Action& action) {
+    const auto [entry, is_new] = accepted_.try_emplace(std::string{action.name});
+    if (!is_new) return !entry->second;
+    const Table parameters = action.parameters({probe, choices, "any.broker", probe.unit});
+    entry->second = !rejection_of(probe_with_fault(Table{}.word("at", "1s").table(action.name, parameters)));
+    return !entry->second;
+  });
+}
+
+// A fault that follows a removed one is rejected in the next round.
+std::expected<void, std::string> ProgramGenerator::remove_rejected_parts(Table& document) const {
+  while (const auto error = rejection_of(write_toml(document))) {
+    scenarios::KeyPath path = path_at(document, error->place);
+    if (!path.empty() && path.front().key == "fault") {
+      path.resize(1);
+    } else if (path.size() == 2 && path.front().key.ends_with("config")) {
+      // One setting.
+    } else if (error->key.starts_with("expect.") && document.find("expect")->tables.front().has(error->key.substr(7))) {
+      path = {{"expect"}, {error->key.substr(7)}};
+    } else {
+      return std::unexpected(error->to_string());
+    }
+    document.erase_at(path);
+  }
+  return {};
+}
+
+std::expected<GeneratedScenario, std::string> ProgramGenerator::generate(const Recipe& recipe) {
+  const Choices choices{recipe};
+  const Recipe of_probes;  // their results must not depend on which seed comes first
+  Draft draft;
+  draft.required = recipe.required;
+  draft.can_inspect_servers = false;
+  draft.has_new_protocols = has_new_protocols_;
+  draft.actions.assign(common_actions().begin(), common_actions().end());
+  add_program_topology(draft, has_zookeeper_, choices.in("topology"));
+  for (const std::string_view feature : features_of_programs) {
+    if (std::ranges::count(recipe.omitted, feature) == 0) add_feature(feature, draft, choices);
+  }
+  add_frequent_steps(draft, choices);
+  for (Table& workload : draft.workloads) {
+    if (workload.has("transactions")) workload.word("rate", draft.rate(12));  // cheap, compared with the starts
+  }
+  if (for_kafka_) fit_workloads_to_kafka(draft);
+  remove_rejected_actions(draft, Choices{of_probes});
+  remove_rejected_transitions(draft);
+  add_faults(draft, choices);
+  if (for_kafka_) fit_settings_to_kafka(draft);
+  GeneratedScenario generated = finish_scenario(draft, recipe);
+  if (auto removed = remove_rejected_parts(generated.document); !removed) return std::unexpected(std::move(removed.error()));
+  if (Table::Entry* const faults = generated.document.find("fault"); for_kafka_ && faults != nullptr)
+    limit_restarts(draft, faults->tables, choices.in("restarts"));
+  generated.text = write_toml(generated.document);
+  return generated;
+}
+
+}  // namespace squall::generator

@@ -1,0 +1,232 @@
+#include "sim/runner/scale/estimate.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+
+#include "sim/runner/scale/scale_down.h"
+#include "sim/runner/scale/write_load.h"
+#include "sim/scenario/language/limits.h"
+
+namespace squall::scenarios {
+namespace {
+
+struct UnitCost {
+  std::int64_t bytes = 0;
+  std::int64_t ns = 0;
+};
+
+// Fitted to runs of the optimised build, to within a factor of about two. A change here changes what "auto" chooses.
+namespace unit_costs {
+constexpr UnitCost process{30'000'000, 10'000'000};
+constexpr UnitCost server{500'000, 2'000'000};
+constexpr UnitCost connection{20'000, 100'000};
+constexpr UnitCost replica{2'000, 100'000};
+constexpr UnitCost idle_request{0, 25'000};
+constexpr UnitCost partition_second{0, 10'000};  // sampling, while the partition has clients
+constexpr UnitCost record{0, 500};
+constexpr UnitCost busy_connection{2'500'000, 0};  // its buffers, once it has carried `busy_connection_bytes`
+constexpr std::int64_t busy_connection_bytes = 10'000'000;
+constexpr UnitCost batch{400, 0};
+constexpr UnitCost batch_transfer{0, 15'000};  // to one replica or consumer
+constexpr UnitCost kib_transfer{0, 600};
+constexpr UnitCost tracked_record{120, 500};  // per replica, of compacted topics, tables and transactions
+constexpr UnitCost producer_id{300, 10'000};  // per replica, like the next two
+constexpr UnitCost preloaded_batch{50, 1'000};
+constexpr UnitCost preloaded_segment{3'000, 100'000};
+constexpr UnitCost moved_batch{50, 10'000};      // of preloaded data
+constexpr UnitCost cleaned_batch{400, 2'000};    // likewise, per replica
+constexpr UnitCost mirrored_batch{400, 30'000};  // of workloads; the checks compare it repeatedly
+}  // namespace unit_costs
+
+// What "auto" allows for the data. The cluster's own cost does not depend on the factor.
+constexpr RunEstimate auto_budget{std::int64_t{1} << 30, std::chrono::seconds{60}};
+
+constexpr auto round_factors = std::to_array<std::int64_t>(
+    {1, 2, 5, 10, 20, 50, 100, 200, 500, 1'000, 2'000, 5'000, 10'000, 20'000, 50'000, 100'000, 200'000, 500'000, 1'000'000});
+
+void add_cost(RunEstimate& total, UnitCost cost, std::int64_t count) {
+  total.memory_bytes = rounded_ratio(total.memory_bytes + rounded_ratio(cost.bytes, count), 1);
+  total.time = Duration{rounded_ratio(total.time.count() + rounded_ratio(cost.ns, count), 1)};
+}
+
+// Nodes, partitions and clients, and the requests that they send without any data.
+RunEstimate cluster_cost(const Scenario& scenario) {
+  const ClusterSpec& cluster = scenario.cluster;
+  const std::int64_t servers = cluster.brokers + cluster.controllers + cluster.ensemble;
+  const std::int64_t seconds = scenario.run.duration / std::chrono::seconds{1};
+  RunEstimate total;
+  add_cost(total, unit_costs::process, 1);
+  add_cost(total, unit_costs::server, servers);
+  std::int64_t followers = 0;
+  for (const TopicSpec& topic : scenario.topics) {
+    add_cost(total, unit_costs::replica, topic.partitions.least() * topic.replication);
+    followers += topic.partitions.least() * (topic.replication - 1);
+  }
+  std::int64_t fetchers =
+      std::min(followers, cluster.brokers * (cluster.brokers - 1) * broker_number(cluster, "num.replica.fetchers"));
+  for (const WorkloadSpec& workload : scenario.workloads) {
+    const TopicSpec* topic = declared_topic(scenario, workload.topic);
+    const std::int64_t partitions = topic == nullptr ? 1 : topic->partitions.least();
+    const std::int64_t connections = workload.clients.least() * std::min(cluster.brokers, partitions);
+    add_cost(total, unit_costs::connection, connections);
+    add_cost(total, unit_costs::partition_second, partitions * seconds);
+    if (workload.kind == WorkloadKind::consume) fetchers += std::min(connections, partitions);
+  }
+  // An idle Fetch waits for 500 ms. Each server also follows the metadata, and sends heartbeats.
+  add_cost(total, unit_costs::idle_request, (2 * fetchers + 6 * servers) * seconds);
+  return total;
+}
+
+// A duration counts the producers that start first.
+std::int64_t preloaded_bytes_of(const Scenario& scenario, const TopicSpec& topic) {
+  std::map<std::int64_t, std::int64_t> bytes_by_start;
+  for (const WorkloadSpec& workload : scenario.workloads) {
+    if (workload.kind != WorkloadKind::produce || workload.topic != topic.name || !workload.rate) continue;
+    const std::int64_t records = rounded_ratio(workload.rate->least(), topic.preload_time.count(), 1'000'000'000'000);
+    std::int64_t& bytes = bytes_by_start[workload.start.least()];
+    bytes = rounded_ratio(bytes + rounded_ratio(records, write_load_of(scenario, workload).stored_bytes()), 1);
+  }
+  return topic.preload_bytes + (bytes_by_start.empty() ? 0 : bytes_by_start.begin()->second);
+}
+
+bool is_mirrored_topic(const Scenario& scenario, const TopicSpec& topic) {
+  return scenario.link && (scenario.link->topics.empty() || std::ranges::count(scenario.link->topics, topic.name) > 0);
+}
+
+// Each restore of a table reads one partition from its start.
+std::int64_t restored_bytes_of(const Scenario& scenario, const TopicSpec& topic, std::int64_t bytes) {
+  constexpr std::int64_t client_bytes_per_ms = 1'000'000;
+  const std::int64_t most =
+      rounded_ratio(to_ms(scenario.run.duration), client_bytes_per_ms, std::max<std::int64_t>(1, scenario.run.scale));
+  std::int64_t sum = 0;
+  for (const WorkloadSpec& workload : scenario.workloads) {
+    if (workload.kind != WorkloadKind::table || workload.topic != topic.name) continue;
+    const std::int64_t restores =
+        scenario.run.duration.count() / std::max<std::int64_t>(1, sampled_mean(workload.restore_interval));
+    const std::int64_t each = std::min(most, rounded_ratio(bytes, restores, topic.partitions.least()));
+    sum = rounded_ratio(sum + rounded_ratio(each, workload.clients.least()), 1);
+  }
+  return sum;
+}
+
+// How much of `bytes`, the topic's existing data, is copied or read at most.
+std::int64_t moved_bytes_of(const Scenario& scenario, const TopicSpec& topic, std::int64_t bytes) {
+  std::int64_t copies =
+      (scenario.store ? 1 : 0) + std::ranges::count_if(scenario.workloads, [&](const WorkloadSpec& one) {
+        return one.kind == WorkloadKind::consume && one.uses(topic.name) && one.from == Value::word("earliest");
+      });
+  if (is_mirrored_topic(scenario, topic))
+    copies += std::min<std::int64_t>(topic.replication, scenario.link->destination.brokers);
+  std::int64_t rebuilt_brokers = 0;
+  for (const FaultSpec& fault : scenario.faults) {
+    if (fault.kind == FaultKind::wipe || fault.kind == FaultKind::remove_broker) ++rebuilt_brokers;
+    if (std::ranges::count(fault.step.partitions, topic.name, &PartitionChoice::topic) > 0) ++copies;
+  }
+  return rounded_ratio(bytes, copies) + restored_bytes_of(scenario, topic, bytes) +
+         rounded_ratio(bytes, rebuilt_brokers * topic.replication, std::max<std::int64_t>(1, scenario.cluster.brokers));
+}
+
+void add_preload_cost(RunEstimate& total, const Scenario& scaled, const TopicSpec& topic) {
+  constexpr std::int64_t exact_batch_bytes = 512 << 10;
+  const std::int64_t batch = scaled.run.scale == 1 ? exact_batch_bytes : typical_batch_bytes(scaled, topic);
+  const std::int64_t bytes = preloaded_bytes_of(scaled, topic);
+  const std::int64_t moved = moved_bytes_of(scaled, topic, bytes);
+  add_cost(total, unit_costs::preloaded_batch, rounded_ratio(bytes, topic.replication, batch));
+  add_cost(total, unit_costs::preloaded_segment,
+           rounded_ratio(bytes, topic.replication, broker_number(scaled.cluster, "log.segment.bytes")));
+  if (is_compacted_topic(scaled, topic))
+    add_cost(total, unit_costs::cleaned_batch, rounded_ratio(bytes, topic.replication, batch));
+  add_cost(total, unit_costs::moved_batch, moved / batch);
+  add_cost(total, unit_costs::kib_transfer, moved / 1024);
+}
+
+RunEstimate data_cost(const Scenario& scaled) {
+  RunEstimate total;
+  for (const WorkloadSpec& workload : scaled.workloads) {
+    const TopicSpec* topic = declared_topic(scaled, workload.topic);
+    if (!writes_records(workload) || topic == nullptr) continue;
+    const auto reads_it = [&](const WorkloadSpec& one) { return one.kind == WorkloadKind::consume && one.uses(topic->name); };
+    const std::int64_t transfers =
+        topic->replication * (scaled.link ? 2 : 1) + std::ranges::count_if(scaled.workloads, reads_it);
+    const WriteLoad load = write_load_of(scaled, workload);
+    const std::int64_t batches = load.records / load.batch_records;
+    add_cost(total, unit_costs::record, load.records);
+    add_cost(total, unit_costs::batch, batches);
+    // It assumes as many consumers as producers. Scaling shrinks the buffers.
+    const std::int64_t leaders = std::min(scaled.cluster.brokers, topic->partitions.least());
+    const std::int64_t connections = leaders * (2 * workload.clients.least() + scaled.cluster.brokers);
+    const std::int64_t busy = rounded_ratio(load.records, load.stored_bytes(), unit_costs::busy_connection_bytes);
+    add_cost(total, unit_costs::busy_connection, std::min(busy, connections / std::max<std::int64_t>(1, scaled.run.scale)));
+    add_cost(total, unit_costs::batch_transfer, rounded_ratio(batches, transfers));
+    add_cost(total, unit_costs::kib_transfer, rounded_ratio(load.records, load.stored_bytes() * transfers, 1024));
+    if (workload.kind != WorkloadKind::produce || is_compacted_topic(scaled, *topic)) {
+      add_cost(total, unit_costs::tracked_record, rounded_ratio(load.records, topic->replication));
+    }
+    if (is_mirrored_topic(scaled, *topic)) {
+      add_cost(total, unit_costs::mirrored_batch, batches);
+      add_cost(total, unit_costs::tracked_record, load.records);
+    }
+    if (workload.churn) {
+      const std::int64_t ids = rounded_ratio(workload.churn->least(), scaled.run.duration.count(), 1'000'000'000'000);
+      add_cost(total, unit_costs::producer_id, rounded_ratio(std::min(ids, load.records), topic->replication));
+    }
+  }
+  for (const TopicSpec& topic : scaled.topics) {
+    if (topic.is_preloaded()) add_preload_cost(total, scaled, topic);
+  }
+  return total;
+}
+
+std::string memory_remedy(const Scenario& real, std::int64_t factor, std::int64_t limit_bytes) {
+  const std::int64_t room = limit_bytes - cluster_cost(real).memory_bytes;
+  if (room <= 0) return "lower `partitions`, `replication` or `clients`, which run.scale does not reduce";
+  for (const std::int64_t larger : round_factors) {
+    if (larger <= factor) continue;
+    if (find_unscalable(real, larger)) break;
+    // Half of the room is a margin for the estimate's error.
+    if (data_cost(scale_down(real, larger)).memory_bytes > room / 2) continue;
+    return fmt::format("set `scale = {}` in [run], which needs about {}", larger,
+                       show_memory(estimate_run(real, larger).memory_bytes));
+  }
+  return "lower `preload`, `rate` or run.duration, because the workloads and bounds allow no scale that fits";
+}
+
+}  // namespace
+
+RunEstimate estimate_run(const Scenario& real, std::int64_t factor) {
+  const RunEstimate cluster = cluster_cost(real);
+  const RunEstimate data = data_cost(scale_down(real, factor));
+  return {cluster.memory_bytes + data.memory_bytes, cluster.time + data.time};
+}
+
+std::int64_t scale_factor_of(const Scenario& real) {
+  if (real.run.scale != 0) return real.run.scale;
+  std::int64_t chosen = 1;
+  for (const std::int64_t factor : round_factors) {
+    if (find_unscalable(real, factor)) break;
+    chosen = factor;
+    const RunEstimate cost = data_cost(scale_down(real, factor));
+    if (cost.memory_bytes <= auto_budget.memory_bytes && cost.time <= auto_budget.time) break;
+  }
+  return chosen;
+}
+
+std::optional<LanguageError> find_memory_shortage(const Scenario& real, std::int64_t limit_bytes, std::string_view limit_name) {
+  const std::int64_t factor = scale_factor_of(real);
+  const std::int64_t needed = estimate_run(real, factor).memory_bytes;
+  if (needed <= limit_bytes) return std::nullopt;
+  return LanguageError{real.file, real.run.scale_place, "run.scale",
+                       fmt::format("the run needs about {} of memory, but {} is {}; {}", show_memory(needed), limit_name,
+                                   show_memory(limit_bytes), memory_remedy(real, factor, limit_bytes))};
+}
+
+std::string show_memory(std::int64_t bytes) {
+  const std::int64_t mebibytes = bytes >> 20;
+  if (mebibytes < 1024) return fmt::format("{} MiB", mebibytes);
+  return fmt::format("{}.{} GiB", mebibytes / 1024, mebibytes % 1024 * 10 / 1024);
+}
+
+}  // namespace squall::scenarios

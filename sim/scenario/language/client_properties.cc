@@ -1,0 +1,162 @@
+#include "sim/scenario/language/client_properties.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "broker/config/config_keys.h"
+#include "sim/scenario/language/client_property_table.h"
+#include "sim/scenario/language/kafka_settings.h"
+#include "sim/scenario/language/parse_internal.h"
+#include "sim/scenario/language/typed_text.h"
+
+namespace squall::scenarios {
+namespace client_property {
+namespace {
+
+bool is_known(std::string_view name) { return std::ranges::count(rows, name, &Row::name) > 0; }
+
+const Row* find_row(std::string_view name, ClientProfile client) {
+  const Library other = client == ClientProfile::librdkafka ? java : librdkafka;
+  const auto found = std::ranges::find_if(rows, [&](const Row& row) { return row.name == name && row.library != other; });
+  return found == rows.end() ? nullptr : &*found;
+}
+
+struct Translation {
+  std::string text;  // safe to embed; it translates to the same value
+  Value value;
+  bool is_clamped = false;
+};
+
+std::expected<Translation, std::string> translate_word(const Row& row, std::string text) {
+  if (row.key == "instance_ids") text = "set";
+  if (row.key == "assignor") text = std::string{broker::trim(std::string_view{text}.substr(0, text.find(',')))};
+  if (text.starts_with("org.apache.kafka.")) text.erase(0, text.rfind('.') + 1);
+  std::vector<std::string_view> choices;
+  for (const Word& one : words) {
+    if (one.key != row.key) continue;
+    if (one.text == text) return Translation{text, Value::word(std::string{one.value})};
+    choices.push_back(one.text);
+  }
+  return std::unexpected(fmt::format("must be one of {}", fmt::join(choices, ", ")));
+}
+
+std::expected<Translation, std::string> translate(const Row& row, std::string_view given) {
+  const std::string text = ascii_lower(broker::trim(given));
+  if (row.type == word) return translate_word(row, text);
+  // librdkafka's linger.ms may have a fraction.
+  if (row.key == "linger" && text.contains('.') && text.find_first_not_of("0123456789.") == std::string::npos) {
+    const auto time = parse_quantity(text + "ms", Unit::duration);
+    if (time && *time <= row.most * 1'000'000) return Translation{text, Value::fixed(*time, Unit::duration)};
+  }
+  const auto number = broker::parse_integer(text);
+  if (!number || *number < (row.zero_is_unlimited ? -1 : 0)) return std::unexpected("must be a whole number, 0 or more");
+  const std::int64_t used = row.zero_is_unlimited && *number <= 0 ? row.most : std::clamp(*number, row.least, row.most);
+  const Value value = row.type == ms      ? Value::fixed(used * 1'000'000, Unit::duration)
+                      : row.type == count ? Value::fixed(used, Unit::count)
+                                          : Value::fixed(row.type == kibibytes ? used * 1'024 : used, Unit::bytes);
+  return Translation{std::to_string(used), value, used != *number};
+}
+
+bool applies(const Row& row, const Section& workload, WorkloadKind kind) {
+  const bool has_group = workload.raw().contains("group") || workload.raw().contains("input");
+  if (row.key == "in_flight" && kind != WorkloadKind::produce) return false;
+  return has_workload_key(kind, row.key) && (has_group || !needs_group(row.key));
+}
+
+// Returns an empty reason for a setting that is used.
+std::string_view reason_to_skip(const broker::Property& property, const Row* row, const Section& workload, WorkloadKind kind) {
+  constexpr auto names = std::to_array<std::string_view>(
+      {"bootstrap.servers", "metadata.broker.list", "client.id", "client.rack", "group.id", "transactional.id"});
+  if (std::ranges::count(names, property.key) > 0) return "names and addresses come from the scenario";
+  if (row == nullptr && is_known(property.key)) return "modelled only for the other client library";
+  if (row == nullptr) return is_security_setting(property.key) ? "security" : "misspelt or not modelled";
+  if (!applies(*row, workload, kind)) return "not used by this workload";
+  if (workload.raw().contains(row->key)) return "set by the scenario";
+  if (property.value.empty()) return "empty";
+  if (property.value.contains("${") && row->key != "instance_ids") return "unresolved placeholder, set it in the workload";
+  const bool has_other_values = row->key == "partition" || row->key == "assignor" || row->key == "from";
+  return has_other_values && !translate(*row, property.value) ? "this value is not modelled" : "";
+}
+
+// Applies the rules by which one property changes the meaning of another.
+void combine(ClientValues& values, const Section& workload, ClientProfile client) {
+  const auto is = [&](std::string_view key, std::string_view text) {
+    return values.contains(key) && values.at(key).to_string() == text;
+  };
+  if (is("assignor", "cooperative")) {
+    values.erase("assignor");
+    if (!is("protocol", "consumer")) values["protocol"] = Value::word("cooperative");
+  }
+  if (const auto own = workload.raw()["protocol"].value<std::string>()) values["protocol"] = Value::word(*own);
+  if (is("protocol", "consumer") || is("protocol", "cooperative")) values.erase("assignor");
+  if (is("protocol", "consumer")) {
+    values.erase("session_timeout");
+    values.erase("heartbeat_interval");
+  }
+  if (client == ClientProfile::librdkafka) return;
+  if (is("retries", "0")) values.try_emplace("idempotence", Value::word("false"));
+  // Without a maximum, the Java client does not increase a configured reconnect backoff.
+  if (values.contains("reconnect_backoff")) values.try_emplace("reconnect_backoff_max", values.at("reconnect_backoff"));
+}
+
+}  // namespace
+}  // namespace client_property
+
+std::expected<FilteredProperties, LanguageError> filter_client_properties(const PropertiesFile& file, Section& workload,
+                                                                          WorkloadKind kind) {
+  const auto properties = read_properties(file, "client's properties file");
+  if (!properties) return std::unexpected(properties.error());
+  const ClientProfile client = parse_client_profile(workload);
+  FilteredProperties result;
+  LeftOutProperties left_out;
+  std::vector<std::string> clamped;
+  for (const broker::Property& property : *properties) {
+    const auto reject = [&](std::string message) {
+      const Place place{static_cast<std::uint32_t>(property.line), 1};
+      return std::unexpected(LanguageError{file.path, place, property.key, std::move(message)});
+    };
+    const bool is_known = client_property::is_known(property.key);
+    const client_property::Row* const row = client_property::find_row(property.key, client);
+    if (row == nullptr && is_known && !workload.raw().contains("client")) {
+      return reject(R"(is a librdkafka setting; add client = "librdkafka" to the workload, or client = "java" to ignore it)");
+    }
+    if (const auto reason = client_property::reason_to_skip(property, row, workload, kind); !reason.empty()) {
+      left_out[reason].push_back(is_known ? property.key : property_label(property));
+      continue;
+    }
+    auto translated = client_property::translate(*row, property.value);
+    if (!translated) return reject(fmt::format("{}; correct it, or set `{}` in the workload", translated.error(), row->key));
+    if (translated->is_clamped) clamped.push_back(fmt::format("{}={}", property.key, translated->text));
+    result.used.push_back({property.key, std::move(translated->text), property.line});
+  }
+  if (!left_out.empty() || !clamped.empty()) result.note = properties_note(file, result.used.size(), left_out);
+  if (!clamped.empty()) result.note += fmt::format("; nearest simulated value: {}", fmt::join(clamped, ", "));
+  return result;
+}
+
+ClientValues read_client_properties(Section& workload, WorkloadKind kind, ClientProfile client) {
+  const toml::node* const node = workload.node("properties");
+  if (node == nullptr) return {};
+  if (!node->is_table()) {
+    workload.fail("properties", node->is_string() ? "only a scenario file can name a file; use the workload's keys"
+                                                  : R"(must be one file name, such as "producer.properties")");
+    return {};
+  }
+  ClientValues values;
+  for (const auto& [name, given] : parse_config(workload, "properties", nullptr)) {
+    if (!client_property::is_known(name)) workload.fail("properties", fmt::format("{} is not modelled; remove it", name));
+    const client_property::Row* const row = client_property::find_row(name, client);
+    if (row == nullptr || !client_property::applies(*row, workload, kind)) continue;  // an override may change the client
+    if (auto translated = client_property::translate(*row, given.to_string())) {
+      values[row->key] = std::move(translated->value);
+    } else {
+      workload.fail("properties", fmt::format("{} {}", name, translated.error()));
+    }
+  }
+  client_property::combine(values, workload, client);
+  return values;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,172 @@
+// Parses a [[workload]]: its kind, its client's defaults, and the rules that involve several keys.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "sim/scenario/language/client_profile.h"
+#include "sim/scenario/language/client_properties.h"
+#include "sim/scenario/language/parse.h"
+#include "sim/scenario/language/parse_internal.h"
+
+namespace squall::scenarios {
+namespace {
+
+// Returns the first topic that `kind` names; an empty one after an error.
+std::optional<std::string> parse_workload_topics(Section& section, std::string_view kind, std::vector<std::string>& more) {
+  if (!section.has(kind)) return section.text(kind);
+  const toml::array* const list = section.node(kind)->as_array();
+  if (list == nullptr) return section.text(kind).value_or("");
+  if (kind != "consume") {
+    section.fail(kind, "must be one name; only `consume` takes a list, so write one [[workload]] for each");
+    return "";
+  }
+  std::set<std::string> seen;
+  for (const toml::node& element : *list) {
+    more.push_back(element.value_or(std::string{}));
+    if (more.back().empty()) section.fail(kind, R"(must list topic names, such as ["orders", "payments"])");
+    if (!seen.insert(more.back()).second) section.fail(kind, fmt::format("lists \"{}\" twice; remove one", more.back()));
+  }
+  if (more.empty()) return "";
+  std::string first = std::move(more.front());
+  more.erase(more.begin());
+  return first;
+}
+
+void parse_workload_kind(Section& section, WorkloadSpec& workload) {
+  const auto& kinds = workload_kind_names;
+  std::size_t found = 0;
+  for (std::size_t at = 0; at < kinds.size(); ++at) {
+    const auto topic = parse_workload_topics(section, kinds[at], workload.more_topics);
+    if (!topic) continue;
+    workload.kind = static_cast<WorkloadKind>(at);
+    workload.topic = *topic;
+    if (topic->empty()) section.fail(kinds[at], "must not be empty");
+    ++found;
+  }
+  if (found == 0 && !section.misspells(kinds)) {
+    section.fail("",
+                 "needs one of produce = \"topic\", consume = \"topic\", transactions = \"topic\", admin = \"prefix\", znodes "
+                 "= \"/path\" or table = \"topic\"");
+  } else if (found > 1) {
+    section.fail(
+        "", "has more than one of produce, consume, transactions, admin, znodes and table; write one [[workload]] for each");
+  }
+}
+
+void apply_client_defaults(Section& section, WorkloadSpec& workload) {
+  workload.client = parse_client_profile(section);
+  const ClientValues from_file = read_client_properties(section, workload.kind, workload.client);
+  if (workload.client == ClientProfile::squall && from_file.empty()) return;
+  const auto apply = [&](const schema::Key& key) {
+    from_file.contains(key.name) ? key.set(from_file.at(key.name)) : key.set_default();
+  };
+  const schema::Keys keys = schema::keys_of(workload);
+  std::ranges::for_each(keys.rows, apply);
+  if (workload.kind != WorkloadKind::produce) return;
+  // The default of `in_flight` depends on `idempotence`.
+  keys.at("idempotence").read(section);
+  apply(schema::keys_of(workload).at("in_flight"));
+}
+
+// As the producer of Kafka does: what is asked for in so many words is not taken back in silence.
+void refuse_unordered(Section& section, const WorkloadSpec& produce) {
+  if (!section.has("idempotence") || !produce.idempotence.is_fixed() || produce.idempotence.to_string() != "true") return;
+  if (produce.acks.is_fixed() && produce.acks.to_string() != "all") section.fail("idempotence", "needs acks = \"all\"");
+  if (produce.in_flight.least() > 5) section.fail("idempotence", "needs in_flight of at most 5");
+}
+
+void check_client(Section& section, WorkloadSpec& workload) {
+  const auto has = [&](std::string_view key) { return section.raw().contains(key); };
+  if (workload.kind == WorkloadKind::consume) return;
+  const bool may_be_idempotent = workload.idempotence != Value::word("false") && workload.in_flight.least() <= 5 &&
+                                 (!workload.acks.is_fixed() || workload.acks == Value::word("all"));
+  // A workload's `acks` overrides a file's enable.idempotence.
+  if (!may_be_idempotent && has("properties")) workload.idempotence = Value::word("false");
+  if (workload.churn && !may_be_idempotent) {
+    section.fail("churn", R"(needs idempotence = true and acks = "all": other producers have no producer id)");
+  }
+  for (const auto& [key, limit] :
+       {std::pair{"request_size", workload.request_size.least()}, std::pair{"buffer_size", workload.buffer_size.least()}}) {
+    if ((workload.client == ClientProfile::squall && !has(key)) || workload.record_size.greatest() <= limit) continue;
+    section.fail("record_size",
+                 fmt::format("exceeds the client's `{}` of {}, so the client would reject the record; raise `{}`", key,
+                             show_quantity(limit, Unit::bytes), key));
+  }
+}
+
+void validate_workload(Section& section, WorkloadSpec& workload) {
+  using enum WorkloadKind;
+  const WorkloadKind kind = workload.kind;
+  if (kind == produce) {
+    parse_producer_rate(section, workload);
+    refuse_unordered(section, workload);
+  }
+  if (kind == consume && section.has("group") && workload.group.empty()) section.fail("group", "must not be empty");
+  const std::string& path = workload.topic;
+  if (kind == znodes && !path.empty() && (!path.starts_with('/') || path.ends_with('/'))) {
+    section.fail("znodes", "must be the path of a znode, such as \"/app\"");
+  }
+  const bool is_pipeline = kind == transactions && section.has("input");
+  if (is_pipeline && workload.input.empty()) section.fail("input", "must not be empty");
+  for (const auto& [key, place] : workload.places) {
+    if (is_pipeline && key == "transaction_size") section.fail(key, "does not apply to a pipeline; use `poll_records`");
+    if (kind == transactions && !is_pipeline && needs_input(key)) {
+      section.fail(key, "applies only to a pipeline; add input = \"TOPIC\", or remove this key");
+    }
+    if ((kind == transactions || kind == table) && (key == "acks" || key == "idempotence") && section.has(key)) {
+      section.fail(key, "applies only to a `produce` workload; this one is always idempotent with acks=all, so remove the key");
+    }
+  }
+  if (has_client_profile(kind)) check_client(section, workload);
+}
+
+}  // namespace
+
+ClientProfile parse_client_profile(Section& section) {
+  const auto given = section.value("client", schema::one_of(client_profile_names));
+  if (given && !given->is_fixed())
+    section.fail("client", "must be one client, not a distribution; compare clients with --vary");
+  if (!given || !given->is_fixed()) return section.has("properties") ? ClientProfile::java : ClientProfile::squall;
+  return static_cast<ClientProfile>(std::ranges::find(client_profile_names, given->to_string()) - client_profile_names.begin());
+}
+
+std::string_view consumer_key_conflict(const toml::table& workload, std::string_view key) {
+  if (!workload.contains("consume")) return {};
+  if (!workload.contains("group")) return needs_group(key) ? "needs a consumer group, such as group = \"billing\"" : "";
+  if (key == "mode" || key == "rewind" || key == "think")
+    return "applies only to consumers without a group; remove it, or remove `group`";
+  const auto uses = [&](const char* protocol) {
+    const toml::node* node = workload.get("protocol");
+    return node != nullptr && value_of(*node, Unit::word, group_protocol_names).value_or(Value{}) == Value::word(protocol);
+  };
+  if (key == "assignor" && uses("cooperative"))
+    return "is always cooperative-sticky with protocol = \"cooperative\"; remove it";
+  if ((key != "session_timeout" && key != "heartbeat_interval") || !uses("consumer")) return {};
+  return "is a broker setting with protocol = \"consumer\"; set group.consumer.session.timeout.ms or "
+         "group.consumer.heartbeat.interval.ms in cluster.config";
+}
+
+std::string default_workload_name(const WorkloadSpec& workload) {
+  return fmt::format("{} {}", workload_kind_names[static_cast<std::size_t>(workload.kind)], workload.topic);
+}
+
+WorkloadSpec parse_workload(Section section) {
+  static const WorkloadSpec defaults;
+  WorkloadSpec workload = defaults;
+  workload.place = section.place();
+  workload.places = key_places(section);
+  parse_workload_kind(section, workload);
+  workload.name = default_workload_name(workload);
+  if (has_client_profile(workload.kind)) apply_client_defaults(section, workload);
+  for (const auto& [key, place] : workload.places) {
+    if (const auto conflict = consumer_key_conflict(section.raw(), key); !conflict.empty())
+      section.fail(key, std::string{conflict});
+  }
+  schema::Keys keys = schema::keys_of(workload);
+  keys.validate = [&](Section& in) { validate_workload(in, workload); };
+  keys.read(std::move(section));
+  return workload;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,83 @@
+// A named part of a record or a line, such as "key" or "json:order.id". Feeds and outcomes share this syntax.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "core/base/json.h"
+
+namespace re2 {
+class RE2;
+}
+
+namespace squall::scenarios {
+
+struct CsvLayout {
+  char delimiter = ',';
+  std::vector<std::string> columns{};
+};
+
+// A line is a record that has only a value.
+struct UserRecord {
+  std::optional<std::string> key{};
+  std::optional<std::string> value{};
+  std::vector<std::pair<std::string, std::optional<std::string>>> headers{};
+  std::int32_t partition = -1;
+  std::int64_t offset = 0;  // or the line number
+  std::optional<std::int64_t> timestamp_ms{};
+  std::shared_ptr<const CsvLayout> layout{};
+
+  bool operator==(const UserRecord&) const = default;
+};
+
+// Ignores text around an object, such as a log prefix or a schema id.
+[[nodiscard]] std::optional<Json> json_within(std::string_view text);
+// A string without its quotes, or other JSON on one line. Empty for null.
+[[nodiscard]] std::optional<std::string> json_as_text(JsonView value);
+[[nodiscard]] std::vector<std::string_view> split_at_spaces(std::string_view text);
+
+// A regular expression in RE2's syntax. It matches bytes, so it also works on binary values.
+class BytePattern {
+ public:
+  [[nodiscard]] static std::expected<BytePattern, std::string> parse(std::string_view text);
+  [[nodiscard]] static std::string escape(std::string_view text);
+
+  [[nodiscard]] bool matches_whole(std::string_view text) const;
+  // The groups of the first match, joined by "/". Without groups, the match.
+  [[nodiscard]] std::optional<std::string> find(std::string_view text) const;
+
+ private:
+  std::shared_ptr<const re2::RE2> compiled_;
+};
+
+class RecordField {
+ public:
+  [[nodiscard]] static std::expected<RecordField, std::string> parse(std::string_view text);
+
+  // Empty if the record lacks the field, or if it is null.
+  [[nodiscard]] std::optional<std::string> of(const UserRecord& record) const;
+  [[nodiscard]] bool is_json_null(const UserRecord& record) const;
+  // Whether a line never has it.
+  [[nodiscard]] bool needs_topic() const { return kind_ >= Kind::key; }
+  [[nodiscard]] bool needs_column_names() const { return kind_ == Kind::csv && number_ == 0; }
+
+ private:
+  enum class Kind : std::uint8_t { value, line, json, csv, word, regex, key, key_json, header, partition, offset };
+
+  [[nodiscard]] std::optional<Json> follow_path(std::string_view text) const;
+  [[nodiscard]] std::optional<std::string> cell_of(std::string_view row, const CsvLayout* layout) const;
+
+  Kind kind_ = Kind::value;
+  std::string argument_;
+  std::size_t number_ = 0;  // of a column or a word, from 1
+  std::vector<std::string> path_;
+  BytePattern pattern_;
+};
+
+}  // namespace squall::scenarios

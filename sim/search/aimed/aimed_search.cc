@@ -1,0 +1,106 @@
+#include "sim/search/aimed/aimed_search.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+
+#include "core/base/assert.h"
+#include "sim/scenario/language/error.h"
+
+namespace squall::scenarios {
+
+std::expected<std::vector<const AimedPattern*>, std::string> choose_patterns(const std::vector<std::string>& only,
+                                                                             const std::vector<std::string>& skipped) {
+  std::vector<std::string_view> known;
+  std::vector<const AimedPattern*> chosen;
+  for (const AimedPattern& pattern : aimed_patterns()) {
+    if (std::ranges::count(known, pattern.family) == 0) known.push_back(pattern.family);
+    if (pattern.name != pattern.family) known.push_back(pattern.name);
+    const auto names_it = [&](const std::string& word) { return word == pattern.name || word == pattern.family; };
+    if ((only.empty() || std::ranges::any_of(only, names_it)) && std::ranges::none_of(skipped, names_it)) {
+      chosen.push_back(&pattern);
+    }
+  }
+  for (const auto* words : {&only, &skipped}) {
+    for (const std::string& word : *words) {
+      if (std::ranges::count(known, word) > 0) continue;
+      return std::unexpected(fmt::format("\"{}\" is not a fault pattern or family{}", word, suggestion(word, known)));
+    }
+  }
+  return chosen;
+}
+
+AimedSearch::AimedSearch(std::vector<ProgramFacts> programs, const std::vector<const AimedPattern*>& patterns,
+                         std::uint64_t seed)
+    : programs_{std::move(programs)}, random_{seed} {
+  for (const AimedPattern* pattern : patterns) {
+    for (std::size_t program = 0; program < programs_.size(); ++program) {
+      if (pattern->applies(programs_[program])) uses_.push_back({pattern, program});
+    }
+  }
+}
+
+std::vector<std::string_view> AimedSearch::applicable() const {
+  std::vector<std::string_view> names;
+  for (const Use& use : uses_) {
+    if (names.empty() || names.back() != use.pattern->name) names.push_back(use.pattern->name);
+  }
+  return names;
+}
+
+void AimedSearch::start_round() {
+  for (const Use& use : uses_) {
+    // The costly patterns have no weight, and come in every third round.
+    const int copies = rounds_ == 0 ? 1 : std::max(use.pattern->weight, rounds_ % 3 == 0 ? 1 : 0);
+    for (int copy = 0; copy < copies; ++copy) round_.push_back({use.pattern, use.program, random_.next()});
+  }
+  if (rounds_++ > 0) std::ranges::sort(round_, {}, &Use::seed);
+}
+
+std::pair<AimedRun, bool> AimedSearch::lay_out(const std::vector<Use>& uses) const {
+  AimedRun run;
+  bool has_work = true;
+  Duration end{};
+  for (const Use& use : uses) {
+    const ProgramFacts& program = programs_[use.program];
+    Random random{use.seed};
+    const Duration spread = std::min<Duration>(program.observed / 4, std::chrono::seconds{4});
+    const Duration start = std::max(end, program.busy_from) + random.between(spread / 4, spread);
+    has_work = has_work && (!program.work_ends || start <= program.busy_from + program.observed / 2);
+    Episode episode{std::string{use.pattern->name}, program, start, random};
+    use.pattern->build(episode);
+    run.faults.insert(run.faults.end(), episode.faults().begin(), episode.faults().end());
+    run.patterns.push_back(use.pattern->name);
+    run.wants_backlog = run.wants_backlog || episode.wants_backlog;
+    end = episode.end();
+  }
+  run.duration = std::chrono::ceil<std::chrono::seconds>(end) + std::chrono::seconds{3};
+  return {std::move(run), has_work};
+}
+
+AimedRun AimedSearch::next() {
+  // Longer runs save start-ups, but make every trial of the shrinker cost more. The first run is the likeliest to fail.
+  const std::size_t patterns_max = rounds_ == 0 ? 1 : 4;
+  constexpr Duration duration_max = std::chrono::seconds{130};
+  SQUALL_ASSERT(!uses_.empty(), "the caller checks that a pattern applies");
+  while (round_.empty()) start_round();
+  std::vector<Use> taken;
+  AimedRun run;
+  for (; !round_.empty() && taken.size() < patterns_max; round_.pop_front()) {
+    const Use& use = round_.front();
+    const PatternStage stage = use.pattern->stage;
+    const auto conflicts = [&](const Use& other) {
+      if (rounds_ == 1 && std::max(stage, other.pattern->stage) == PatternStage::alone) return true;
+      return other.pattern == use.pattern || (stage == PatternStage::first && other.pattern->stage == stage);
+    };
+    if (std::ranges::any_of(taken, conflicts)) break;
+    taken.insert(std::ranges::find_if(taken, [&](const Use& other) { return other.pattern->stage > stage; }), use);
+    auto [longer, has_work] = lay_out(taken);
+    if (taken.size() > 1 && (!has_work || longer.duration > duration_max)) break;
+    run = std::move(longer);
+  }
+  return run;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,54 @@
+// Packs fault patterns into runs. The first round uses each pattern once, in order. Later rounds shuffle them by weight.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <expected>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "sim/search/aimed/patterns.h"
+
+namespace squall::scenarios {
+
+struct AimedRun {
+  std::vector<Table> faults{};  // the first fault of a pattern has its name
+  std::vector<std::string_view> patterns{};
+  Duration duration{};
+  bool wants_backlog = false;
+};
+
+// Both lists name patterns or families. An empty `only` means all. The error names an unknown word.
+[[nodiscard]] std::expected<std::vector<const AimedPattern*>, std::string> choose_patterns(
+    const std::vector<std::string>& only, const std::vector<std::string>& skipped);
+
+class AimedSearch {
+ public:
+  AimedSearch(std::vector<ProgramFacts> programs, const std::vector<const AimedPattern*>& patterns, std::uint64_t seed);
+
+  // The patterns that apply to a program, in order. `next` needs at least one.
+  [[nodiscard]] std::vector<std::string_view> applicable() const;
+  [[nodiscard]] AimedRun next();
+
+ private:
+  struct Use {
+    const AimedPattern* pattern = nullptr;
+    std::size_t program = 0;
+    std::uint64_t seed = 0;
+  };
+
+  void start_round();
+  // Also returns whether every episode starts while its program has work.
+  [[nodiscard]] std::pair<AimedRun, bool> lay_out(const std::vector<Use>& uses) const;
+
+  std::vector<ProgramFacts> programs_;
+  std::vector<Use> uses_;
+  std::deque<Use> round_;
+  std::uint64_t rounds_ = 0;
+  Random random_;
+};
+
+}  // namespace squall::scenarios

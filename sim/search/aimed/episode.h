@@ -1,0 +1,66 @@
+// Builds the faults of one pattern. The first has a time or a moment as its trigger, and each further one follows the one
+// before.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "core/base/random.h"
+#include "sim/scenario/language/table.h"
+#include "sim/search/aimed/program_facts.h"
+
+namespace squall::scenarios {
+
+// An action of the program that can trigger a fault.
+struct ProgramMoment {
+  std::string_view source;  // a key of `on`
+  std::string subject;
+  std::int64_t occurrences = 0;  // in the run without faults
+};
+
+class Episode {
+ public:
+  Episode(std::string name, const ProgramFacts& its_program, Duration start, Random stream)
+      : program{its_program}, random{stream}, name_{std::move(name)}, start_{start}, end_{start} {}
+
+  // ---- the first fault ----
+  void begin(std::string_view action, const Table& parameters);
+  void begin_at_launch(std::string_view action, const Table& parameters);
+  // These two target the replica that reaches the moment.
+  void begin_at(const ProgramMoment& moment, std::string_view action, Table parameters, std::int64_t times = 1);
+  void begin_at_first(const ProgramMoment& moment, std::string_view action, Table parameters);
+  void delay_last(Duration delay) { faults_.back().time("delay", delay); }
+
+  void then(Duration delay, std::string_view action, const Table& parameters);
+  // Targets the replica that first reaches the moment after the episode's present end.
+  void then_at_first(const ProgramMoment& moment, std::string_view action, Table parameters);
+  // Extends the episode while a fault lasts or the program recovers.
+  void wait(Duration time) { end_ += time; }
+
+  // Whole milliseconds.
+  [[nodiscard]] Duration between(Duration low, Duration high);
+  [[nodiscard]] std::string one_of(const std::vector<std::string>& choices);
+
+  [[nodiscard]] const std::vector<Table>& faults() const { return faults_; }
+  [[nodiscard]] Duration end() const { return end_; }
+
+  const ProgramFacts& program;
+  Random random;
+  bool wants_backlog = false;
+
+ private:
+  [[nodiscard]] std::string fault_name(std::size_t index) const;
+  [[nodiscard]] Table trigger(const ProgramMoment& moment, std::int64_t count) const;
+  [[nodiscard]] bool is_too_short_for_times() const;
+  Table& add(std::string_view action, const Table& parameters);
+
+  std::string name_;
+  Duration start_;
+  Duration end_;
+  std::vector<Table> faults_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,219 @@
+#include "sim/search/shrink/few_runs.h"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sim/scenario/plan/freeze.h"
+#include "sim/search/shrink/edits.h"
+
+namespace squall::scenarios {
+namespace {
+
+class FewRunsSearch {
+ public:
+  using OnStep = std::function<void(std::string_view, const Shrunk&)>;
+
+  FewRunsSearch(Shrunk failing, Trials& trials, bool needs_faults, const OnStep& on_step)
+      : best_{std::move(failing)}, trials_{trials}, needs_faults_{needs_faults}, on_step_{on_step} {}
+
+  Shrunk run() && {
+    // Firings refer to the faults of the frozen scenario, which has the same run.
+    const Edit sampled{"sampled", [this](Scenario& one) { one = freeze(one, failure().seed); }};
+    if (auto frozen = apply_edits(scenario(), failure(), std::span{&sampled, 1})) best_.scenario = std::move(*frozen);
+    remove_faults();
+    while (adopt_any("fewer repetitions", separately(repeat_less(scenario(), failure())))) {
+    }
+    if (!scenario().faults.empty()) reduce_setup();
+    if (scenario().applications.empty()) reduce_load();
+    best_.complete = !was_cut_short_ && trials_.spent() < 1;
+    return std::move(best_);
+  }
+
+ private:
+  using Candidates = std::vector<std::vector<Edit>>;
+
+  [[nodiscard]] const Scenario& scenario() const { return best_.scenario; }
+  [[nodiscard]] const Failure& failure() const { return best_.failure; }
+
+  static Candidates separately(const std::vector<Edit>& edits) {
+    Candidates candidates;
+    for (const Edit& edit : edits) candidates.push_back({edit});
+    return candidates;
+  }
+
+  // Moves to the first candidate that fails.
+  bool adopt_any(std::string_view step, const Candidates& candidates) {
+    std::vector<Trial> trials;
+    for (const std::vector<Edit>& edits : candidates) {
+      std::optional<Scenario> smaller = apply_edits(scenario(), failure(), edits);
+      if (!smaller || (needs_faults_ && smaller->faults.empty()) || passed_.contains(smaller->digest)) continue;
+      if (std::ranges::any_of(trials, [&](const Trial& one) { return one.scenario.digest == smaller->digest; })) continue;
+      trials.push_back({std::move(*smaller), failure().seed, std::nullopt});
+    }
+    if (trials.empty() || trials_.spent() >= 1) return false;
+    if (on_step_) on_step_(step, best_);
+    std::vector<std::optional<Failure>> failures = trials_.run(trials, failure(), Trials::Wanted::first);
+    for (std::size_t at = 0; at < trials.size(); ++at) {
+      if (std::optional<Failure>& found = failures[at]) {
+        best_ = {std::move(trials[at].scenario), std::move(*found)};
+        return true;
+      }
+      passed_.insert(trials[at].scenario.digest);
+    }
+    return false;
+  }
+
+  [[nodiscard]] std::vector<std::size_t> fired_faults() const {
+    std::set<std::size_t> fired;
+    for (const Firing& firing : failure().firings) {
+      if (firing.fault < scenario().faults.size()) fired.insert(firing.fault);
+    }
+    return {fired.begin(), fired.end()};
+  }
+
+  // A fault that follows added partitions stays with them: without a restart, a correct consumer may not notice them.
+  [[nodiscard]] std::vector<Edit> keep_only(std::span<const std::size_t> kept) const {
+    const std::vector<FaultSpec>& faults = scenario().faults;
+    std::vector<Edit> edits = drop_faults(scenario(), failure());
+    for (std::size_t index = faults.size(); index-- > 0;) {
+      const auto keeps_it = [&](std::size_t one) {
+        return one == index || (faults[one].kind == FaultKind::add_partitions && faults[index].after == faults[one].name);
+      };
+      if (std::ranges::any_of(kept, keeps_it)) edits.erase(edits.begin() + static_cast<std::ptrdiff_t>(index));
+    }
+    return edits;
+  }
+
+  // Delta debugging: each part alone, then all but each part, then smaller parts.
+  void remove_faults() {
+    for (std::size_t parts = 2; trials_.spent() < 1;) {
+      const std::vector<std::size_t> fired = fired_faults();
+      if (fired.size() <= 3 || parts > fired.size()) parts = fired.size();
+      Candidates candidates(2 * parts);
+      for (std::size_t part = 0; part < parts; ++part) {
+        std::vector<std::size_t> inside;
+        std::vector<std::size_t> outside;
+        for (std::size_t at = 0; at < fired.size(); ++at)
+          (at * parts / fired.size() == part ? inside : outside).push_back(fired[at]);
+        candidates[part] = keep_only(inside);
+        candidates[parts + part] = keep_only(outside);
+      }
+      if (parts == fired.size()) candidates.push_back(keep_only(fired));
+      if (adopt_any("fewer faults", candidates)) {
+        parts = 2;
+      } else if (parts == fired.size()) {
+        return;
+      } else {
+        parts *= 2;
+      }
+    }
+  }
+
+  // Ends the run soon after the last fault. With `earlier`, the first fault also moves near the start.
+  [[nodiscard]] Edit shorten(bool earlier) const {
+    using std::chrono::seconds;
+    Duration first = scenario().run.duration;
+    Duration last{};
+    for (const Firing& firing : failure().firings) last = std::max(last, firing.at + firing.lasts);
+    for (const FaultSpec& fault : scenario().faults) {
+      if (fault.trigger == TriggerKind::on_event) first = std::min(first, fault.since);
+      if (fault.trigger == TriggerKind::at_time) first = std::min(first, Duration{fault.at.is_fixed() ? fault.at.least() : 0});
+    }
+    const Duration shift = earlier ? std::max(std::chrono::floor<seconds>(first) - seconds{6}, seconds{0}) : seconds{0};
+    return {"shorter", [shift, end = std::chrono::ceil<seconds>(last) - shift + seconds{5}](Scenario& one) {
+              one.run.duration = std::min(one.run.duration, end);
+              if (shift == Duration{}) return;
+              delay_faults(-shift).apply(one);
+              for (FaultSpec& fault : one.faults) {
+                if (fault.trigger == TriggerKind::on_event) fault.since -= shift;
+              }
+            }};
+  }
+
+  [[nodiscard]] Candidates fewer_replicas() const {
+    Candidates candidates;
+    for (std::size_t index = 0; index < scenario().applications.size(); ++index) {
+      for (const std::int64_t count : {1, 2}) {
+        if (count >= scenario().applications[index].replicas.least()) continue;
+        const auto apply = [=](Scenario& one) { one.applications[index].replicas = Value::fixed(count, Unit::count); };
+        candidates.push_back({Edit{"replicas", apply}});
+      }
+    }
+    return candidates;
+  }
+
+  [[nodiscard]] Candidates fewer_records() const {
+    constexpr std::int64_t few = 50;
+    Candidates candidates;
+    for (std::size_t index = 0; index < scenario().feeds.size(); ++index) {
+      const FeedSpec& feed = scenario().feeds[index];
+      const auto remove = [index](Scenario& one) { one.feeds.erase(one.feeds.begin() + static_cast<std::ptrdiff_t>(index)); };
+      const auto reduce = [index](Scenario& one) {
+        FeedSpec& smaller = one.feeds[index];
+        smaller.count = (smaller.count + 3) / 4;
+        if (smaller.preload != INT64_MAX) smaller.preload /= 4;
+      };
+      if (scenario().feeds.size() > 1) candidates.push_back({Edit{"feed", remove}});
+      if (feed.count > few || feed.preload > few) candidates.push_back({Edit{"records", reduce}});
+    }
+    return candidates;
+  }
+
+  // A correct program may fail with less time, fewer replicas or fewer records, for example if its check counts them. So these
+  // edits stay only if the result does not fail without its faults.
+  void reduce_setup() {
+    const auto has_time = [this] {
+      was_cut_short_ = trials_.spent() >= 0.8;
+      return !was_cut_short_;
+    };
+    needs_faults_ = true;
+    Shrunk before = best_;
+    if (has_time()) adopt_any("a shorter run", separately({shorten(true), shorten(false)}));
+    while (has_time() && adopt_any("fewer replicas", fewer_replicas())) {
+    }
+    while (has_time() && adopt_any("fewer records", fewer_records())) {
+    }
+    if (scenario().digest == before.scenario.digest) return;
+    const std::optional<Scenario> control = without_any_fault(scenario());
+    const bool fails =
+        !control || trials_.run({{*control, failure().seed, std::nullopt}}, failure(), Trials::Wanted::all).front();
+    if (fails || trials_.spent() >= 1) best_ = std::move(before);
+  }
+
+  // A bound of [expect] holds only for the clients that it was written for.
+  void reduce_load() {
+    if (may_miss_a_bound(scenario().expect, failure().check)) return;
+    if (scenario().faults.empty()) adopt_any("a shorter run", separately(end_at_failure(scenario(), failure())));
+    while (adopt_any("fewer workloads", separately(drop_workloads(scenario(), failure())))) {
+    }
+  }
+
+  Shrunk best_;
+  Trials& trials_;
+  bool needs_faults_;
+  bool was_cut_short_ = false;
+  const OnStep& on_step_;
+  std::set<std::string> passed_;  // digests
+};
+
+}  // namespace
+
+std::optional<Scenario> without_any_fault(const Scenario& scenario) {
+  const Edit edit{"no faults", [](Scenario& one) {
+                    one.faults.clear();
+                    one.swarm.reset();
+                  }};
+  return apply_edits(scenario, {}, std::span{&edit, 1});
+}
+
+Shrunk shrink_in_few_runs(Shrunk failing, Trials& trials, bool needs_faults,
+                          const std::function<void(std::string_view, const Shrunk&)>& on_step) {
+  return FewRunsSearch{std::move(failing), trials, needs_faults, on_step}.run();
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,44 @@
+#include "sim/targets/hosted/hosted_faults.h"
+
+#include <algorithm>
+#include <array>
+
+#include "sim/targets/sim/simulated_faults.h"
+#include "sim/world/network.h"
+
+namespace squall::scenarios {
+
+bool reaches_hosted_servers(FaultKind kind) {
+  if (is_request_fault(kind)) return true;
+  using enum FaultKind;
+  constexpr std::array of_processes{pause, crash, wipe, clock_drift, clock_jump, zombie_producer, kill_client};
+  constexpr std::array of_network{
+      partition,        latency,          loss,          reset,  forget, clog, bandwidth, flapping, reconnect_storm,
+      connection_delay, connection_stall, request_delay, swizzle};
+  constexpr std::array of_disks{power_cut, disk_stall,     disk_hang, disk_slow,     disk_limit, disk_delay,
+                                disk_eio,  disk_fail_sync, disk_full, disk_capacity, page_cache, drop_cache};
+  return std::ranges::count(of_processes, kind) + std::ranges::count(of_disks, kind) + std::ranges::count(of_network, kind) > 0;
+}
+
+FaultId HostedFaults::kill(const FaultSpec& spec, NodeIndex node, Random& random) {
+  if (spec.kind == FaultKind::power_cut && servers_.contains(node))
+    return servers_.at(node).disks().power_cut(sample_power_cut(spec, random), random);
+  return spec.kind == FaultKind::wipe && servers_.contains(node) ? replace_disks(node) : simulated_.kill(spec, node, random);
+}
+
+FaultId HostedFaults::replace_disks(NodeIndex server) {
+  servers_.at(server).wipe();
+  return simulation_.node(server).wipe();
+}
+
+bool HostedFaults::is_cut_from_servers(NodeIndex node) const {
+  const auto is_blocked = [this](NodeIndex from, NodeIndex to) {
+    return simulation_.network().link(simulation_.node(from), simulation_.node(to)).blocked();
+  };
+  return std::ranges::any_of(servers_, [&](const auto& other) {
+    return simulation_.node(other.first).state() == sim::NodeState::running &&
+           (is_blocked(node, other.first) || is_blocked(other.first, node));
+  });
+}
+
+}  // namespace squall::scenarios

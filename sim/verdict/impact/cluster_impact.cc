@@ -1,0 +1,86 @@
+#include "sim/verdict/impact/cluster_impact.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "core/base/plural.h"
+#include "core/base/uint128.h"
+#include "sim/verdict/impact/impact.h"
+
+namespace squall::scenarios {
+namespace {
+
+// In the order of RebuildLimit: the name for programs, and the words for people.
+constexpr std::array<std::pair<std::string_view, std::string_view>, 6> rebuild_limits{{
+    {"unknown", ""},
+    {"follower-throttle", "follower.replication.throttled.rate"},
+    {"leader-throttle", "leader.replication.throttled.rate"},
+    {"disk", "a disk"},
+    {"network", "the network"},
+    {"cpu", "a CPU"},
+}};
+
+}  // namespace
+
+std::int64_t in_proportion(std::int64_t value, std::int64_t numerator, std::int64_t denominator) {
+  SQUALL_ASSERT(value >= 0 && numerator >= 0 && denominator >= 0, "amounts and times are not negative");
+  if (denominator == 0) return 0;
+  const uint128 result = static_cast<uint128>(value) * static_cast<uint128>(numerator) / static_cast<uint128>(denominator);
+  return static_cast<std::int64_t>(std::min<uint128>(result, INT64_MAX / 2));
+}
+
+std::int64_t Rebuild::percent_done() const {
+  return is_finished() ? 100 : std::min<std::int64_t>(99, in_proportion(100, bytes_copied, bytes_copied + bytes_left));
+}
+
+const Rebuild* ClusterImpact::worst_rebuild() const {
+  if (!rebuilds || rebuilds->empty()) return nullptr;
+  return &*std::ranges::max_element(*rebuilds, {}, [](const Rebuild& one) {
+    return std::pair{!one.is_finished(), (one.is_finished() ? one.until : one.expected_end.value_or(end_of_time)) - one.begin};
+  });
+}
+
+const ResourcePeaks& ClusterImpact::highest(std::int64_t ResourcePeaks::* figure) const {
+  SQUALL_ASSERT(!resources.empty(), "resources were measured");
+  return *std::ranges::max_element(resources, {}, figure);
+}
+
+std::string_view to_string(RebuildLimit limit) { return rebuild_limits.at(std::to_underlying(limit)).first; }
+
+std::string progress_text(const Rebuild& rebuild) {
+  const std::string time = show_long_time(rebuild.until - rebuild.begin);
+  if (rebuild.is_finished()) return fmt::format("broker-{} was rebuilt in {}", rebuild.broker, time);
+  const std::string outlook = rebuild.expected_end
+                                  ? "is expected to need " + show_long_time(*rebuild.expected_end - rebuild.until) + " more"
+                                  : "its backlog is not shrinking";
+  return fmt::format("broker-{} is {}% rebuilt after {}, and {}", rebuild.broker, rebuild.percent_done(), time, outlook);
+}
+
+std::string pace_text(const Rebuild& rebuild) {
+  std::string text = fmt::format("{} copied at {}/s", show_size(rebuild.bytes_copied), show_size(rebuild.bytes_per_second));
+  text +=
+      rebuild.is_finished() ? " to " : fmt::format(", {} left in {} of ", show_size(rebuild.bytes_left), rebuild.replicas_left);
+  text += counted(rebuild.replicas, "replica");
+  if (rebuild.limit == RebuildLimit::unknown) return text;
+  text += fmt::format("; limited by {}", rebuild_limits.at(std::to_underlying(rebuild.limit)).second);
+  return rebuild.throttle == 0 ? text : text + fmt::format(" ({}/s)", show_size(rebuild.throttle));
+}
+
+std::string show_size(std::int64_t bytes) {
+  constexpr std::array units{"B", "kB", "MB", "GB", "TB", "PB", "EB"};
+  auto value = static_cast<double>(bytes);
+  std::size_t unit = 0;
+  for (; value >= 999.5; ++unit) value /= 1'000;
+  return fmt::format("{:.3g}{}", value, units.at(unit));
+}
+
+std::string show_share(std::int64_t parts_per_million) {
+  if (parts_per_million < 1'000) return "<0.1%";
+  return fmt::format("{}.{}%", parts_per_million / 10'000, parts_per_million / 1'000 % 10);
+}
+
+}  // namespace squall::scenarios

@@ -4,6 +4,9 @@
 //
 // It costs an addition. A program knows all marks that are linked into it, also those that it never reaches. They are counted
 // for the whole process, from one thread. The product only writes them; a fault may be triggered by one.
+//
+// A new probe changes the generated runs, because their faults wait for the nth probe of any name. A probe whose name starts
+// with "regression: " changes nothing: only `expect.reached` reads it, and triggers, searches and reports do not see it.
 #pragma once
 
 #include <cstddef>
@@ -34,8 +37,10 @@ class ReachedPoint {
   std::uint64_t times_ = 0;
 };
 
-// All of them, by name.
+// All but the regression probes, by name.
 [[nodiscard]] const std::vector<ReachedPoint*>& reached_points();
+// Includes the regression probes. The order is unspecified.
+[[nodiscard]] const std::vector<ReachedPoint*>& all_probes();
 // Nothing has been reached.
 void forget_reached();
 

@@ -80,6 +80,7 @@ std::optional<LanguageError> find_missing_capability(const Scenario& scenario, c
     }
   }
   if (!can_inspect && !scenario.expect.events.empty()) return missing({}, "expect.events", "observe server events");
+  if (!can_inspect && !scenario.expect.reached.empty()) return missing({}, "expect.reached", "observe coverage probes");
   for (const ImpactBoundKey& key : impact_bound_keys) {
     if (can_inspect || key.subject != BoundSubject::broker_internals || !(scenario.expect.impact.*key.member)) continue;
     return missing({}, fmt::format("expect.{}", key.name), "inspect nodes, which this bound needs");

@@ -12,6 +12,7 @@
 #include "core/base/reached.h"
 #include "sim/components/catalogue.h"
 #include "sim/engine/engine_checks.h"
+#include "sim/runner/gates.h"
 #include "sim/scenario/language/table.h"
 
 namespace squall::scenarios {
@@ -50,10 +51,11 @@ RunResult component_result(const Scenario& scenario, const components::Sequence&
   }
   if (!result.findings.empty()) {
     result.verdict = Verdict::failed;
-  } else if (!has_effect || run.comparisons() == 0) {
-    result.verdict = Verdict::did_nothing;
-    result.gates.emplace_back("no operation had a result to compare");
+    return result;
   }
+  result.gates = unmet_probe_requirements(scenario.expect);
+  if (!has_effect || run.comparisons() == 0) result.gates.emplace_back("no operation had a result to compare");
+  if (!result.gates.empty()) result.verdict = Verdict::did_nothing;
   return result;
 }
 

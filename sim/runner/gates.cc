@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/reached.h"
+
 namespace squall::scenarios {
 
 std::vector<std::string> closed_gates(const Gates& gates, const Tally& tally, std::uint64_t faults_that_hit) {
@@ -75,6 +77,16 @@ std::vector<std::string> gates_closed_by(const RunResult& result, const ExpectSp
                                  expect.impact.expired_min));
   }
   return closed;
+}
+
+std::vector<std::string> unmet_probe_requirements(const ExpectSpec& expect) {
+  std::vector<std::string> unmet;
+  for (const std::string& name : expect.reached) {
+    const auto is_hit = [&](const ReachedPoint* probe) { return probe->times() > 0 && probe->name() == name; };
+    if (std::ranges::none_of(all_probes(), is_hit))
+      unmet.push_back(fmt::format("the probe \"{}\" was not hit, but expect.reached requires it", name));
+  }
+  return unmet;
 }
 
 }  // namespace squall::scenarios

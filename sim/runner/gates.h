@@ -21,4 +21,7 @@ struct Gates {
 // What it has too little of, a sentence each: records, operations, faults, and what the faults were to bring about.
 [[nodiscard]] std::vector<std::string> gates_closed_by(const RunResult& result, const ExpectSpec& expect, const Plan& plan);
 
+// A sentence for each probe of `expect.reached` that the current run has not hit.
+[[nodiscard]] std::vector<std::string> unmet_probe_requirements(const ExpectSpec& expect);
+
 }  // namespace squall::scenarios

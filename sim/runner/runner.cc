@@ -227,6 +227,7 @@ class ScenarioRun {
     for (const AssembledCluster& one : clusters_)
       std::ranges::copy(one.run.hooks.unmet_requirements(), std::back_inserter(result.gates));
     std::ranges::move(unmet_waiver_requirements(scenario_.expect, result), std::back_inserter(result.gates));
+    std::ranges::move(unmet_probe_requirements(scenario_.expect), std::back_inserter(result.gates));
     return result.gates.empty() ? Verdict::held : Verdict::did_nothing;
   }
 

@@ -45,10 +45,15 @@ void check_component_scenario(Section& document, const Scenario& scenario) {
     document.errors().report(place_of(node), std::move(path), "a scenario with [component] has no cluster; remove this");
   };
   for (const auto& [key, node] : document.raw()) {
-    if (key != "title" && key != "component" && key != "run") reject(node, std::string{key.str()});
-    if (key != "run" || !node.is_table()) continue;
+    if (key == "title" || key == "component") continue;
+    if (key != "run" && key != "expect") {
+      reject(node, std::string{key.str()});
+      continue;
+    }
+    if (!node.is_table()) continue;
+    const std::string_view allowed = key == "run" ? "seeds" : "reached";
     for (const auto& [name, value] : *node.as_table()) {
-      if (name != "seeds") reject(value, fmt::format("run.{}", name.str()));
+      if (name != allowed) reject(value, fmt::format("{}.{}", key.str(), name.str()));
     }
   }
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/base/reached.h"
 #include "core/runtime/events.h"
 #include "sim/scenario/language/admin_effect.h"
 #include "sim/scenario/language/application_findings.h"
@@ -189,6 +190,24 @@ std::vector<std::string> parse_name_list(Section& section, std::string_view key,
   return list;
 }
 
+std::vector<std::string> parse_probe_names(Section& section, std::string_view key) {
+  std::vector<std::string> names = parse_name_list(section, key, "a list of coverage probe names");
+  if (names.empty()) return names;
+  std::vector<std::string_view> known(all_probes().size());
+  std::ranges::transform(all_probes(), known.begin(), &ReachedPoint::name);
+  std::ranges::sort(known);
+  for (const std::string& name : names) {
+    if (name.empty() || std::ranges::count(known, name) > 0) continue;
+    const auto longer = std::ranges::find_if(known, [&](std::string_view one) { return one.contains(name); });
+    const std::string_view similar = longer != known.end() ? *longer : nearest_word(name, known);
+    const std::string advice = similar.empty() ? "`squall run --json` lists the probes under \"reached\""
+                                               : fmt::format("did you mean \"{}\"?", similar);
+    section.fail(key, fmt::format("\"{}\" is not a coverage probe; {}", name, advice));
+    break;
+  }
+  return names;
+}
+
 }  // namespace
 
 void check_impact_bounds(Section expect, const Scenario& scenario) {
@@ -327,6 +346,9 @@ Keys keys_of(ExpectSpec& spec) {
   keys.add("waivers", "", "a list of waiver rule ids; each rule must be opened at least once")
       .reads([&](Section& in, KeyName key) { spec.waivers = parse_name_list(in, key, "a list of waiver rule ids"); })
       .writes([&](Table& out, KeyName key) { write_list(out, key, spec.waivers); });
+  keys.add("reached", "", "a list of coverage probe names; the run must hit each at least once")
+      .reads([&](Section& in, KeyName key) { spec.reached = parse_probe_names(in, key); })
+      .writes([&](Table& out, KeyName key) { write_list(out, key, spec.reached); });
   keys.validate = [&](Section& in) { spec.places = key_places(in); };
   return keys;
 }

@@ -367,6 +367,7 @@ struct ExpectSpec {
   bool enforces_all = false;          // no safety check may be wholly waived
   std::vector<std::string> enforced;  // checks that must enforce a comparison
   std::vector<std::string> waivers;   // ids of the waiver rules that must be opened
+  std::vector<std::string> reached;   // coverage probes that must be hit
   ImpactBounds impact;
   KeyPlaces places;
 };

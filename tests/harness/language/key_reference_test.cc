@@ -226,6 +226,7 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
       {"impact bounds.allow_findings", {"", "['retry_duplicates', 'hanging_transaction']"}},
       {"impact bounds.forbid_findings", {"", "['offset_rewind']"}},
       {"minimum activity.waivers", {"", "['some_rule']"}},
+      {"minimum activity.reached", {"", "['cleaner: merges segments']"}},
   };
   const std::set<std::string_view> elsewhere = keys_printed_elsewhere();
   // For the keys that need more servers or clients than their table's example has.

@@ -141,7 +141,7 @@ struct RunResult {
   std::shared_ptr<const ComponentResult> component;        // if set, no cluster was measured
 };
 
-// Set for a scenario that has been scaled down (harness/scale/).
+// Set for a scenario that has been scaled down (sim/runner/scale/).
 struct ScaleHooks {
   // True while the workloads run. The preload and the final read are not measured, and need not take hours.
   std::function<void(bool)> set_timed;

@@ -11,19 +11,27 @@ import unittest
 CHECKS = pathlib.Path(__file__).resolve().parents[2] / "tools" / "checks"
 sys.path.insert(0, str(CHECKS))
 import planting  # noqa: E402
-LIBRARY = "{0}_lib = static_library('squall_{0}', files(), dependencies: [{1}])\n" \
-          "{0} = declare_dependency(link_with: {0}_lib, dependencies: [{1}])\n"
+LIBRARIES = """[libraries]
+"core/base" = []
+"core/runtime" = ["core/base"]
+"core/log" = ["core/base", "core/runtime"]
+"raft" = ["core/base", "core/runtime"]
+"raft/shell" = ["core/runtime", "core/log"]
+"broker/zookeeper" = []
+"broker" = ["core/log", "broker/zookeeper"]
+"sim/world" = []
+"tools/doctor" = ["core/base"]
+"""
 
 
 class CheckTest(unittest.TestCase):
     def setUp(self):
         self.directory = tempfile.TemporaryDirectory()
         self.root = pathlib.Path(self.directory.name)
-        for folder, allowed in (("base", "fmt"), ("runtime", "base"), ("log", "base, runtime"), ("sim", "base, runtime")):
-            self.write(f"{folder}/meson.build", LIBRARY.format(folder, allowed))
-        self.write("base/types.h", "#include <fmt/format.h>\n\nstruct Offset {};\n")
-        self.write("runtime/world.h", '#include "base/types.h"\n')
-        self.write("log/log.h", '#include "runtime/world.h"\n')
+        self.write("layers.toml", LIBRARIES)
+        self.write("core/base/types.h", "#include <fmt/format.h>\n\nstruct Offset {};\n")
+        self.write("core/runtime/world.h", '#include "core/base/types.h"\n')
+        self.write("core/log/log.h", '#include "core/runtime/world.h"\n')
 
     def tearDown(self):
         self.directory.cleanup()
@@ -48,7 +56,7 @@ class CheckTest(unittest.TestCase):
 
 class Waivers(CheckTest):
     def test_a_rule_needs_a_test_on_each_side(self):
-        self.write("harness/a.h", 'inline const WaiverRule lost_rule{\n    "lost", WaiverBasis::fault, "a", "b"};\n')
+        self.write("sim/a.h", 'inline const WaiverRule lost_rule{\n    "lost", WaiverBasis::fault, "a", "b"};\n')
         self.write("tests/a_test.cc", "TEST(InsideWaiver, lost) {}\n")
         self.assert_finds("waivers", "add TEST(OutsideWaiver, lost)")
         self.write("tests/b_test.cc", "TEST_F(LossOutsideWaiver, lost) {}\n")
@@ -56,72 +64,72 @@ class Waivers(CheckTest):
 
 
 class Layers(CheckTest):
-    def test_accept_what_the_link_list_allows(self):
+    def test_accept_what_the_table_allows(self):
         self.assert_passes("layers")
 
-    def test_find_an_include_of_a_folder_that_is_not_in_the_link_list(self):
-        self.write("log/store.cc", '#include "sim/disk.h"\n')
-        self.write("sim/disk.h", "")
-        self.assert_finds("layers", "log/store.cc:1: includes sim/disk.h")
+    def test_find_an_include_of_a_folder_that_is_not_in_the_table(self):
+        self.write("core/log/store.cc", '#include "sim/world/disk.h"\n')
+        self.write("sim/world/disk.h", "")
+        self.assert_finds("layers", "core/log/store.cc:1: includes sim/world/disk.h")
 
-    def test_find_the_seam_in_a_pure_core_even_if_the_link_list_had_it(self):
-        self.write("raft/meson.build", LIBRARY.format("raft", "base, runtime"))
-        self.write("raft/quorum.h", '#include "runtime/world.h"\n')
+    def test_find_the_seam_in_a_pure_core_even_if_the_table_had_it(self):
+        self.write("raft/quorum.h", '#include "core/runtime/world.h"\n')
         self.assert_finds("layers", "a pure core never includes the seam")
 
     def test_let_the_shells_of_raft_use_the_seam(self):
-        self.write("raft/shell/meson.build", LIBRARY.format("raft_shell", "base, runtime, log"))
-        self.write("raft/shell/driver.h", '#include "runtime/world.h"\n#include "log/log.h"\n')
+        self.write("raft/shell/driver.h", '#include "core/runtime/world.h"\n#include "core/log/log.h"\n')
         self.assert_passes("layers")
 
     def test_find_the_log_in_a_core_of_raft_beside_a_shell_that_may_use_it(self):
-        self.write("raft/meson.build", LIBRARY.format("raft", "base"))
-        self.write("raft/shell/meson.build", LIBRARY.format("raft_shell", "base, raft, log"))
-        self.write("raft/quorum.h", '#include "log/log.h"\n')
+        self.write("raft/quorum.h", '#include "core/log/log.h"\n')
         self.assert_finds("layers", "a pure core includes pure folders only")
 
     def test_find_a_shell_in_its_core(self):
-        self.write("raft/meson.build", LIBRARY.format("raft", "base"))
-        self.write("raft/shell/meson.build", LIBRARY.format("raft_shell", "base, raft"))
         self.write("raft/shell/driver.h", "")
         self.write("raft/quorum.h", '#include "raft/shell/driver.h"\n')
         self.assert_finds("layers", "a pure core includes pure folders only")
 
     def test_find_the_log_in_the_pure_cores_of_replication(self):
-        self.write("broker/meson.build", LIBRARY.format("broker", "base, log"))
-        self.write("broker/partition/core/leader.h", '#include "log/store.h"\n')
+        self.write("broker/partition/core/leader.h", '#include "core/log/store.h"\n')
         self.assert_finds("layers", "the pure cores of broker/partition/core/")
 
     def test_find_the_real_world_above_the_seam(self):
-        self.write("runtime/linux/reactor.h", "")
-        self.write("log/store.cc", '#include "runtime/linux/reactor.h"\n')
+        self.write("core/runtime/linux/reactor.h", "")
+        self.write("core/log/store.cc", '#include "core/runtime/linux/reactor.h"\n')
         self.assert_finds("layers", "only the programs know the real world")
 
     def test_find_a_system_header(self):
-        self.write("log/store.cc", "#include <unistd.h>\n")
+        self.write("core/log/store.cc", "#include <unistd.h>\n")
         self.assert_finds("layers", "reaches past the seam")
 
     def test_find_a_library_that_is_not_declared(self):
-        self.write("log/store.cc", "#include <sqlite3.h>\n")
-        self.assert_finds("layers", "does not allow sqlite")
+        self.write("core/log/store.cc", "#include <sqlite3.h>\n")
+        self.assert_finds("layers", "does not let core/log use sqlite")
 
-    def test_find_a_page_that_disagrees_with_the_link_list(self):
-        self.write("docs/internals/architecture.md", "| `log/` | store | `base` |\n")
-        self.assert_finds("layers", "docs/internals/architecture.md: `log/`")
+    def test_find_a_folder_outside_the_libraries(self):
+        self.write("core/cache/cache.h", "")
+        self.assert_finds("layers", "core/cache/cache.h: its folder is in no library")
+
+    def test_the_doctor_is_checked_although_it_is_in_tools(self):
+        includes = '#include "core/log/log.h"\n#include "tools/squall/a.h"\n#include <unistd.h>\n'
+        self.write("tools/squall/a.cc", includes)
+        self.assert_passes("layers")
+        self.write("tools/doctor/model/a.cc", includes)
+        self.assert_finds("layers", "3 problems")
 
 
 class Subsystems(CheckTest):
     def setUp(self):
         super().setUp()
-        self.write("broker/meson.build", LIBRARY.format("broker", "base"))
         self.write("broker/config/config.h", "")
+        self.write("broker/zookeeper/store/store.h", "")
         self.write("broker/fetch/core/reader.h", '#include "broker/config/config.h"\n')
         self.write("broker/broker.h", '#include "broker/fetch/core/reader.h"\n')
         self.table()
 
     def table(self, config=""):
-        self.write("layers.toml", f'[files_max]\nbroker = 2\n[may_include]\n"broker/config" = [{config}]\n'
-                                  '"broker/fetch" = ["broker/config"]\nbroker = ["broker/fetch"]\n')
+        self.write("layers.toml", f'{LIBRARIES}[files_max]\nbroker = 1\n[may_include]\n"broker/zookeeper" = []\n"broker/config" = [{config}]\n'
+                                  '"broker/fetch" = ["broker/config"]\nbroker = ["broker/*"]\n')
 
     def test_accept_the_listed_dependencies(self):
         self.assert_passes("layers")
@@ -134,6 +142,10 @@ class Subsystems(CheckTest):
         self.write("broker/fetch/session.cc", '#include "broker/broker.h"\n')
         self.assert_finds("layers", "does not let broker/fetch use broker")
 
+    def test_a_pattern_leaves_out_a_nested_library(self):
+        self.write("broker/broker.h", '#include "broker/zookeeper/store/store.h"\n')
+        self.assert_finds("layers", "does not let broker use broker/zookeeper")
+
     def test_find_a_cycle_in_the_table(self):
         self.table(config='"broker/fetch"')
         self.assert_finds("layers", "broker/config depends on broker/fetch, which is not listed above it")
@@ -144,7 +156,7 @@ class Subsystems(CheckTest):
 
     def test_find_too_many_files_in_the_root(self):
         self.write("broker/loose.h", "")
-        self.assert_finds("layers", "broker/ holds 3 files")
+        self.assert_finds("layers", "broker/ holds 2 files")
 
 
 class Words(CheckTest):
@@ -156,20 +168,27 @@ class Words(CheckTest):
                      "std::uniform_int_distribution<int> die{1, 6};", 'auto home = getenv("HOME");', "std::hash<int> h;",
                      "if (world.is_simulated()) return;", "// TO" + "DO: later", "return; // not " + "implemented"):
             with self.subTest(line=line):
-                self.write("log/store.cc", line + "\n")
-                self.assert_finds("words", "log/store.cc:1:")
+                self.write("core/log/store.cc", line + "\n")
+                self.assert_finds("words", "core/log/store.cc:1:")
 
     def test_find_a_walk_over_a_hash_container(self):
-        self.write("log/store.h", "std::unordered_map<int, Log> logs_;\n")
-        self.write("log/store.cc", "void f() {\n  for (auto& [id, log] : logs_) log.flush();\n}\n")
-        self.assert_finds("words", "log/store.cc:2: walks a hash container")
+        self.write("core/log/store.h", "std::unordered_map<int, Log> logs_;\n")
+        self.write("core/log/store.cc", "void f() {\n  for (auto& [id, log] : logs_) log.flush();\n}\n")
+        self.assert_finds("words", "core/log/store.cc:2: walks a hash container")
 
     def test_accept_a_line_that_says_why(self):
-        self.write("log/store.cc", "std::thread worker;  // allowed: this is an example\n")
+        self.write("core/log/store.cc", "std::thread worker;  // allowed: this is an example\n")
         self.assert_passes("words")
 
+    def test_the_doctor_may_read_a_clock_only_in_its_sources_and_reports(self):
+        for folder in ("squall", "doctor/sources", "doctor/reports"):
+            self.write(f"tools/{folder}/a.cc", "std::chrono::steady_clock::now();\n")
+        self.assert_passes("words")
+        self.write("tools/doctor/model/a.cc", "std::chrono::steady_clock::now();\n")
+        self.assert_finds("words", "tools/doctor/model/a.cc:1: a clock")
+
     def test_accept_clocks_in_the_real_world(self):
-        self.write("runtime/linux/clock.cc", "auto now = std::chrono::steady_clock::now();\n")
+        self.write("core/runtime/linux/clock.cc", "auto now = std::chrono::steady_clock::now();\n")
         self.assert_passes("words")
 
 
@@ -178,30 +197,30 @@ class Sizes(CheckTest):
         self.assert_passes("sizes")
 
     def test_find_a_file_that_is_too_long(self):
-        self.write("log/hub.cc", "int x;\n" * 601)
-        self.assert_finds("sizes", "log/hub.cc: 601 lines")
+        self.write("core/log/hub.cc", "int x;\n" * 601)
+        self.assert_finds("sizes", "core/log/hub.cc: 601 lines")
 
     def test_find_a_function_that_is_too_long(self):
-        self.write("log/hub.cc", "void Hub::everything(int a) {\n" + "  work();\n" * 120 + "}\n")
-        self.assert_finds("sizes", "log/hub.cc:1: a function of 122 lines")
+        self.write("core/log/hub.cc", "void Hub::everything(int a) {\n" + "  work();\n" * 120 + "}\n")
+        self.assert_finds("sizes", "core/log/hub.cc:1: a function of 122 lines")
 
     def test_find_one_whose_parameters_take_two_lines(self):
-        self.write("log/hub.cc", "void Hub::everything(int a,\n                     int b) {\n" + "  work();\n" * 120 + "}\n")
-        self.assert_finds("sizes", "log/hub.cc:1: a function of 123 lines")
+        self.write("core/log/hub.cc", "void Hub::everything(int a,\n                     int b) {\n" + "  work();\n" * 120 + "}\n")
+        self.assert_finds("sizes", "core/log/hub.cc:1: a function of 123 lines")
 
 
 class Links(CheckTest):
     def test_accept_links_that_lead_somewhere(self):
-        self.write("README.md", "[log](log/log.h) and `base/types.h`, [below](#what-it-is)\n# What it is\n")
+        self.write("README.md", "[log](core/log/log.h) and `core/base/types.h`, [below](#what-it-is)\n# What it is\n")
         self.assert_passes("links")
 
     def test_find_a_broken_link(self):
-        self.write("README.md", "[log](log/gone.h)\n")
-        self.assert_finds("links", "README.md:1: broken link log/gone.h")
+        self.write("README.md", "[log](core/log/gone.h)\n")
+        self.assert_finds("links", "README.md:1: broken link core/log/gone.h")
 
     def test_find_a_path_that_does_not_exist(self):
-        self.write("docs/page.md", "see `log/gone.h`\n")
-        self.assert_finds("links", "docs/page.md:1: names log/gone.h")
+        self.write("docs/page.md", "see `core/log/gone.h`\n")
+        self.assert_finds("links", "docs/page.md:1: names core/log/gone.h")
 
     def test_find_a_missing_heading(self):
         self.write("README.md", "[there](#nowhere)\n")
@@ -237,14 +256,14 @@ class Format(CheckTest):
 
     def test_find_code_that_is_not_formatted(self):
         self.write(".clang-format", "BasedOnStyle: Google\n")
-        self.write("log/log.cc", "int   x ;\n")
-        self.assert_finds("format", "log/log.cc: not formatted")
+        self.write("core/log/log.cc", "int   x ;\n")
+        self.assert_finds("format", "core/log/log.cc: not formatted")
 
 
 class Tidy(CheckTest):
-    def lint(self, source, *options, target="log/log.cc"):
-        self.write("log/log.cc", source)
-        path = self.root / "log" / "log.cc"
+    def lint(self, source, *options, target="core/log/log.cc"):
+        self.write("core/log/log.cc", source)
+        path = self.root / "core/log" / "log.cc"
         self.write("compile_commands.json", json.dumps([{"directory": str(self.root), "file": str(path),
                                                          "command": f"c++ -std=c++20 -c {path}"}]))
         self.write(".clang-tidy", (CHECKS.parents[1] / ".clang-tidy").read_text())
@@ -261,9 +280,9 @@ class Tidy(CheckTest):
         self.assertIn("1 not checked", run.stdout)
 
     def test_check_every_file_of_a_directory(self):
-        self.assertEqual(self.lint("int x;\n", target="log").returncode, 0)
-        self.write("log/segment/half.cc", "double half(int n) { return 1.0 * (n / 2); }\n")
-        run = self.lint("int x;\n", target="log")
+        self.assertEqual(self.lint("int x;\n", target="core/log").returncode, 0)
+        self.write("core/log/segment/half.cc", "double half(int n) { return 1.0 * (n / 2); }\n")
+        run = self.lint("int x;\n", target="core/log")
         self.assertEqual(run.returncode, 1)
         self.assertRegex(run.stdout, "half.cc.*bugprone-integer-division")
 
@@ -402,12 +421,12 @@ class Tally(unittest.TestCase):
 
 
 class Patches(CheckTest):
-    PATCH = "Bug: {}\n--- a/log/size.cc\n+++ b/log/size.cc\n@@ -1,3 +1,3 @@\n{}"
+    PATCH = "Bug: {}\n--- a/core/log/size.cc\n+++ b/core/log/size.cc\n@@ -1,3 +1,3 @@\n{}"
     BODY = " int size() {\n-  return {};\n+  return 2;\n }\n"
 
     def setUp(self):
         super().setUp()
-        self.write("log/size.cc", "int size() {\n  return 1;\n}\n")
+        self.write("core/log/size.cc", "int size() {\n  return 1;\n}\n")
 
     def test_accept_those_that_apply(self):
         self.write("tests/bugs/good.patch", self.PATCH.format("it breaks", self.BODY.replace("{};", "1;")))
@@ -419,7 +438,7 @@ class Patches(CheckTest):
 
     def test_find_those_that_no_switch_can_choose(self):
         self.write("tests/bugs/wide.patch", self.PATCH.format("it breaks", "-int size() {\n+long size() {\n   return 1;\n }\n"))
-        self.assert_finds("patches", "tests/bugs/wide.patch: changes log/size.cc outside function bodies")
+        self.assert_finds("patches", "tests/bugs/wide.patch: changes core/log/size.cc outside function bodies")
 
     def test_find_those_that_say_nothing(self):
         self.write("tests/bugs/mute.patch", self.PATCH.format("", self.BODY.replace("{};", "1;")))

@@ -19,7 +19,7 @@ MAIN = r"""
 #include <unistd.h>
 #include "../raft/quorum/vote.cc"
 #include "../raft/unused.cc"
-#include "../log/flush.cc"
+#include "../core/log/flush.cc"
 int main() {
   if (fork() == 0) _exit(vote());
   wait(nullptr);
@@ -33,14 +33,14 @@ int main() {
 class Coverage(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        files = {f"{name}.cc": FUNCTION.format(Path(name).name) for name in ("raft/quorum/vote", "raft/unused", "log/flush")}
-        for name, text in (files | {"harness/main.cc": MAIN}).items():
+        files = {f"{name}.cc": FUNCTION.format(Path(name).name) for name in ("raft/quorum/vote", "raft/unused", "core/log/flush")}
+        for name, text in (files | {"sim/main.cc": MAIN}).items():
             (self.root / name).parent.mkdir(parents=True, exist_ok=True)
             (self.root / name).write_text(text)
 
     def measure(self, flags):
         program = self.root / "squall"
-        subprocess.run(["clang++-19", *flags, "-O1", self.root / "harness/main.cc", "-o", program], check=True)
+        subprocess.run(["clang++-19", *flags, "-O1", self.root / "sim/main.cc", "-o", program], check=True)
         return subprocess.run([sys.executable, CHECKS / "fuzz_coverage.py", "--program", program, "--root", self.root, "--out", self.root / "out"],
                               capture_output=True, text=True)
 
@@ -51,14 +51,14 @@ class Coverage(unittest.TestCase):
         self.assertIn("- log: torn batch", run.stdout)
         result = json.loads((self.root / "out/coverage.json").read_text())
         self.assertEqual({name: (one["covered"], one["total"]) for name, one in result["folders"].items()},
-                         {"log": (3, 3), "raft": (3, 6), "raft/quorum": (3, 3)})
+                         {"core/log": (3, 3), "raft": (3, 6), "raft/quorum": (3, 3)})
         self.assertEqual(list(result["least_covered"]), ["raft/unused.cc"])
 
     def test_unreached_lines_and_branches_are_listed(self):
-        (self.root / "log/flush.cc").write_text("int flush() {\n  if (getpid() == 0) return 1;\n  return 0;\n}\n")
+        (self.root / "core/log/flush.cc").write_text("int flush() {\n  if (getpid() == 0) return 1;\n  return 0;\n}\n")
         self.measure(compiler_flags(self.root / "instrumented.txt"))
         self.assertEqual((self.root / "out/unreached.txt").read_text().splitlines(),
-                         ["log/flush.cc:2: branch not taken: if (getpid() == 0) return 1;", "raft/unused.cc:1: not run, to line 3: int unused() {"])
+                         ["core/log/flush.cc:2: branch not taken: if (getpid() == 0) return 1;", "raft/unused.cc:1: not run, to line 3: int unused() {"])
 
     def test_a_program_without_instrumentation_is_rejected(self):
         run = self.measure([])

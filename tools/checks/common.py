@@ -21,6 +21,13 @@ def files(root, suffixes, folders=FOLDERS):
     return found
 
 
+def is_under(name, prefixes):
+    """Whether a path starts with one of the prefixes. "tools/" stands for the commands, and leaves out the doctor's libraries."""
+    if name.startswith("tools/doctor/"):
+        prefixes = tuple(prefix for prefix in prefixes if prefix != "tools/")
+    return name.startswith(prefixes)
+
+
 def root_from_arguments(description):
     """The tree to check: the first argument, or the tree this file stands in."""
     arguments = sys.argv[1:]

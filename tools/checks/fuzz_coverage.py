@@ -22,7 +22,7 @@ from typing import Any
 
 from mutant_build import ROOT, compile_program
 
-FOLDERS = ("log", "raft", "broker", "zookeeper", "client")
+FOLDERS = ("core/log", "core/client", "raft", "broker")
 BUILD = "build-coverage"
 CORPUS = Path("sim/search/feedback/built_in_corpus.inc")
 CORPUS_RUNS = 200  # later runs add only a block or two each
@@ -108,7 +108,8 @@ def report(fuzz: dict[str, Any], lines: Lines, file_count: int) -> dict[str, Any
     folders = defaultdict(list)
     for name in lines:
         parts = Path(name).parent.parts
-        for folder in {parts[:1], parts[:2]}:
+        depth = 2 if name.startswith(("core/", "broker/zookeeper/")) else 1
+        for folder in {parts[:depth], parts[:depth + 1]}:
             folders["/".join(folder)].append(name)
     incomplete = [name for name in lines if not all(lines[name].values())]
     least = sorted(incomplete, key=lambda name: (sum(lines[name].values()) / len(lines[name]), -len(lines[name]), name))[:file_count]

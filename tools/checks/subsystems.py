@@ -1,10 +1,10 @@
-"""The part of the layer check that enforces layers.toml: dependencies between the subfolders of a library."""
+"""The part of the layer check that covers the dependencies between the subfolders of a library."""
 
 import fnmatch
 import re
-import tomllib
 from collections.abc import Iterator
-from pathlib import Path, PurePosixPath
+from pathlib import Path
+from typing import Any
 
 from common import CODE, files
 
@@ -13,16 +13,23 @@ PROJECT_INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"')
 Rules = dict[str, list[str]]
 
 
-def subsystem_of(path: str, rules: Rules) -> str | None:
-    """The innermost listed folder that contains a file."""
-    return next((str(folder) for folder in PurePosixPath(path).parents if str(folder) in rules), None)
+def listed_folder(path: str, rules: Rules) -> str | None:
+    """The innermost listed folder that is this path or contains it."""
+    while path and path not in rules:
+        path = path.rpartition("/")[0]
+    return path or None
 
 
-def expand_patterns(rules: Rules) -> Rules:
-    """A name with `*` stands for the matching folders above its line."""
+def expand_patterns(rules: Rules, libraries: Rules) -> Rules:
+    """A name with `*` stands for the matching folders above its line. If it names a library, it matches only folders of that library."""
     expanded: Rules = {}
+
+    def matches(pattern: str) -> list[str]:
+        library = listed_folder(pattern, libraries)
+        return [folder for folder in fnmatch.filter(expanded, pattern) if library in (None, listed_folder(folder, libraries))]
+
     for folder, allowed in rules.items():
-        expanded[folder] = [other for name in allowed for other in (fnmatch.filter(expanded, name) if "*" in name else [name])]
+        expanded[folder] = [other for name in allowed for other in (matches(name) if "*" in name else [name])]
     return expanded
 
 
@@ -41,25 +48,23 @@ def check_order(root: Path, rules: Rules) -> Iterator[str]:
 def check_includes(root: Path, path: Path, own: str, rules: Rules) -> Iterator[str]:
     for number, line in enumerate((root / path).read_text().splitlines(), 1):
         include = PROJECT_INCLUDE.match(line)
-        other = subsystem_of(include[1], rules) if include else None
+        other = listed_folder(include[1], rules) if include else None
         if include and other and other != own and other not in rules[own]:
             yield f"{path}:{number}: includes {include[1]}: {TABLE} does not let {own} use {other}"
 
 
-def check_subsystems(root: Path) -> Iterator[str]:
-    if not (root / TABLE).exists():
-        return
-    table = tomllib.loads((root / TABLE).read_text())
-    rules = expand_patterns(table["may_include"])
+def check_subsystems(root: Path, table: dict[str, Any]) -> Iterator[str]:
+    libraries = table["libraries"]
+    rules = expand_patterns(table.get("may_include", {}), libraries)
     yield from check_order(root, rules)
-    divided = {folder.split("/")[0] for folder in rules if "/" in folder}
-    for path in files(root, CODE, sorted({folder.split("/")[0] for folder in rules})):
-        own = subsystem_of(path.as_posix(), rules)
-        if own is None and path.parts[0] == "tools":
-            continue
-        if own is None or (own in divided and path.parent != Path(own)):
+    # A library that lists one of its subfolders must list all of them.
+    divided = {listed_folder(folder, libraries) for folder in rules if folder not in libraries} - {None}
+    for path in files(root, CODE):
+        own = listed_folder(path.as_posix(), rules)
+        is_unlisted = own is None or (own in divided and path.parent != Path(own))
+        if is_unlisted and listed_folder(path.as_posix(), libraries) in divided:
             yield f"{path}: its folder is not listed in {TABLE}"
-        else:
+        elif own:
             yield from check_includes(root, path, own, rules)
     for folder, limit in table.get("files_max", {}).items():
         count = sum(path.is_file() for path in (root / folder).iterdir())

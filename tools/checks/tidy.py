@@ -14,7 +14,7 @@ import time
 
 from lint_cpp import clang_tidy
 
-PRODUCT = ("base", "raft", "log", "runtime", "protocol", "client", "sim", "broker", "harness", "tools")
+PRODUCT = ("core", "raft", "broker", "sim", "tools")
 
 
 def sources(build):

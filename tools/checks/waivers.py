@@ -12,7 +12,7 @@ TEST = re.compile(r"^TEST(?:_F|_P)?\(\w*(Inside|Outside)Waiver,\s*(\w+)\)", re.M
 
 
 def check_tree(root: Path) -> tuple[list[str], int]:
-    rules = {rule: path for path in files(root, CODE, ["harness"]) for rule in RULE.findall((root / path).read_text())}
+    rules = {rule: path for path in files(root, CODE, ["sim"]) for rule in RULE.findall((root / path).read_text())}
     tests = {test for path in files(root, CODE, ["tests"]) for test in TEST.findall((root / path).read_text())}
     return [f"{path}: add TEST({side}Waiver, {rule})" for rule, path in rules.items() for side in ("Inside", "Outside")
             if (side, rule) not in tests], len(rules)

@@ -7,10 +7,10 @@ A line that must break a rule says why in a comment on it: `// allowed: REASON`.
 import re
 import sys
 
-from common import CODE, COMMAND_FOLDERS, files, root_from_arguments, tell
+from common import CODE, COMMAND_FOLDERS, files, is_under, root_from_arguments, tell
 
 WAIVER = re.compile(r"//\s*allowed:\s*\S")
-REAL_WORLD = ("core/runtime/linux/", "tools/", "tests/", "reports/", *COMMAND_FOLDERS)
+REAL_WORLD = ("core/runtime/linux/", "tools/", "tests/", "reports/", "tools/doctor/reports/", *COMMAND_FOLDERS)
 
 # (pattern, why, path prefixes where it is allowed)
 RULES = [
@@ -49,9 +49,9 @@ def check_file(root, path):
         if WAIVER.search(line):
             continue
         for pattern, why, allowed in RULES:
-            if re.search(pattern, line) and not name.startswith(tuple(allowed)):
+            if re.search(pattern, line) and not is_under(name, allowed):
                 findings.append(f"{path}:{number}: {why}: {line.strip()}")
-        if walks and walks.search(line) and not name.startswith(REAL_WORLD):
+        if walks and walks.search(line) and not is_under(name, REAL_WORLD):
             findings.append(f"{path}:{number}: walks a hash container, whose order is unspecified: {line.strip()}")
     return findings
 

@@ -135,21 +135,6 @@ class Scoring(unittest.TestCase):
         self.assertEqual(self.score(), 1)
         self.assertIn("does not contain a;", self.output)
 
-    def test_labels_must_be_complete_and_exclusions_are_listed_but_not_run(self):
-        self.add("a", CATCH)
-        self.add("b")
-        labels = 'labelled_by = "model-labelled"\n[a]\nlabel = "harmful"\nreason = "loses data"\n'
-        (self.sample / "labels.toml").write_text(labels)
-        self.assertEqual(self.score(), 2)
-        self.assertIn("[b] needs a label", self.output)
-        (self.sample / "labels.toml").write_text(labels + '[b]\nlabel = "excluded"\nreason = "only a cache"\n')
-        self.assertEqual(self.score(), 0)
-        self.assertEqual(len(self.searches()), 1)
-        self.assertIn("excluded: b: only a cache", self.output)
-        (self.sample / "a.patch").unlink()
-        self.assertEqual(self.score(), 2)
-        self.assertIn("[a] is harmful but has no patch", self.output)
-
     def test_a_catch_is_shrunk(self):
         self.add("a", CATCH)
         self.score("--shrink", 1)

@@ -18,9 +18,8 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
 from mutant_build import ROOT, MutantBuild
-from mutant_labels import Sample, read_sample
 from mutant_page import write_page
-from mutant_results import Results, describe, report, survivors
+from mutant_results import Results, Sample, describe, report, survivors
 from mutant_search import Program, Score, search, shrink
 
 
@@ -49,10 +48,7 @@ def parse_options() -> tuple[argparse.Namespace, list[Sample]]:
     if not (0 < options.cpu_minutes < math.inf and options.jobs > 0 and options.first_seed >= 0 and 0 <= options.min_caught <= 100):
         parser.error("--cpu-minutes and --jobs must be positive, --first-seed not negative, and --min-caught from 0 to 100")
     options.out = (options.out or options.build / "mutants").resolve()
-    try:
-        samples = [read_sample(folder.resolve()) for folder in options.bugs or [ROOT / "tests/bugs"]]
-    except ValueError as error:
-        parser.error(str(error))
+    samples = [Sample(folder.resolve()) for folder in options.bugs or [ROOT / "tests/bugs"]]
     names = [patch.stem for sample in samples for patch in sample.patches]
     if empty := [str(sample.folder) for sample in samples if not sample.patches]:
         parser.error(f"{', '.join(empty)} has no patch files to score")

@@ -2,7 +2,6 @@
 
 import html
 import re
-from collections import Counter
 from pathlib import Path
 
 from mutant_results import Results, summary, survivors
@@ -20,15 +19,12 @@ def escaped(text: str) -> str:
 
 
 def results_text(results: Results) -> str:
-    scores, sample = results.scores, results.sample
+    scores = results.scores
     text = summary(scores)
     if unscored := len(results.names) - len(scores):
         text += f" Not scored yet: {unscored}."
     if false_alarms := sum(len(score.false_alarms) for score in scores.values()):
         text += f" Failures that also happen without a mutant: {false_alarms}."
-    if sample.exclusions:
-        counts = ", ".join(f"{count} {name}" for name, count in Counter(one.label for one in sample.exclusions).items())
-        text += f"\nThe sample's `labels.toml` ({escaped(sample.labelled_by)}) gives the reason for each mutant that is not scored: {counts}."
     if missed := survivors(scores):
         text += f"\nNot caught: {', '.join(escaped(label(name)) for name in missed)}."
     return text

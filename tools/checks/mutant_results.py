@@ -6,10 +6,17 @@ import math
 import statistics
 from pathlib import Path
 
-from mutant_labels import Sample
 from mutant_search import Score
 
 THRESHOLDS_S = (10, 60, 600)
+
+
+class Sample:
+    """A folder of mutants."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        self.patches = sorted(folder.glob("*.patch"))
 
 
 class Results:
@@ -42,8 +49,7 @@ class Results:
         median = median_cpu_s(self.scores)
         document = {"settings": self.settings, "scored": len(self.scores), "caught": len(self.scores) - len(survivors(self.scores)),
                     "median_cpu_s": median if math.isfinite(median) else None, "survivors": survivors(self.scores),
-                    "mutants": {mutant: dataclasses.asdict(one) for mutant, one in self.scores.items()},
-                    "exclusions": [dataclasses.asdict(one) for one in self.sample.exclusions]}
+                    "mutants": {mutant: dataclasses.asdict(one) for mutant, one in self.scores.items()}}
         self.path.parent.mkdir(parents=True, exist_ok=True)
         temporary = self.path.with_suffix(".tmp")
         temporary.write_text(json.dumps(document, indent=1) + "\n")
@@ -80,7 +86,7 @@ def describe(name: str, score: Score) -> str:
 
 def report(sample: Sample, scores: dict[str, Score]) -> list[str]:
     """The closing lines for one sample."""
-    lines = [f"{one.label}: {one.name}: {one.reason}" for one in sample.exclusions]
+    lines = []
     for name, score in scores.items():
         lines += [f"FALSE ALARM OR REAL BUG: {one['file']} fails {one['check_without_mutant']} without a mutant" for one in score.false_alarms]
         lines += [f"not counted: {one['file'] or name}: {one['check']}: {one['why']}" for one in score.unconfirmed]

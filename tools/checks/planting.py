@@ -59,14 +59,14 @@ def changed_bodies(sources, patch):
         yield from ((name, at, others[at]) for at in range(1, len(parts), 2) if others[at] != parts[at])
 
 
-def plant(root, patches, mark_lines=False):
-    """The text of each file that differs in the mutant build, by name. With `mark_lines`, diagnostics name the mutant as their file."""
+def plant(root, patches):
+    """The text of each file that differs in the mutant build, by name."""
     sources = read_sources(root)
     bodies = collections.defaultdict(lambda: collections.defaultdict(dict))
     for patch in patches:
         try:
             for name, at, body in changed_bodies(sources, patch):
-                bodies[name][at][patch.stem] = f'\n#line 1 "mutant:{patch.stem}"\n{body}\n#line 1 "{name}"\n' if mark_lines else body
+                bodies[name][at][patch.stem] = body
         except ValueError as error:
             raise ValueError(f"{patch}: {error}") from None
     planted = {SWITCH: SWITCH_TEXT}

@@ -1,6 +1,6 @@
 // Preloaded into a program, counts what a request costs without a clock: allocations, copies, and the system calls of its way.
 //
-// LD_PRELOAD=count_calls.so COUNT_CALLS=FILE PROGRAM...: FILE holds, for each name in load_generator.py's CALLS, two 64-bit
+// LD_PRELOAD=count_calls.so COUNT_CALLS=FILE PROGRAM...: FILE holds, for each name in request_costs.py's CALLS, two 64-bit
 // numbers that only grow: calls and bytes. It can be read while the program runs. Copies that the compiler has made part of the
 // code are not seen: those are small.
 #define _GNU_SOURCE

@@ -1,4 +1,4 @@
-"""librdkafka's own load generator and its in-memory mock cluster, each a process, for the benchmarks that need them.
+"""librdkafka's own load generator, for the benchmarks that need a real client.
 
 The generator is compiled from the source that Debian's librdkafka-dev installs among its examples.
 """
@@ -69,24 +69,3 @@ class Generator:
         chosen = [word for partition in range(partitions) for word in ("-p", partition)]
         return self.run(rf"% {records} messages .*consumed in \d+ms: (\d+) msgs/s", "-C", "-b", servers, "-t", topic,
                         *chosen, "-o", "beginning", "-c", records)
-
-
-class Mock:
-    """A mock cluster of so many brokers; `topics` are names and numbers of partitions. It keeps the last 5 MiB of each partition."""
-
-    PARTITION_BYTES = 5 << 20
-
-    def __init__(self, directory, brokers, topics):
-        program = directory / "mock_cluster"
-        if not program.exists():
-            compile_c(TOP / "tests" / "benchmarks" / "mock_cluster.c", program, "-lrdkafka")
-        words = [str(word) for topic in topics.items() for word in topic]
-        self.process = subprocess.Popen([program, str(brokers), *words], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        self.bootstrap = self.process.stdout.readline().strip()
-        if not self.bootstrap:
-            raise SystemExit(f"no mock cluster: exit code {self.process.wait(10)}")
-
-    def stop(self):
-        self.process.stdin.close()
-        self.process.wait(timeout=20)
-        self.process.stdout.close()

@@ -70,9 +70,8 @@ void Gateway::open(std::uint64_t connection, NodeIndex broker, std::string_view 
 void Gateway::receive(std::uint64_t connection, ByteView bytes) {
   const RelayPointer relay = find(connection);
   if (relay == nullptr) return;
-  relay->conversation.add(bytes);
   while (!relay->ended) {
-    const auto request = relay->conversation.next_request(run_.now());
+    const auto request = relay->conversation.next_request(bytes, run_.now());
     if (!request) {
       warn(request.error());
       return end(*relay);
@@ -149,7 +148,7 @@ void Gateway::forward_requests(Relay& relay, runtime::World& world) {
 }
 
 void Gateway::forward_responses(Relay& relay, runtime::Connection& connection) {
-  std::array<std::uint8_t, kafka_size_bytes> size{};
+  std::array<std::uint8_t, protocol::frame_size_bytes> size{};
   while (runtime::read_exactly(connection, size)) {
     ByteBuffer frame(load_be<std::uint32_t>(size.data()));
     if (!runtime::read_exactly(connection, frame) || relay.ended) return;
@@ -168,7 +167,7 @@ void Gateway::deliver(Relay& relay, ByteView frame) {
   const OutsideResponse response{request->is_token ? OutsideRequest{} : outside_view(*request), frame, run_.now(),
                                  !relay.closed_by_client};
   if (response.delivered) {
-    relay.traffic->response_bytes += kafka_size_bytes + frame.size();
+    relay.traffic->response_bytes += protocol::frame_size_bytes + frame.size();
     outside_.respond(relay.info.id, response);
   }
   if (request->is_token) return;

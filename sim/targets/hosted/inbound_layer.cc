@@ -73,9 +73,8 @@ class RequestFaultLayer final : public TranslatingLayer, private FaultedRequest 
 
   void from_network(ByteRelay& relay, ByteView bytes) override {
     relay_ = &relay;
-    conversation_.add(bytes);
     while (relay.has_program() && !is_dropped_) {
-      auto next = conversation_.next_request({});
+      auto next = conversation_.next_request(bytes, {});
       if (!next) return drop();
       if (*next == nullptr) return;
       request_ = std::move(*next);
@@ -107,9 +106,8 @@ class RequestFaultLayer final : public TranslatingLayer, private FaultedRequest 
   }
 
   void from_server(ByteRelay& relay, ByteView plain) override {
-    responses_.add(plain);
-    for (ByteView frame = responses_.take(); !frame.empty() && !is_dropped_; frame = responses_.take()) {
-      const auto request = conversation_.match(frame.subspan(kafka_size_bytes));
+    for (ByteView frame = responses_.next(plain); !frame.empty() && !is_dropped_; frame = responses_.next(plain)) {
+      const auto request = conversation_.match(frame.subspan(protocol::frame_size_bytes));
       if (request != nullptr && request == held_) {
         response_.assign(frame.begin(), frame.end());
       } else {
@@ -150,7 +148,7 @@ class RequestFaultLayer final : public TranslatingLayer, private FaultedRequest 
   NodeIndex client_;
   ByteRelay* relay_ = nullptr;
   KafkaConversation conversation_{nullptr};
-  FrameBuffer responses_;
+  protocol::FrameSplitter responses_;
   KafkaConversation::RequestPointer request_;  // the newest
   KafkaConversation::RequestPointer held_;     // its response goes into `response_`
   ByteBuffer response_;

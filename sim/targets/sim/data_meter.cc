@@ -6,6 +6,7 @@
 
 #include "core/base/fifo.h"
 #include "core/protocol/api.h"
+#include "core/protocol/frame_splitter.h"
 #include "core/protocol/messages/fetch.h"
 #include "core/protocol/messages/produce.h"
 #include "core/protocol/request.h"
@@ -22,22 +23,17 @@ class DataMeter::Metered final : public sim::ConnectionObserver {
   void written(std::size_t side, ByteView bytes, Instant at) override {
     next_->written(side, bytes, at);
     bytes = handshake_.skip(side, bytes);
-    ByteBuffer& partial = partial_frames_.at(side);
-    partial.insert(partial.end(), bytes.begin(), bytes.end());
-    ByteView rest{partial};
-    while (rest.size() >= size_bytes && rest.size() - size_bytes >= load_be<std::uint32_t>(rest.data())) {
-      const ByteView frame = rest.subspan(size_bytes, load_be<std::uint32_t>(rest.data()));
+    protocol::FrameSplitter& frames = frames_.at(side);
+    for (ByteView whole = frames.next(bytes); !whole.empty(); whole = frames.next(bytes)) {
+      const ByteView frame = whole.subspan(protocol::frame_size_bytes);
       data_bytes_.at(side) += side == 0 ? data_in_request(frame) : data_in_response(frame);
-      rest = rest.subspan(size_bytes + frame.size());
     }
-    partial.erase(partial.begin(), partial.end() - std::ssize(rest));
   }
   void taken(std::size_t side, std::size_t count, Instant at) override { next_->taken(side, count, at); }
   void gone(std::size_t side) override { next_->gone(side); }
   std::uint64_t take_data_bytes(std::size_t side) override { return std::exchange(data_bytes_.at(side), 0); }
 
  private:
-  static constexpr std::size_t size_bytes = 4;
   static constexpr std::size_t request_head_bytes = 8;  // API key, version and correlation id
   static constexpr std::size_t batch_header_bytes = 61;
 
@@ -86,7 +82,7 @@ class DataMeter::Metered final : public sim::ConnectionObserver {
   const DataMeter& meter_;
   std::unique_ptr<sim::ConnectionObserver> next_;
   HandshakeFilter handshake_;
-  std::array<ByteBuffer, 2> partial_frames_;  // by side, like `data_bytes_`
+  std::array<protocol::FrameSplitter, 2> frames_;  // by side, like `data_bytes_`
   std::array<std::uint64_t, 2> data_bytes_{};
   Fifo<OpenFetch> fetches_;
 };

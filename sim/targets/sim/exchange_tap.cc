@@ -7,6 +7,7 @@
 
 #include "core/base/fifo.h"
 #include "core/protocol/api.h"
+#include "core/protocol/frame_splitter.h"
 #include "sim/targets/sim/handshake_filter.h"
 
 namespace squall::scenarios {
@@ -32,7 +33,7 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
     next_->written(side, bytes, at);
     written_ = bytes;
     bytes = handshake_.skip(side, bytes);
-    while (!bytes.empty()) bytes = side == 0 ? take_request(bytes, at) : take_response(bytes, at);
+    while (!bytes.empty()) side == 0 ? take_request(bytes, at) : take_response(bytes, at);
   }
   void taken(std::size_t side, std::size_t count, Instant at) override { next_->taken(side, count, at); }
   void gone(std::size_t side) override {
@@ -44,9 +45,6 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
   }
 
  private:
-  static constexpr std::size_t size_bytes = 4;
-  static constexpr std::size_t request_head_bytes = 12;  // size, API key, version and correlation id
-  static constexpr std::size_t response_head_bytes = 8;  // size and correlation id
   static constexpr std::size_t small_response_bytes = 4'096;
   static constexpr std::size_t large_response_bytes = std::size_t{16} << 20;
 
@@ -59,10 +57,6 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
     [[nodiscard]] std::uint32_t correlation() const { return load_be<std::uint32_t>(bytes.data() + 8); }
   };
 
-  static std::size_t frame_bytes(const std::uint8_t* head, std::size_t least) {
-    return std::max<std::size_t>(size_bytes + load_be<std::uint32_t>(head), least);
-  }
-
   [[nodiscard]] Exchange exchange_of(const Request& request) const {
     return {.client = client_,
             .server = server_,
@@ -70,7 +64,8 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
             .version = load_be<std::int16_t>(request.bytes.data() + 6),
             .sent = request.sent,
             .first_in_line = std::max(request.sent, last_response_),
-            .request = ByteView{request.bytes}.subspan(request_head_bytes, request.captured - request_head_bytes),
+            .request =
+                ByteView{request.bytes}.subspan(protocol::request_head_bytes, request.captured - protocol::request_head_bytes),
             .response = {},
             .awaited = !closed_[0]};
   }
@@ -78,71 +73,27 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
   // Whether the request is a Produce with acks=0 and no transactional id, which gets no response.
   static bool is_one_way(const Request& request) {
     const std::uint8_t* const bytes = request.bytes.data();
-    if (request.key() != 0 || request.captured < request_head_bytes + 2) return false;
+    if (request.key() != 0 || request.captured < protocol::request_head_bytes + 2) return false;
     const auto client_id_bytes = static_cast<std::size_t>(std::max<std::int16_t>(0, load_be<std::int16_t>(bytes + 12)));
     // Then either empty tagged fields and a compact null, or a null string of two bytes.
-    const std::size_t acks_at = request_head_bytes + 2 + client_id_bytes + 2;
+    const std::size_t acks_at = protocol::request_head_bytes + 2 + client_id_bytes + 2;
     return acks_at + 2 <= request.captured && load_be<std::int16_t>(bytes + acks_at) == 0;
-  }
-
-  // Both return the bytes that they did not use.
-  ByteView take_request(ByteView bytes, Instant at) {
-    if (request_seen_ == 0) {
-      request_.sent = at;
-      // Usually the whole request is written at once, and its size need not be gathered first.
-      if (bytes.size() >= request_head_bytes && frame_bytes(bytes.data(), request_head_bytes) <= bytes.size()) {
-        const std::size_t whole = frame_bytes(bytes.data(), request_head_bytes);
-        request_.captured = std::min(whole, request_.bytes.size());
-        std::memcpy(request_.bytes.data(), bytes.data(), request_.captured);
-        finish_request();
-        return bytes.subspan(whole);
-      }
-    }
-    const auto wanted = [&] {
-      return request_seen_ < size_bytes ? size_bytes : frame_bytes(request_.bytes.data(), request_head_bytes);
-    };
-    const std::size_t count = std::min(wanted() - request_seen_, bytes.size());
-    const std::size_t kept = std::min(count, request_.bytes.size() - request_.captured);
-    std::memcpy(request_.bytes.data() + request_.captured, bytes.data(), kept);
-    request_.captured += kept;
-    request_seen_ += count;
-    if (request_seen_ == wanted()) finish_request();
-    return bytes.subspan(count);
   }
 
   void offer_to_faults(const Request& request, bool is_response) const {
     if (tap_.faults_ != nullptr && tap_.faults_->has_rules()) tap_.faults_->offer(exchange_of(request), is_response, written_);
   }
 
-  void finish_request() {
-    if (protocol::api_info(request_.key()) != nullptr) {
-      if (!is_one_way(request_)) pending_.push_back(request_);
-      if (listener_ != nullptr) listener_->requested(exchange_of(request_));
-      offer_to_faults(request_, false);
-    }
-    request_seen_ = request_.captured = 0;
-  }
-
-  ByteView take_response(ByteView bytes, Instant at) {
-    if (response_seen_ == 0 && bytes.size() >= response_head_bytes) {
-      if (const std::size_t whole = frame_bytes(bytes.data(), response_head_bytes); whole <= bytes.size()) {
-        finish_response(bytes.first(captures(whole) ? whole : response_head_bytes), at);  // the usual case needs no copy
-        return bytes.subspan(whole);
-      }
-    }
-    const bool in_head = response_seen_ < response_head_bytes;
-    const auto whole = [&] { return frame_bytes(response_.data(), response_head_bytes); };
-    const std::size_t count = std::min((in_head ? response_head_bytes : whole()) - response_seen_, bytes.size());
-    if (in_head || capturing_) response_.insert(response_.end(), bytes.data(), bytes.data() + count);
-    response_seen_ += count;
-    if (response_seen_ < response_head_bytes) return bytes.subspan(count);
-    if (in_head) capturing_ = captures(whole());
-    if (response_seen_ == whole()) {
-      finish_response(response_, at);
-      response_.clear();
-      response_seen_ = 0;
-    }
-    return bytes.subspan(count);
+  void take_request(ByteView& bytes, Instant at) {
+    if (requests_.is_between_frames()) request_.sent = at;
+    const ByteView start = requests_.next(bytes, [this](const std::uint8_t*, std::size_t) { return request_.bytes.size(); });
+    if (start.empty()) return;
+    request_.captured = start.size();
+    std::memcpy(request_.bytes.data(), start.data(), start.size());
+    if (protocol::api_info(request_.key()) == nullptr) return;
+    if (!is_one_way(request_)) pending_.push_back(request_);
+    if (listener_ != nullptr) listener_->requested(exchange_of(request_));
+    offer_to_faults(request_, false);
   }
 
   [[nodiscard]] bool captures(std::size_t whole) const {
@@ -150,12 +101,15 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
     return whole <= small_response_bytes || listener_->wants_large_response(exchange_of(pending_.front()));
   }
 
-  void finish_response(ByteView frame, Instant at) {
-    const auto correlation = load_be<std::uint32_t>(frame.data() + size_bytes);
+  void take_response(ByteView& bytes, Instant at) {
+    const ByteView frame =
+        responses_.next(bytes, [this](const std::uint8_t*, std::size_t whole) { return captures(whole) ? whole : 0; });
+    if (frame.empty()) return;
+    const auto correlation = load_be<std::uint32_t>(frame.data() + protocol::frame_size_bytes);
     while (!pending_.empty() && pending_.front().correlation() != correlation) pending_.pop_front();
     if (pending_.empty()) return;
     Exchange exchange = exchange_of(pending_.front());
-    exchange.response = frame.subspan(response_head_bytes);
+    exchange.response = frame.subspan(protocol::response_head_bytes);
     exchange.injected = tap_.faults_ != nullptr && tap_.faults_->take_replaced(client_, server_, pending_.front().key(),
                                                                                static_cast<std::int32_t>(correlation));
     if (listener_ != nullptr) listener_->answered(exchange);
@@ -174,11 +128,9 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
   Fifo<Request> pending_;
   ByteView written_;  // valid during `written`
   Request request_;   // the one that is being written
-  std::size_t request_seen_ = 0;
-  ByteBuffer response_;
-  std::size_t response_seen_ = 0;
+  protocol::FrameSplitter requests_{protocol::request_head_bytes};
+  protocol::FrameSplitter responses_{protocol::response_head_bytes};
   Instant last_response_{};
-  bool capturing_ = false;
   std::array<bool, 2> closed_{};  // by side
 };
 

@@ -7,6 +7,7 @@
 
 #include "core/base/fifo.h"
 #include "core/protocol/api.h"
+#include "core/protocol/frame_splitter.h"
 
 namespace squall::scenarios {
 
@@ -20,19 +21,12 @@ class MessageLog::Conversation final : public sim::ConnectionObserver {
   Conversation& operator=(const Conversation&) = delete;
 
   [[gnu::flatten]] void written(std::size_t side, ByteView bytes, Instant at) override {
-    Direction& direction = directions_[side];
-    while (!bytes.empty()) {
-      if (direction.left == 0) {
-        if (direction.known > 0 || bytes.size() < head_bytes(side)) {
-          bytes = gather_head(side, bytes, at);
-          continue;
-        }
-        begin(side, bytes.data(), at);  // the usual case
-      }
-      const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(direction.left, bytes.size()));
-      direction.left -= count;
-      bytes = bytes.subspan(count);
-    }
+    const auto on_head = [&](const std::uint8_t* head, std::size_t frame_bytes) {
+      directions_[side].end += frame_bytes;
+      begin(side, head, at);
+      return std::size_t{0};
+    };
+    while (!bytes.empty()) (side == 0 ? requests_ : responses_).next(bytes, on_head);
   }
 
   [[gnu::flatten]] void taken(std::size_t side, std::size_t count, Instant at) override {
@@ -56,9 +50,6 @@ class MessageLog::Conversation final : public sim::ConnectionObserver {
   }
 
  private:
-  // What a message is shows in its first bytes: its size and, of a request, key, version and correlation id; of an answer, the
-  // correlation id.
-  static constexpr std::size_t head_bytes(std::size_t side) { return side == 0 ? 12 : 8; }
   struct Asked {
     std::uint32_t correlation = 0;
     std::string_view api = "?";
@@ -71,33 +62,15 @@ class MessageLog::Conversation final : public sim::ConnectionObserver {
     Asked request;             // that it is, or answers
   };
   struct Direction {
-    std::array<std::uint8_t, 12> head{};
-    std::size_t known = 0;     // bytes of the head that came in pieces
-    std::uint64_t left = 0;    // bytes of the message that are still to be written
     std::uint64_t end = 0;     // of the last message that was begun
     std::uint64_t taken = 0;   // bytes
     Fifo<UnderWay> under_way;  // seldom more than one
   };
 
-  // Of a head that comes in pieces; what is left of the bytes.
-  [[gnu::noinline]] ByteView gather_head(std::size_t side, ByteView bytes, Instant at) {
-    Direction& direction = directions_[side];
-    const std::size_t count = std::min(head_bytes(side) - direction.known, bytes.size());
-    std::copy_n(bytes.data(), count, direction.head.data() + direction.known);
-    direction.known += count;
-    if (direction.known == head_bytes(side)) {
-      begin(side, direction.head.data(), at);
-      direction.left -= std::exchange(direction.known, 0);
-    }
-    return bytes.subspan(count);
-  }
-
   // The head of a message is whole.
   void begin(std::size_t side, const std::uint8_t* head, Instant at) {
     Direction& direction = directions_[side];
     const std::uint64_t whole = std::uint64_t{4} + load_be<std::uint32_t>(head);
-    direction.left = std::max<std::uint64_t>(whole, head_bytes(side));
-    direction.end += direction.left;
     const bool is_answer = side == 1;
     const Asked request = is_answer ? take_answer(load_be<std::uint32_t>(head + 4), at) : take_request(head, at);
     direction.under_way.push_back({log_.count_, direction.end, request});
@@ -132,6 +105,8 @@ class MessageLog::Conversation final : public sim::ConnectionObserver {
   MessageLog& log_;
   std::array<std::uint32_t, 2> nodes_;   // by side
   std::array<Direction, 2> directions_;  // by the writer's side
+  protocol::FrameSplitter requests_{protocol::request_head_bytes};
+  protocol::FrameSplitter responses_{protocol::response_head_bytes};
   Fifo<Asked> asked_;
   bool abandoned_ = false;  // by who asks
   std::list<const Conversation*>::iterator place_;

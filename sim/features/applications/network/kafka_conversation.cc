@@ -36,42 +36,26 @@ std::string protocol_remedy(const SecuritySpec* security) {
 }
 
 ByteBuffer with_frame_size(ByteView frame) {
-  ByteBuffer bytes(kafka_size_bytes + frame.size());
+  ByteBuffer bytes(protocol::frame_size_bytes + frame.size());
   store_be(bytes.data(), static_cast<std::uint32_t>(frame.size()));
-  std::ranges::copy(frame, bytes.data() + kafka_size_bytes);
+  std::ranges::copy(frame, bytes.data() + protocol::frame_size_bytes);
   return bytes;
 }
 
-void FrameBuffer::add(ByteView bytes) {
-  bytes_.erase(bytes_.begin(), bytes_.begin() + static_cast<std::ptrdiff_t>(std::exchange(taken_, 0)));
-  bytes_.insert(bytes_.end(), bytes.begin(), bytes.end());
-}
-
-std::optional<std::size_t> FrameBuffer::next_size() const {
-  if (bytes_.size() - taken_ < kafka_size_bytes) return std::nullopt;
-  return load_be<std::uint32_t>(bytes_.data() + taken_);
-}
-
-ByteView FrameBuffer::take() {
-  const std::optional<std::size_t> size = next_size();
-  if (!size || bytes_.size() - taken_ < kafka_size_bytes + *size) return {};
-  const ByteView frame = ByteView{bytes_}.subspan(taken_, kafka_size_bytes + *size);
-  taken_ += frame.size();
-  return frame;
-}
-
-std::expected<KafkaConversation::RequestPointer, ClientMistake> KafkaConversation::next_request(Instant now) {
-  const std::optional<std::size_t> size = requests_.next_size();
-  if (!size) return nullptr;
-  if (*size >> 16U == tls_hello_start) {
+std::expected<KafkaConversation::RequestPointer, ClientMistake> KafkaConversation::next_request(ByteView& input, Instant now) {
+  std::optional<std::size_t> size;  // only in the call that reads it
+  const ByteView bytes = requests_.next(input, [&size](const std::uint8_t* /*head*/, std::size_t frame_bytes) {
+    size = frame_bytes - protocol::frame_size_bytes;
+    return frame_bytes;
+  });
+  if (size && *size >> 16U == tls_hello_start) {
     return std::unexpected(
         ClientMistake{"it started a TLS handshake, but the brokers do not use TLS", protocol_remedy(security_)});
   }
-  if (*size > framed_request_max || (*size < framed_request_min && tokens_left_ == 0)) {
+  if (size && (*size > framed_request_max || (*size < framed_request_min && tokens_left_ == 0))) {
     return std::unexpected(ClientMistake{fmt::format("it sent a request that claims to have {} bytes", *size),
                                          "a broker's port serves only Kafka's protocol; " + protocol_remedy(security_)});
   }
-  const ByteView bytes = requests_.take();
   if (bytes.empty()) return nullptr;
   auto request = std::make_shared<FramedRequest>(
       FramedRequest{.bytes = {bytes.begin(), bytes.end()}, .sent = now, .is_token = tokens_left_ > 0});

@@ -15,12 +15,11 @@
 #include "core/base/bytes.h"
 #include "core/base/time.h"
 #include "core/protocol/api.h"
+#include "core/protocol/frame_splitter.h"
 
 namespace squall::scenarios {
 
 struct SecuritySpec;
-
-inline constexpr std::size_t kafka_size_bytes = 4;
 
 // A reason why a client cannot use the cluster.
 struct ClientMistake {
@@ -34,20 +33,6 @@ struct ClientMistake {
 [[nodiscard]] std::string protocol_remedy(const SecuritySpec* security);
 [[nodiscard]] ByteBuffer with_frame_size(ByteView frame);
 
-// Gathers frames that start with their size.
-class FrameBuffer {
- public:
-  void add(ByteView bytes);
-  // The size that the next frame claims, once it is known.
-  [[nodiscard]] std::optional<std::size_t> next_size() const;
-  // The next whole frame with its size, valid until the next `add`. Empty if there is none.
-  [[nodiscard]] ByteView take();
-
- private:
-  ByteBuffer bytes_;
-  std::size_t taken_ = 0;
-};
-
 struct FramedRequest {
   ByteBuffer bytes;  // with the size
   Instant sent{};
@@ -58,7 +43,7 @@ struct FramedRequest {
   std::string client_id{};
   bool expects_response = true;
 
-  [[nodiscard]] ByteView frame() const { return ByteView{bytes}.subspan(kafka_size_bytes); }
+  [[nodiscard]] ByteView frame() const { return ByteView{bytes}.subspan(protocol::frame_size_bytes); }
   [[nodiscard]] bool is(protocol::ApiKey key) const { return api_key == std::to_underlying(key); }
 };
 
@@ -69,9 +54,8 @@ class KafkaConversation {
   // `security` may be null, and must outlive it.
   explicit KafkaConversation(const SecuritySpec* security) : security_{security} {}
 
-  void add(ByteView bytes) { requests_.add(bytes); }
-  // Null if no further request is complete. After an error the connection must be closed.
-  [[nodiscard]] std::expected<RequestPointer, ClientMistake> next_request(Instant now);
+  // Consumes `input` up to the end of a request. Null if it ends first. After an error the connection must be closed.
+  [[nodiscard]] std::expected<RequestPointer, ClientMistake> next_request(ByteView& input, Instant now);
   // The request that `response`, a frame without its size, answers. Null if there is none.
   [[nodiscard]] RequestPointer match(ByteView response);
   [[nodiscard]] const std::deque<RequestPointer>& unanswered() const { return unanswered_; }
@@ -83,7 +67,7 @@ class KafkaConversation {
   void follow_login(const FramedRequest& request, ByteView response);
 
   const SecuritySpec* security_;
-  FrameBuffer requests_;
+  protocol::FrameSplitter requests_;
   std::deque<RequestPointer> unanswered_;
   std::optional<std::string> mechanism_;  // of its SaslHandshake
   int tokens_left_ = 0;

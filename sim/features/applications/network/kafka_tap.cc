@@ -42,8 +42,7 @@ class KafkaTap final : public RelayLayer {
   }
 
   void from_network(ByteRelay& relay, ByteView bytes) override {
-    responses_.add(bytes);
-    for (ByteView frame = responses_.take(); !frame.empty() && relay.has_program(); frame = responses_.take()) {
+    for (ByteView frame = responses_.next(bytes); !frame.empty() && relay.has_program(); frame = responses_.next(bytes)) {
       deliver(relay, frame);
     }
   }
@@ -64,9 +63,8 @@ class KafkaTap final : public RelayLayer {
 
  private:
   void take_requests(ByteRelay& relay, ByteView bytes) {
-    conversation_.add(bytes);
     while (relay.has_program()) {
-      const auto next = conversation_.next_request(options_.run.cluster.now());
+      const auto next = conversation_.next_request(bytes, options_.run.cluster.now());
       if (!next) {
         options_.on_mistake(next.error());
         return relay.close(false);
@@ -83,7 +81,7 @@ class KafkaTap final : public RelayLayer {
   }
 
   void deliver(ByteRelay& relay, ByteView with_size) {
-    const ByteView frame = with_size.subspan(kafka_size_bytes);
+    const ByteView frame = with_size.subspan(protocol::frame_size_bytes);
     const KafkaConversation::RequestPointer request = conversation_.match(frame);
     report_mistake();
     if (request == nullptr || request->is_token) return send(relay, with_size);
@@ -116,7 +114,7 @@ class KafkaTap final : public RelayLayer {
   KafkaTapOptions options_;
   const std::optional<SecuritySpec>& security_;
   KafkaConversation conversation_;
-  FrameBuffer responses_;
+  protocol::FrameSplitter responses_;
   std::unique_ptr<TerminatedTls> tls_;
   std::optional<std::string> user_;  // of the client's certificate; unset during the handshake
 };

@@ -4,19 +4,16 @@
 
 #include <algorithm>
 #include <array>
-#include <deque>
 #include <utility>
 
 #include "core/protocol/api.h"
 #include "core/runtime/task.h"
 #include "sim/engine/credentials.h"
+#include "sim/features/applications/network/relay.h"
 
 namespace squall::scenarios {
 namespace {
 
-constexpr std::size_t congested_bytes = std::size_t{1} << 20U;
-// The client believes that it is connected, so the simulated connect must not back off as TCP does.
-constexpr Duration connect_attempt = std::chrono::seconds{1};
 // How long the last requests of a client that has closed its connection may take.
 constexpr Duration close_linger = std::chrono::seconds{30};
 
@@ -32,15 +29,11 @@ struct Gateway::Relay {
   OutsideConnection info;
   NodeIndex broker = 0;
   OutsideTraffic* traffic = nullptr;  // set by the first request
-  std::deque<KafkaConversation::RequestPointer> unsent;
-  std::size_t unsent_bytes = 0;
+  RelaySender sender;
   std::optional<Instant> closed_by_client;
   bool wrote_without_acks = false;
   bool ended = false;
-  // Each is null before and after its lifetime.
-  runtime::World* world = nullptr;
-  runtime::Connection* connection = nullptr;
-  runtime::FiberId fiber;
+  runtime::Connection* connection = nullptr;  // valid while the sender has a world
 };
 
 Gateway::RelayPointer Gateway::find(std::uint64_t connection) const {
@@ -50,7 +43,7 @@ Gateway::RelayPointer Gateway::find(std::uint64_t connection) const {
 
 bool Gateway::is_congested(std::uint64_t connection) const {
   const RelayPointer relay = find(connection);
-  return relay != nullptr && relay->unsent_bytes >= congested_bytes;
+  return relay != nullptr && relay->sender.is_full();
 }
 
 bool Gateway::has_unconfirmed_writes() const {
@@ -94,36 +87,24 @@ void Gateway::accept_request(const RelayPointer& relay, const KafkaConversation:
   }
   ++relay->traffic->requests;
   relay->traffic->request_bytes += request->bytes.size();
-  relay->unsent.push_back(request);
-  relay->unsent_bytes += request->bytes.size();
+  relay->sender.push(request->bytes);
   relay->wrote_without_acks = relay->wrote_without_acks || !request->expects_response;
   if (request->is(protocol::ApiKey::produce)) history_.allow_outside_records();
   if (!request->is_token) {
     for (const auto& extension : extensions_) extension->request(relay->info, outside_view(*request));
   }
-  if (relay->world == nullptr) return end(*relay);  // a fault has killed the client's node
-  relay->world->unpark(relay->fiber);
+  if (relay->sender.world() == nullptr) return end(*relay);  // a fault has killed the client's node
+  relay->sender.wake();
 }
 
 void Gateway::start_fiber(const RelayPointer& relay, NodeIndex node) {
   runtime::World& world = run_.target.world(node);
-  // The deleter also runs if the node is killed before the fiber starts.
-  const auto finish = [this, relay](Relay* /*same*/) {
-    relay->world = nullptr;
-    relay->connection = nullptr;
-    end(*relay);
-  };
-  relay->world = &world;
-  relay->fiber = world.spawn("outside-requests",
-                             [this, &world, owned = RelayPointer{relay.get(), finish}] { forward_requests(*owned, world); });
+  relay->sender = RelaySender{world};
+  relay->sender.start([this, &world, relay] { forward_requests(*relay, world); }, [this, relay] { end(*relay); });
 }
 
 void Gateway::forward_requests(Relay& relay, runtime::World& world) {
-  const runtime::Endpoint endpoint = run_.target.endpoint(relay.broker, ListenerKind::client);
-  auto connected = world.connect(endpoint, world.now() + connect_attempt);
-  while (!connected && connected.error() == runtime::IoError::timed_out && !relay.closed_by_client) {
-    connected = world.connect(endpoint, world.now() + connect_attempt);
-  }
+  auto connected = relay.sender.connect(run_.target.endpoint(relay.broker, ListenerKind::client));
   if (!connected) return;
   if (run_.plan.security && !start_simulated_tls(world, *run_.plan.security, relay.user, *connected)) return;
   runtime::Connection& connection = **connected;
@@ -133,16 +114,7 @@ void Gateway::forward_requests(Relay& relay, runtime::World& world) {
     forward_responses(relay, connection);
     end(relay);
   });
-  while (!relay.ended && !(relay.unsent.empty() && relay.closed_by_client)) {
-    if (relay.unsent.empty()) {
-      world.park();
-      continue;
-    }
-    const KafkaConversation::RequestPointer request = relay.unsent.front();
-    if (!runtime::write_all(connection, request->bytes)) break;
-    relay.unsent.pop_front();
-    relay.unsent_bytes -= request->bytes.size();
-  }
+  static_cast<void>(relay.sender.write_queue(connection));
   static_cast<void>(connection.end_writing());
   static_cast<void>(responses.join());
 }
@@ -178,9 +150,9 @@ void Gateway::close(std::uint64_t connection) {
   const RelayPointer relay = find(connection);
   if (relay == nullptr || relay->closed_by_client) return;
   relay->closed_by_client = run_.now();
-  if (relay->world == nullptr) return end(*relay);
-  if (relay->connection != nullptr) relay->connection->set_deadline(relay->world->now() + close_linger);
-  relay->world->unpark(relay->fiber);
+  if (relay->sender.world() == nullptr) return end(*relay);
+  if (relay->connection != nullptr) relay->connection->set_deadline(relay->sender.world()->now() + close_linger);
+  relay->sender.end_input();
 }
 
 void Gateway::close_all() {
@@ -194,7 +166,7 @@ void Gateway::close_all() {
 // The caller owns a reference to the relay.
 void Gateway::end(Relay& relay) {
   if (std::exchange(relay.ended, true)) return;
-  if (relay.world != nullptr) relay.world->cancel(relay.fiber);
+  relay.sender.cancel();
   outside_.disconnect(relay.info.id);
   if (relay.traffic != nullptr) {
     std::vector<OutsideRequest> unanswered;

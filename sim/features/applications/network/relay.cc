@@ -14,7 +14,6 @@ namespace {
 constexpr std::size_t relay_buffer_bytes = std::size_t{1} << 20U;
 constexpr std::size_t relay_read_bytes = std::size_t{64} << 10U;
 constexpr Duration relay_full_recheck = std::chrono::milliseconds{1};
-// A program that believes that it is connected must not wait for TCP's backoff.
 constexpr Duration relay_connect_attempt = std::chrono::seconds{1};
 
 int connect_errno(runtime::IoError error) {
@@ -25,6 +24,63 @@ int connect_errno(runtime::IoError error) {
 
 }  // namespace
 
+void RelaySender::start(std::move_only_function<void()> body, std::function<void()> on_end) {
+  const auto finish = [notify = std::move(on_end)](RelaySender* self) {
+    self->world_ = nullptr;
+    notify();
+  };
+  fiber_ = world_->spawn("relay-out",
+                         [guard = std::shared_ptr<RelaySender>{this, finish}, run = std::move(body)]() mutable { run(); });
+}
+
+void RelaySender::wake() {
+  if (world_ != nullptr) world_->unpark(fiber_);
+}
+
+void RelaySender::cancel() {
+  if (world_ != nullptr) world_->cancel(fiber_);
+}
+
+void RelaySender::push(ByteView bytes, Instant leaves_at) {
+  queue_.push_back({{bytes.begin(), bytes.end()}, leaves_at});
+  queued_bytes_ += bytes.size();
+}
+
+void RelaySender::drop_delayed() {
+  const auto waits = [this](const Chunk& chunk) { return world_ == nullptr || chunk.leaves_at > world_->now(); };
+  queue_.erase(std::ranges::find_if(queue_, waits), queue_.end());
+}
+
+void RelaySender::end_input() {
+  has_input_ended_ = true;
+  wake();
+}
+
+bool RelaySender::is_full() const { return queued_bytes_ >= relay_buffer_bytes; }
+
+runtime::Result<std::unique_ptr<runtime::Connection>> RelaySender::connect(const runtime::Endpoint& to) {
+  while (true) {
+    auto connected = world_->connect(to, world_->now() + relay_connect_attempt);
+    if (connected || connected.error() != runtime::IoError::timed_out || has_input_ended_) return connected;
+  }
+}
+
+bool RelaySender::write_queue(runtime::Connection& connection, const std::function<void()>& after_write) {
+  while (!queue_.empty() || !has_input_ended_) {
+    if (queue_.empty() || queue_.front().leaves_at > world_->now()) {
+      static_cast<void>(world_->park_until(queue_.empty() ? end_of_time : queue_.front().leaves_at));
+      continue;
+    }
+    const ByteBuffer bytes = std::move(queue_.front().bytes);
+    queue_.pop_front();
+    if (!runtime::write_all(connection, bytes)) return false;
+    SQUALL_ASSERT(queued_bytes_ >= bytes.size(), "each chunk is counted until it has left");
+    queued_bytes_ -= bytes.size();
+    if (after_write) after_write();
+  }
+  return true;
+}
+
 void RelayLayer::from_program(ByteRelay& relay, ByteView bytes) { relay.to_network(bytes); }
 
 void RelayLayer::from_network(ByteRelay& relay, ByteView bytes) { relay.to_program(bytes); }
@@ -33,29 +89,17 @@ void RelayLayer::network_ended(ByteRelay& relay) { relay.end_output(); }
 
 ByteRelay::ByteRelay(runtime::World& world, supervisor::Program& program, supervisor::ConnectionId id,
                      std::unique_ptr<RelayLayer> layer, std::function<void()> on_detached)
-    : world_{&world}, program_{&program}, id_{id}, layer_{std::move(layer)}, on_detached_{std::move(on_detached)} {}
+    : sender_{world}, program_{&program}, id_{id}, layer_{std::move(layer)}, on_detached_{std::move(on_detached)} {}
 
 void ByteRelay::start(std::move_only_function<void()> body) {
-  // The deleter also runs if the node is killed before the fiber starts.
-  const auto finish = [self = shared_from_this()](ByteRelay* /*same*/) {
-    self->world_ = nullptr;
-    self->close(true);
-  };
-  fiber_ = world_->spawn("relay-out",
-                         [owned = std::shared_ptr<ByteRelay>{this, finish}, run = std::move(body)]() mutable { run(); });
+  sender_.start(std::move(body), [self = shared_from_this()] { self->close(true); });
 }
 
 void ByteRelay::connect(runtime::Endpoint to, supervisor::TimeMode mode) {
   const bool is_real_time = mode == supervisor::TimeMode::real_time;
   if (is_real_time) program_->accept(id_);
   start([this, endpoint = std::move(to), is_real_time] {
-    const auto attempt = [&] {
-      return world_->connect(endpoint, is_real_time ? world_->now() + relay_connect_attempt : end_of_time);
-    };
-    auto connected = attempt();
-    while (!connected && connected.error() == runtime::IoError::timed_out && is_real_time && !has_input_ended_) {
-      connected = attempt();
-    }
+    auto connected = is_real_time ? sender_.connect(endpoint) : world().connect(endpoint, end_of_time);
     if (has_program() && !is_real_time) {
       if (!connected) {
         program_->refuse(id_, connect_errno(connected.error()));
@@ -73,38 +117,22 @@ void ByteRelay::adopt(std::unique_ptr<runtime::Connection> connection) {
 
 void ByteRelay::carry(std::unique_ptr<runtime::Connection> connection) {
   is_connected_ = true;
-  while (!layer_->is_ready() && !has_input_ended_) world_->park();
-  if (!layer_->is_ready() || !layer_->prepare(*world_, connection)) return;
-  runtime::Task<void> reader = runtime::start_task(*world_, "relay-in", [&] { read_network(*connection); });
+  while (!layer_->is_ready() && !sender_.has_input_ended()) world().park();
+  if (!layer_->is_ready() || !layer_->prepare(world(), connection)) return;
+  runtime::Task<void> reader = runtime::start_task(world(), "relay-in", [&] { read_network(*connection); });
   // After a failed write the reader still delivers what has arrived.
-  const bool has_sent_all = write_queue(*connection);
+  const bool has_sent_all = sender_.write_queue(*connection, [this] { update_hold(); });
   if (has_sent_all) static_cast<void>(connection->end_writing());
-  while (has_program() && !has_network_ended_) world_->park();
+  while (has_program() && !has_network_ended_) world().park();
   if (has_program()) program_->close(id_, !has_sent_all);
   detach();
-}
-
-bool ByteRelay::write_queue(runtime::Connection& connection) {
-  while (!queue_.empty() || !has_input_ended_) {
-    if (queue_.empty() || queue_.front().leaves_at > world_->now()) {
-      static_cast<void>(world_->park_until(queue_.empty() ? end_of_time : queue_.front().leaves_at));
-      continue;
-    }
-    const ByteBuffer bytes = std::move(queue_.front().bytes);
-    queue_.pop_front();
-    if (!runtime::write_all(connection, bytes)) return false;
-    SQUALL_ASSERT(queued_bytes_ >= bytes.size(), "each chunk is counted until it has left");
-    queued_bytes_ -= bytes.size();
-    update_hold();
-  }
-  return true;
 }
 
 void ByteRelay::read_network(runtime::Connection& connection) {
   ByteBuffer buffer(relay_read_bytes);
   while (true) {
     while (has_program() && program_->unsent(id_) >= relay_buffer_bytes) {
-      world_->sleep_until(world_->now() + relay_full_recheck);
+      world().sleep_until(world().now() + relay_full_recheck);
     }
     const auto count = connection.read(buffer);
     if (!count) return close(true);
@@ -121,28 +149,21 @@ void ByteRelay::received(ByteView bytes) {
   wake();
 }
 
-void ByteRelay::input_ended() {
-  has_input_ended_ = true;
-  wake();
-}
-
 void ByteRelay::closed() {
   detach();
-  if (!is_connected_ && queue_.empty()) return close(false);
+  if (!is_connected_ && sender_.is_empty()) return close(false);
   input_ended();
 }
 
 void ByteRelay::killed() {
-  const auto waits = [this](const Chunk& chunk) { return world_ == nullptr || chunk.leaves_at > world_->now(); };
-  queue_.erase(std::ranges::find_if(queue_, waits), queue_.end());
+  sender_.drop_delayed();
   closed();
 }
 
 void ByteRelay::to_network(ByteView bytes, bool waits_for_fault) {
   if (!has_program()) return;
-  SQUALL_ASSERT(world_ != nullptr, "the end of the fibers closes the program's end");
-  queue_.push_back({{bytes.begin(), bytes.end()}, world_->now() + (waits_for_fault ? fault_window : Duration{})});
-  queued_bytes_ += bytes.size();
+  SQUALL_ASSERT(sender_.world() != nullptr, "the end of the fibers closes the program's end");
+  sender_.push(bytes, world().now() + (waits_for_fault ? fault_window : Duration{}));
   update_hold();
 }
 
@@ -157,11 +178,11 @@ void ByteRelay::end_output() {
 void ByteRelay::close(bool is_reset) {
   if (has_program()) program_->close(id_, is_reset);
   detach();
-  if (world_ != nullptr) world_->cancel(fiber_);
+  sender_.cancel();
 }
 
 void ByteRelay::update_hold() {
-  const bool is_full = queued_bytes_ >= relay_buffer_bytes;
+  const bool is_full = sender_.is_full();
   if (has_program() && std::exchange(is_held_, is_full) != is_full) program_->hold(id_, is_full);
 }
 
@@ -169,10 +190,6 @@ void ByteRelay::detach() {
   if (std::exchange(program_, nullptr) == nullptr) return;
   layer_->detached();
   on_detached_();
-}
-
-void ByteRelay::wake() {
-  if (world_ != nullptr) world_->unpark(fiber_);
 }
 
 }  // namespace squall::scenarios

@@ -13,6 +13,46 @@
 
 namespace squall::scenarios {
 
+// The fiber and the queue that send a real program's bytes into the simulated network. `squall serve` uses it too.
+class RelaySender {
+ public:
+  RelaySender() = default;
+  explicit RelaySender(runtime::World& world) : world_{&world} {}
+
+  // `on_end` must keep this object alive. It also runs if the node is killed before the fiber starts.
+  void start(std::move_only_function<void()> body, std::function<void()> on_end);
+  // Null once the fiber has ended.
+  [[nodiscard]] runtime::World* world() const { return world_; }
+  void wake();
+  void cancel();
+
+  // Does not wake the fiber.
+  void push(ByteView bytes, Instant leaves_at = Instant::min());
+  void drop_delayed();
+  void end_input();
+  [[nodiscard]] bool has_input_ended() const { return has_input_ended_; }
+  [[nodiscard]] bool is_empty() const { return queue_.empty(); }
+  [[nodiscard]] bool is_full() const;
+
+  // ---- for the fiber ----
+  // For a program that believes that it is connected: retries without TCP's backoff, until the input ends.
+  [[nodiscard]] runtime::Result<std::unique_ptr<runtime::Connection>> connect(const runtime::Endpoint& to);
+  // Returns true when the input has ended and all of it has left, or false when a write fails.
+  [[nodiscard]] bool write_queue(runtime::Connection& connection, const std::function<void()>& after_write = {});
+
+ private:
+  struct Chunk {
+    ByteBuffer bytes;
+    Instant leaves_at;
+  };
+
+  runtime::World* world_ = nullptr;
+  runtime::FiberId fiber_;
+  std::deque<Chunk> queue_;
+  std::size_t queued_bytes_ = 0;
+  bool has_input_ended_ = false;
+};
+
 class ByteRelay;
 
 // Reads or changes the bytes of a relay. This base class passes them on unchanged.
@@ -50,7 +90,7 @@ class ByteRelay : public std::enable_shared_from_this<ByteRelay> {
 
   // ---- the program's side ----
   void received(ByteView bytes);
-  void input_ended();
+  void input_ended() { sender_.end_input(); }
   // The queued bytes still leave.
   void closed();
   // Likewise, except for those that wait for a fault.
@@ -60,38 +100,29 @@ class ByteRelay : public std::enable_shared_from_this<ByteRelay> {
   [[nodiscard]] bool has_program() const { return program_ != nullptr; }
   void to_network(ByteView bytes, bool waits_for_fault = false);
   // Call it after a `to_network` outside `from_program`.
-  void wake();
+  void wake() { sender_.wake(); }
   void to_program(ByteView bytes);
   void end_output();
   // Only from `from_network`.
-  void wait_for_fault() { world_->sleep_until(world_->now() + fault_window); }
+  void wait_for_fault() { world().sleep_until(world().now() + fault_window); }
   // Closes both ends, and drops the bytes that have not left.
   void close(bool is_reset);
 
  private:
-  struct Chunk {
-    ByteBuffer bytes;
-    Instant leaves_at;
-  };
-
   void start(std::move_only_function<void()> body);
   void carry(std::unique_ptr<runtime::Connection> connection);
-  [[nodiscard]] bool write_queue(runtime::Connection& connection);
+  [[nodiscard]] runtime::World& world() const { return *sender_.world(); }
   void read_network(runtime::Connection& connection);
   void update_hold();
   void detach();
 
-  runtime::World* world_;         // null once the fibers have ended
+  RelaySender sender_;
   supervisor::Program* program_;  // null once its end is closed
   supervisor::ConnectionId id_;
   std::unique_ptr<RelayLayer> layer_;
   std::function<void()> on_detached_;
-  runtime::FiberId fiber_;
-  std::deque<Chunk> queue_;
-  std::size_t queued_bytes_ = 0;
   bool is_connected_ = false;
   bool is_held_ = false;
-  bool has_input_ended_ = false;
   bool has_network_ended_ = false;
 };
 

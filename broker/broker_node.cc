@@ -10,8 +10,7 @@
 #include "broker/control/kraft_plane.h"
 #include "broker/security/acl/authorizer.h"
 #include "broker/storage/format.h"
-#include "broker/tiered/read/remote_reader.h"
-#include "broker/tiered/tiered_storage.h"
+#include "broker/wiring/tiering.h"
 #include "broker/zk_mode/migration_driver.h"
 #include "broker/zk_mode/zookeeper_plane.h"
 #include "core/log/files.h"
@@ -48,26 +47,16 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
       lookup_{partitions_, *control_},
       fetch_{world, config_, lookup_},
       replication_{world, config_, applied_, fetch_, *control_, [this](const log::Log& log) { on_log_moved(log); }},
-      producer_ids_{world, config_.node_id, *control_, observer},
-      groups_{world, config_, status_, applied_, *control_, compressor_},
-      markers_{world, status_, lookup_, groups_},
-      transactions_{world,     config_,       status_,     applied_,
-                    *control_, producer_ids_, compressor_, [this](const auto& request) { return markers_.write(request); }},
-      verifier_{world, config_, applied_, *control_,
-                [this](const auto& request, std::int16_t version) { return transactions_.add_partitions(request, version); }},
+      coordinators_{world, config_, status_, applied_, *control_, lookup_, observer},
       forwarded_{world, metrics_, *control_, forwardable_apis_},
-      monitor_{{world, config_, status_, identity_, applied_, storage_, partitions_, *control_, member_, groups_, transactions_,
-                metrics_}} {
+      monitor_{{world, config_, status_, identity_, applied_, storage_, partitions_, *control_, member_, coordinators_.groups,
+                coordinators_.transactions, metrics_}} {
   auto settings = authorizer_settings(config_);
   SQUALL_ASSERT(settings.has_value(), "the configuration was checked");
   if (settings->enabled) authorizer_ = std::make_unique<Authorizer>(world_, std::move(*settings));
   if (config_.object_store != nullptr) {
     tiered_ = std::make_unique<TieredStorage>(world_, config_, status_, identity_.cluster_id, *control_, partitions_);
-    remote_reader_ =
-        std::make_unique<RemoteReader>(world_, tiered_->store(), tiered_->metadata(), identity_.cluster_id, tiered_->settings(),
-                                       [this](const PartitionRef& partition) { return tiered_->fence_deletions(partition); });
-    fetch_.remote = remote_reader_.get();
-    partitions_.record_deletion = [this](const PartitionRef& partition) { tiered_->record_deletion(partition); };
+    remote_reader_ = connect_tiering(world_, *tiered_, identity_.cluster_id, fetch_, partitions_);
   }
   build_api_tables();
 }
@@ -182,14 +171,14 @@ void BrokerNode::stop() {
   if (remote_reader_ != nullptr) remote_reader_->stop();
   if (tiered_ != nullptr) tiered_->stop();
   mirrors_.stop();
-  verifier_.stop();
-  groups_.stop();  // responds to members that wait for others
-  transactions_.stop();
+  coordinators_.verifier.stop();
+  coordinators_.groups.stop();  // responds to members that wait for others
+  coordinators_.transactions.stop();
   // A failed quorum responds to nobody, so requests that wait for the controller get no grace period.
   if (status_.failure()) control_->cancel_client_requests();
   broker_server_->stop(runtime::deadline_in(world_, grace), [this] { control_->end_waits(); });
   monitor_.stop();
-  transactions_.stop_markers();
+  coordinators_.transactions.stop_markers();
   replication_.stop();
   control_->stop(grace);
   links_.cancel_reports();
@@ -229,8 +218,8 @@ void BrokerNode::change_damaged_replicas(const std::function<bool()>& change) {
   if (!have_roles_changed) return;
   if (tiered_ != nullptr) tiered_->follow_repairs();
   mirrors_.follow(applied_.image(), partitions_.table());
-  groups_.follow(applied_.image(), partitions_.table());
-  transactions_.follow(applied_.image(), partitions_.table());
+  coordinators_.groups.follow(applied_.image(), partitions_.table());
+  coordinators_.transactions.follow(applied_.image(), partitions_.table());
 }
 
 void BrokerNode::scrub_and_repair() {
@@ -276,10 +265,10 @@ void BrokerNode::load_partitions(UnassignedLogs unassigned) {
   apply_settings(applied_.image(), {.topics = {}, .brokers = true, .all = true});
   partitions_.set_loaded(replication_.load(storage_.logs(), unassigned, observer_,
                                            [this](const std::function<bool()>& change) { change_damaged_replicas(change); }));
-  groups_.follow(applied_.image(), partitions_.table());
-  transactions_.follow(applied_.image(), partitions_.table());
+  coordinators_.groups.follow(applied_.image(), partitions_.table());
+  coordinators_.transactions.follow(applied_.image(), partitions_.table());
   mirrors_.follow(applied_.image(), partitions_.table());
-  verifier_.follow();
+  coordinators_.verifier.follow();
 }
 
 void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
@@ -292,12 +281,10 @@ void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
   replication_.update_throttles();
   partitions_.table().apply(*image, change);
   control_->on_partitions_changed(change);
-  groups_.follow(*image, partitions_.table());
-  groups_.topics_changed(*before, *image, change);
-  transactions_.follow(*image, partitions_.table());
+  coordinators_.follow(*before, *image, change, partitions_.table());
   links_.follow(*image);
   mirrors_.follow(*image, change, partitions_.table());
-  verifier_.follow();
+  coordinators_.verifier.follow();
   if (tiered_ != nullptr) tiered_->follow(*before, *image, change);
 }
 

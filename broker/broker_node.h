@@ -8,10 +8,8 @@
 #include <vector>
 
 #include "broker/control/managed_control_plane.h"
-#include "broker/control/producer_ids.h"
 #include "broker/control/quorum_member.h"
 #include "broker/fetch/fetch_service.h"
-#include "broker/groups/group_service.h"
 #include "broker/handlers/controller/controller_handlers.h"
 #include "broker/link/link_service.h"
 #include "broker/link/mirror/mirror_service.h"
@@ -19,14 +17,12 @@
 #include "broker/monitoring/node_monitor.h"
 #include "broker/network/server.h"
 #include "broker/node/setting_warnings.h"
-#include "broker/participant/marker_writer.h"
-#include "broker/participant/transaction_verifier.h"
 #include "broker/quotas/client_quotas.h"
 #include "broker/quotas/connection_limiter.h"
 #include "broker/replication/replication_service.h"
 #include "broker/security/sasl/node_sasl.h"
 #include "broker/security/tls/node_tls.h"
-#include "broker/transactions/transaction_service.h"
+#include "broker/wiring/coordinators.h"
 #include "core/runtime/loggers.h"
 #include "core/runtime/mutex.h"
 #include "core/runtime/task.h"
@@ -55,14 +51,14 @@ class BrokerNode final : private ControlPlaneHost {
   [[nodiscard]] std::expected<void, StartError> check_storage();
   [[nodiscard]] std::optional<StartError> wait_until_failed() { return status_.wait_until_failed(); }
 
-  void observe_groups(GroupObserver* observer) { groups_.observe(observer); }
+  void observe_groups(GroupObserver* observer) { coordinators_.groups.observe(observer); }
   [[nodiscard]] ApiTable& broker_apis() { return broker_apis_; }
 
   [[nodiscard]] const BrokerConfig& config() const { return config_; }
   [[nodiscard]] const ManagedControlPlane& control() const { return *control_; }
   [[nodiscard]] const QuorumMember& member() const { return member_; }
   [[nodiscard]] const LocalPartitions& partitions() const { return partitions_; }
-  [[nodiscard]] const TransactionService& transactions() const { return transactions_; }
+  [[nodiscard]] const TransactionService& transactions() const { return coordinators_.transactions; }
   [[nodiscard]] const std::vector<runtime::Endpoint>& endpoints() const { return endpoints_; }
   [[nodiscard]] const ApiTable& apis(ListenerKind kind) const {
     return kind == ListenerKind::broker ? broker_apis_ : controller_apis_;
@@ -105,8 +101,7 @@ class BrokerNode final : private ControlPlaneHost {
   NodeIdentity identity_;
   AppliedMetadata applied_;
   SettingWarnings setting_warnings_{world_, config_.node_id};
-  runtime::Mutex metadata_turn_;     // one image is applied at a time
-  protocol::Compressor compressor_;  // never held across a wait
+  runtime::Mutex metadata_turn_;  // one image is applied at a time
 
   NodeStorage storage_;
   LocalPartitions partitions_;
@@ -116,11 +111,7 @@ class BrokerNode final : private ControlPlaneHost {
   PartitionLookup lookup_;
   FetchService fetch_;
   ReplicationService replication_;
-  ProducerIds producer_ids_;
-  GroupService groups_;
-  MarkerWriter markers_;
-  TransactionService transactions_;
-  TransactionVerifier verifier_;
+  Coordinators coordinators_;
   LinkService links_{world_, config_, status_, *control_, member_};
   std::unique_ptr<TieredStorage> tiered_;        // null without tiered storage
   std::unique_ptr<RemoteReader> remote_reader_;  // likewise

@@ -100,7 +100,7 @@ class Driver : public std::enable_shared_from_this<Driver> {
            {"listeners", fmt::format("PLAINTEXT://{}:{}", node_.host(), 9092 + id)},
            {"min.insync.replicas", "2"},
            {"squall.transaction.initial.epoch", run_.settings().flag("near_last_epoch") ? "32763" : "0"}});
-      Broker& added = brokers_.emplace_back(world_, std::move(parsed.value().config));
+      Broker& added = brokers_.emplace_back(world_, parsed.value().config);
       added.apis.intercept([this](auto& context, const auto& handler) { return serve(context, handler); });
       added.start(shared_from_this());
     }

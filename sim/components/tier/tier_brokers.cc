@@ -3,16 +3,12 @@
 #include <mutex>
 
 #include "broker/handlers/handler.h"
-#include "broker/metrics/broker_metrics.h"
-#include "broker/network/server.h"
 #include "broker/participant/transaction_verifier.h"
 #include "broker/replication/replication_service.h"
-#include "broker/tiered/read/remote_reader.h"
-#include "broker/tiered/tiered_storage.h"
-#include "core/log/log_manager.h"
+#include "broker/wiring/tiering.h"
 #include "core/runtime/deadline.h"
 #include "core/runtime/mutex.h"
-#include "raft/shell/metadata_loader.h"
+#include "sim/components/node/scripted_broker.h"
 #include "sim/components/tier/tier_model.h"
 #include "sim/world/object_store.h"
 
@@ -20,72 +16,67 @@ namespace squall::components::tier_search {
 
 using namespace std::chrono_literals;
 
-// Connects the subsystems as BrokerNode does.
-class Process final : public broker::ControlPlane {
+class Process final : public ScriptedBroker {
  public:
-  Process(runtime::World& world, Brokers& brokers, Machine& machine) : world_{world}, brokers_{brokers}, machine_{machine} {}
-  ~Process() { partitions_ = {}; }
+  Process(runtime::World& its_world, Brokers& brokers, Machine& machine)
+      : ScriptedBroker{its_world, machine.config, log_options(this)}, brokers_{brokers}, machine_{machine} {
+    published = std::make_shared<const raft::MetadataImage>(brokers.image_);
+  }
+  ~Process() { partitions = {}; }
 
   void start(const std::shared_ptr<Process>& self) {
-    status_.set_owner(self);
-    status_.begin_start();
-    if (brokers_.is_tiered_) {
-      fetch_.remote = &reader_;
-      partitions_.record_deletion = [this](const broker::PartitionRef& one) { tiered_.record_deletion(one); };
-    }
-    for (const auto& handler : {produce_handler(lookup_, status_, *this, verifier_), fetch_handler(fetch_, status_, *this),
-                                list_offsets_handler(fetch_), api_versions_handler(config_, identity_, *this),
-                                delete_records_handler(lookup_, status_), offset_for_leader_epoch_handler(lookup_)})
-      apis_.add(handler);
-    apis_.intercept([this](auto& context, const auto& handler) { return serve(context, handler); });
-    if (!brokers_.run_.expect(logs_.open() && server_.bind(), "start-fails", "broker {} cannot start", machine_.id)) return;
-    applied_.set_image(image_);
-    partitions_.set_loaded(replication_.load(logs_, broker::UnassignedLogs::set_aside, nullptr, [this](const auto& change) {
+    status.set_owner(self);
+    status.begin_start();
+    if (brokers_.is_tiered_) reader_ = connect_tiering(world, tiered_, cluster_id, fetch_, partitions);
+    for (const auto& handler : {produce_handler(lookup, status, *this, verifier_), fetch_handler(fetch_, status, *this),
+                                list_offsets_handler(fetch_), api_versions_handler(config, identity, *this),
+                                delete_records_handler(lookup, status), offset_for_leader_epoch_handler(lookup)})
+      apis.add(handler);
+    apis.intercept([this](auto& context, const auto& handler) { return serve(context, handler); });
+    if (!brokers_.run_.expect(logs.open() && server.bind(), "start-fails", "broker {} cannot start", machine_.id)) return;
+    applied.set_image(published);
+    partitions.set_loaded(replication_.load(logs, broker::UnassignedLogs::set_aside, nullptr, [this](const auto& change) {
       const std::lock_guard turn{turn_};
       if (change()) tiered_.follow_repairs();
     }));
-    server_.start();
-    logs_.start();
+    server.start();
+    logs.start();
     replication_.start();
     if (brokers_.is_tiered_) tiered_.start();
-    status_.end_start(true);
+    status.end_start(true);
     machine_.process = self;
     follow();
-    while (true) world_.park();
+    while (true) world.park();
   }
 
   void stop() {
-    (void)status_.request_stop();
-    status_.begin_stop();
-    server_.begin_stop();
-    reader_.stop();
+    (void)status.request_stop();
+    status.begin_stop();
+    server.begin_stop();
+    if (reader_ != nullptr) reader_->stop();
     tiered_.stop();
-    server_.stop(world_.now() + 1s);
+    server.stop(world.now() + 1s);
     replication_.stop();
-    logs_.shutdown();
+    logs.shutdown();
   }
 
   void follow() {
     const std::lock_guard turn{turn_};
     wait_out(machine_, Traffic::images);
-    if (status_.is_stopping() || image_->end_offset == brokers_.image_.end_offset) return;
+    if (status.is_stopping() || published->end_offset == brokers_.image_.end_offset) return;
     const auto next = std::make_shared<const raft::MetadataImage>(brokers_.image_);
     const broker::ImageChange change{.topics = {topic_name}, .brokers = true};
-    applied_.set_image(next);
+    applied.set_image(next);
     replication_.update_throttles();
-    partitions_.table().apply(*next, change);
-    if (brokers_.is_tiered_) tiered_.follow(*image_, *next, change);
-    image_ = next;
+    partitions.table().apply(*next, change);
+    if (brokers_.is_tiered_) tiered_.follow(*published, *next, change);
+    published = next;
   }
 
-  [[nodiscard]] broker::Partition& partition(std::int32_t index) const { return *partitions_.table().find(topic_name, index); }
-  void run_retention() { logs_.run_retention(); }
-  [[nodiscard]] const broker::ImageRef& image() const override { return image_; }
+  [[nodiscard]] broker::Partition& partition(std::int32_t index) const { return *partitions.table().find(topic_name, index); }
+  void run_retention() { logs.run_retention(); }
 
  private:
-  template <class Response>
-  using Result = broker::ControllerResult<Response>;
-
   raft::PartitionImage& state_of(std::int32_t index) { return brokers_.states.at(static_cast<std::size_t>(index)); }
 
   bool confirms_leadership(const broker::Partition& one, LeaderEpoch epoch, Instant) override {
@@ -93,11 +84,12 @@ class Process final : public broker::ControlPlane {
     return state.leader == machine_.id && state.leader_epoch == epoch;
   }
 
+  using ScriptedBroker::ask;
   Result<protocol::AlterPartitionResponse> ask(const protocol::AlterPartitionRequest& request, Instant) override {
     machine_.awaits_controller = true;
-    runtime::sleep_for(world_, 5ms);
+    runtime::sleep_for(world, 5ms);
     wait_out(machine_, Traffic::images);
-    while (brokers_.holds_isr_changes) runtime::sleep_for(world_, 50ms);
+    while (brokers_.holds_isr_changes) runtime::sleep_for(world, 50ms);
     protocol::AlterPartitionResponse response;
     for (const auto& topic : request.topics) {
       response.topics.emplace_back().topic_id = topic.topic_id;
@@ -128,27 +120,8 @@ class Process final : public broker::ControlPlane {
             state.partition_epoch};
   }
 
-  // ---- the data path does not depend on these ----
-  bool wait_until_published(Offset, Instant) override { return false; }
-  bool is_active_controller() const override { return false; }
-  std::int64_t broker_epoch() const override { return -1; }
-  std::int16_t kraft_version() const override { return 0; }
-  Result<protocol::CreateTopicsResponse> ask(const protocol::CreateTopicsRequest&, Instant) override { return {}; }
-  Result<protocol::AllocateProducerIdsResponse> ask(const protocol::AllocateProducerIdsRequest&, Instant) override {
-    return {};
-  }
-  bool forwards_requests() const override { return false; }
-  Result<ByteBuffer> forward(ByteView, const broker::Principal&, ByteView, Instant) override { return {}; }
-  broker::ImageRef decision_image() const override { return image_; }
-  void wait_until_visible(Offset, Instant) override {}
-#define SQUALL_NO_DECISION(name) \
-  Result<protocol::name##Response> decide(const protocol::name##Request&, Instant, Offset*) override { return {}; }
-  SQUALL_CONTROLLER_REQUESTS(SQUALL_NO_DECISION)
-#undef SQUALL_NO_DECISION
-
   void wait_out(Machine& machine, Traffic traffic) {
-    while (machine.is_stalled(traffic) && !status_.is_stopping())
-      runtime::sleep_for(world_, brokers_.is_tiered_ ? 20ms : 500ms);
+    while (machine.is_stalled(traffic) && !status.is_stopping()) runtime::sleep_for(world, brokers_.is_tiered_ ? 20ms : 500ms);
   }
 
   broker::Disposition serve(broker::RequestContext& context, const broker::ApiHandler& handler) {
@@ -169,42 +142,22 @@ class Process final : public broker::ControlPlane {
     return !brokers_.is_tiered_ && sender.is_stalled(Traffic::replication) ? broker::Disposition::close : disposition;
   }
 
-  log::LogManagerOptions log_options() {
+  static log::LogManagerOptions log_options(Process* self) {
     log::LogManagerOptions options;
     options.log_dirs = {"/data"};
-    options.cluster_id = cluster_id_;
-    options.node_id = machine_.id;
-    options.config_of = [this](std::string_view topic) { return applied_.topic_config(topic).log; };
-    options.on_log_start_moved = [this](const log::TopicPartition& name) { partitions_.log_start_moved(name); };
+    options.on_log_start_moved = [self](const log::TopicPartition& name) { self->partitions.log_start_moved(name); };
     options.retention_check_interval_ms = INT32_MAX;  // an operation runs it
     return options;
   }
 
-  runtime::World& world_;
   Brokers& brokers_;
   Machine& machine_;
-  const broker::BrokerConfig& config_ = machine_.config;
-  std::string cluster_id_ = "cluster";
-  broker::ImageRef image_ = std::make_shared<const raft::MetadataImage>(brokers_.image_);
-  runtime::Mutex turn_{world_};
-  broker::BrokerMetrics metrics_{world_.metrics()};
-  broker::NodeStatus status_{world_, [] {}};
-  broker::AppliedMetadata applied_{config_};
-  log::LogManager logs_{world_, log_options()};
-  broker::LocalPartitions partitions_;
-  broker::PartitionLookup lookup_{partitions_, *this};
-  broker::FetchService fetch_{world_, config_, lookup_};
-  broker::ReplicationService replication_{world_, config_, applied_, fetch_, *this, {}};
-  broker::TransactionVerifier verifier_{world_, config_, applied_, *this, {}};
-  broker::TieredStorage tiered_{world_, config_, status_, cluster_id_, *this, partitions_};
-  broker::RemoteReader reader_{
-      world_,      tiered_.store(),    tiered_.metadata(),
-      cluster_id_, tiered_.settings(), [this](const broker::PartitionRef& one) { return tiered_.fence_deletions(one); }};
-  broker::ApiTable apis_;
-  broker::NodeIdentity identity_;
-  std::int64_t last_connection_ = 0;
-  broker::Server server_{
-      {world_, config_, metrics_, status_, identity_.listeners, last_connection_}, broker::ListenerKind::broker, apis_};
+  runtime::Mutex turn_{world};
+  broker::FetchService fetch_{world, config, lookup};
+  broker::ReplicationService replication_{world, config, applied, fetch_, *this, {}};
+  broker::TransactionVerifier verifier_{world, config, applied, *this, {}};
+  broker::TieredStorage tiered_{world, config, status, cluster_id, *this, partitions};
+  std::unique_ptr<broker::RemoteReader> reader_;  // null without tiering
 };
 
 broker::Partition& Machine::partition(std::int32_t index) const { return process.lock()->partition(index); }

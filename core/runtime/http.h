@@ -29,8 +29,9 @@ struct HttpRequest {
   // Saves a copy: a World may store the body of a 2xx response here if all of it fits, and then sets `body_bytes_in_place`.
   // The content is undefined after any other result.
   MutableBytes response_buffer{};
-  std::string proxy{};             // a URL, which may contain a password; if empty, the connection is direct
-  bool follows_redirects = false;  // never from HTTPS to HTTP; only for a request without secrets
+  std::string proxy{};                // a URL, which may contain a password; if empty, the connection is direct
+  bool follows_redirects = false;     // never from HTTPS to HTTP; only for a request without secrets
+  const char* user_agent = "Squall";  // unless `headers` has one
 };
 
 struct HttpResponse {

@@ -48,4 +48,11 @@ bool DescriptorBudget::admits(AcceptPriority priority, std::size_t file_descript
   return sockets + for_files + for_higher < limit && sockets + file_descriptors + uncounted_descriptors < limit;
 }
 
+void raise_descriptor_limit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  limit.rlim_cur = limit.rlim_max;
+  (void)::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
 }  // namespace squall::runtime

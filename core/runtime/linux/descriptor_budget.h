@@ -10,6 +10,9 @@
 
 namespace squall::runtime {
 
+// Raises the soft limit to the hard limit, if it can.
+void raise_descriptor_limit();
+
 class DescriptorBudget {
  public:
   DescriptorBudget();

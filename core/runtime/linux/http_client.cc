@@ -4,6 +4,7 @@
 #include <dlfcn.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <openssl/x509.h>
 #include <pthread.h>
 #include <signal.h>
 #include <sys/mman.h>
@@ -32,6 +33,9 @@ constexpr long transfer_buffer_bytes = 256L << 10;
 constexpr long upload_step_bytes = 64L << 10;
 constexpr Duration upload_send_pause = std::chrono::microseconds{20};
 constexpr long idle_connections_max = 32;
+constexpr const char* curl_is_missing = "libcurl.so.4 cannot be loaded; install the package libcurl4, version 7.68 or later";
+constexpr const char* curl_cannot_start = "libcurl cannot start; check the limit of open files (ulimit -n)";
+constexpr const char* curl_rejected_request = "libcurl rejected the request";
 
 struct CurlLibrary {
   CurlLibrary() {
@@ -101,7 +105,7 @@ class CurlTransfer {
         advanced_at_{now} {
     set(CURLOPT_URL, request.url.c_str());
     set_route();
-    set(CURLOPT_USERAGENT, "Squall");  // web application firewalls reject a request without one
+    set(CURLOPT_USERAGENT, request.user_agent);  // web application firewalls reject a request without one
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));  // parallel transfers get a connection each
     set(CURLOPT_TCP_KEEPALIVE, 1L);
@@ -130,7 +134,7 @@ class CurlTransfer {
   }
 
   ~CurlTransfer() {
-    if (is_ready_) (void)curl_.multi_remove_handle(multi_, easy_);
+    if (easy_ != nullptr) (void)curl_.multi_remove_handle(multi_, easy_);
     curl_.easy_cleanup(easy_);
     curl_.slist_free_all(headers_);
     if (trust_file_ >= 0) ::close(trust_file_);
@@ -162,6 +166,28 @@ class CurlTransfer {
     if (code != CURLE_OK) return std::unexpected(describe(code));
     response_.status = status();
     return std::move(response_);
+  }
+
+  HttpOutcome take_outcome(CURLcode code) {
+    auto result = take_result(code);
+    if (result) return {.failure = HttpOutcome::Failure::none, .response = *std::move(result), .headers_at = headers_at_};
+    HttpOutcome outcome{.failure = classify(code), .reason = result.error(), .response = {.status = status()}};
+    if (outcome.failure == HttpOutcome::Failure::untrusted)
+      outcome.reason = X509_verify_cert_error_string(number(CURLINFO_SSL_VERIFYRESULT));
+    return outcome;
+  }
+
+  void set_blocking_options(std::string& chain, std::string& key) {
+    set(CURLOPT_ACCEPT_ENCODING, "gzip");
+    set(CURLOPT_PATH_AS_IS, 1L);
+    // Only the request's own authorities may be intermediates without their root.
+    if (request_.trusted_certificates.empty()) set(CURLOPT_SSL_OPTIONS, long{CURLSSLOPT_NO_PARTIALCHAIN});
+    if (chain.empty()) return;
+    curl_blob chain_blob{.data = chain.data(), .len = chain.size(), .flags = CURL_BLOB_COPY};
+    curl_blob key_blob{.data = key.data(), .len = key.size(), .flags = CURL_BLOB_COPY};
+    set(CURLOPT_SSLCERT_BLOB, &chain_blob);
+    set(CURLOPT_SSLKEY_BLOB, &key_blob);
+    set(CURLOPT_KEYPASSWD, "");  // otherwise OpenSSL prompts
   }
 
  private:
@@ -221,18 +247,37 @@ class CurlTransfer {
   }
 
   [[nodiscard]] std::string describe(CURLcode code) const {
-    long tunnel_status = 0;
-    (void)curl_.easy_getinfo(easy_, CURLINFO_HTTP_CONNECTCODE, &tunnel_status);
+    const long tunnel_status = number(CURLINFO_HTTP_CONNECTCODE);
     if (tunnel_status >= 300) return "the proxy returned HTTP status " + std::to_string(tunnel_status);
     if (code == CURLE_UNSUPPORTED_PROTOCOL && status() / 100 == 3) return "the server redirects to a URL without HTTPS";
     return std::string{curl_.easy_strerror(code)} + (request_.proxy.empty() ? "" : " (through a proxy)");
   }
 
-  [[nodiscard]] std::int32_t status() const {
-    long code = 0;
-    (void)curl_.easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &code);
-    return static_cast<std::int32_t>(code);
+  [[nodiscard]] HttpOutcome::Failure classify(CURLcode code) const {
+    using Failure = HttpOutcome::Failure;
+    if (received_bytes_ > request_.response_bytes_max) return Failure::too_large;
+    switch (code) {
+      case CURLE_URL_MALFORMAT:
+      case CURLE_COULDNT_RESOLVE_HOST:
+      case CURLE_COULDNT_CONNECT: return Failure::connect;
+      case CURLE_OPERATION_TIMEDOUT: return number(CURLINFO_REQUEST_SIZE) == 0 ? Failure::connect_timeout : Failure::timeout;
+      case CURLE_SSL_CONNECT_ERROR: return Failure::handshake;
+      case CURLE_SSL_CACERT_BADFILE: return Failure::bad_authorities;
+      case CURLE_BAD_FUNCTION_ARGUMENT:  // a bad key, in newer versions
+      case CURLE_SSL_CERTPROBLEM: return Failure::bad_certificate;
+      case CURLE_PEER_FAILED_VERIFICATION:
+        return number(CURLINFO_SSL_VERIFYRESULT) > X509_V_ERR_UNSPECIFIED ? Failure::untrusted : Failure::wrong_host;
+      default: return Failure::broken;
+    }
   }
+
+  [[nodiscard]] long number(CURLINFO name) const {
+    long value = 0;
+    (void)curl_.easy_getinfo(easy_, name, &value);
+    return value;
+  }
+
+  [[nodiscard]] std::int32_t status() const { return static_cast<std::int32_t>(number(CURLINFO_RESPONSE_CODE)); }
 
   void append_body(const char* data, std::size_t bytes) {
     const MutableBytes buffer = request_.response_buffer;
@@ -270,7 +315,8 @@ class CurlTransfer {
     if (!transfer.has_room_for(bytes)) return 0;
     const std::string_view line{data, bytes};
     const std::size_t colon = line.find(':');
-    if (line.starts_with("HTTP/")) transfer.response_.headers.clear();  // those of a redirect
+    if (colon == std::string_view::npos) transfer.headers_at_ = Clock::wall_now();  // an empty line ends them
+    if (line.starts_with("HTTP/")) transfer.response_.headers.clear();              // those of a redirect
     if (line.starts_with("HTTP/") || colon == std::string_view::npos) return bytes;
     std::string name{line.substr(0, colon)};
     for (char& letter : name) letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
@@ -287,6 +333,7 @@ class CurlTransfer {
   bool is_ready_;
   std::size_t received_bytes_ = 0;
   HttpResponse response_;
+  WallTime headers_at_{};
   Instant started_at_;
   Instant advanced_at_;
   curl_off_t seen_sent_bytes_ = 0;
@@ -300,7 +347,7 @@ struct HttpClient::Call {
   const HttpRequest& request;
   PoolTask task{};
   std::atomic<bool> is_cancelled = false;
-  std::expected<HttpResponse, std::string> result = std::unexpected("libcurl rejected the request");
+  std::expected<HttpResponse, std::string> result = std::unexpected(curl_rejected_request);
   std::optional<CurlTransfer> transfer{};
 };
 
@@ -318,11 +365,11 @@ HttpClient::~HttpClient() {
 
 std::expected<void, std::string> HttpClient::start_thread() {
   if (!core_.offload.run([] { return curl_library().is_loaded; })) {
-    return std::unexpected("libcurl.so.4 cannot be loaded; install the package libcurl4, version 7.68 or later");
+    return std::unexpected(curl_is_missing);
   }
   if (thread_.joinable()) return {};  // another fiber was faster
   if (multi_ == nullptr) multi_ = curl_library().multi_init();
-  if (multi_ == nullptr) return std::unexpected("libcurl cannot start; check the limit of open files (ulimit -n)");
+  if (multi_ == nullptr) return std::unexpected(curl_cannot_start);
   (void)curl_library().multi_setopt(multi_, CURLMOPT_MAXCONNECTS, idle_connections_max);
   // Signals are for the main thread.
   sigset_t all;
@@ -406,6 +453,23 @@ void HttpClient::run_transfers() {
     if (!active.empty() && std::ranges::all_of(active, is_upload)) std::this_thread::sleep_for(upload_send_pause);
     (void)curl.multi_poll(multi_, nullptr, 0, static_cast<int>(to_ms(wake_at - now)) + 1, nullptr);
   }
+}
+
+HttpOutcome BlockingHttpClient::perform(const HttpRequest& request, const std::stop_token& stop) {
+  constexpr int stop_check_ms = 100;
+  const CurlLibrary& curl = curl_library();
+  if (!curl.is_loaded) return {.reason = curl_is_missing};
+  if (multi_ == nullptr) multi_.reset(curl.multi_init(), curl.multi_cleanup);
+  if (multi_ == nullptr) return {.reason = curl_cannot_start};
+  CurlTransfer transfer{curl, multi_.get(), request, {}};
+  transfer.set_blocking_options(chain_, key_);
+  int count = 0;
+  while (transfer.is_ready() && curl.multi_perform(multi_.get(), &count) == CURLM_OK) {
+    if (const CURLMsg* const done = curl.multi_info_read(multi_.get(), &count)) return transfer.take_outcome(done->data.result);
+    if (stop.stop_requested()) return {.reason = "the request was cancelled"};
+    (void)curl.multi_poll(multi_.get(), nullptr, 0, stop_check_ms, nullptr);
+  }
+  return {.reason = curl_rejected_request};
 }
 
 }  // namespace squall::runtime

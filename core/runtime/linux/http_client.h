@@ -5,8 +5,11 @@
 // therefore delays neither the logic thread nor any other request.
 #pragma once
 
+#include <cstdint>
 #include <expected>
+#include <memory>
 #include <mutex>
+#include <stop_token>
 #include <string>
 #include <thread>
 #include <vector>
@@ -38,6 +41,43 @@ class HttpClient {
   std::mutex lock_;  // guards what follows
   std::vector<Call*> submitted_;
   bool is_stopping_ = false;
+};
+
+struct HttpOutcome {
+  enum class Failure : std::uint8_t {
+    none,
+    other,
+    connect,
+    connect_timeout,
+    timeout,
+    broken,
+    too_large,
+    handshake,
+    bad_authorities,
+    bad_certificate,
+    untrusted,
+    wrong_host
+  };
+  Failure failure = Failure::other;
+  std::string reason{};
+  HttpResponse response{};  // after a failure, only the status, or 0 if none has arrived
+  WallTime headers_at{};
+};
+
+// For commands without a World. It blocks the calling thread, accepts gzip, and ignores `stall_timeout`.
+// One thread at a time may use it.
+class BlockingHttpClient {
+ public:
+  BlockingHttpClient() = default;
+  // A client certificate in PEM, unless `chain` is empty. It needs libcurl 7.71.
+  BlockingHttpClient(std::string chain, std::string key) : chain_{std::move(chain)}, key_{std::move(key)} {}
+
+  [[nodiscard]] HttpOutcome perform(const HttpRequest& request, const std::stop_token& stop = {});
+
+ private:
+  std::shared_ptr<void> multi_;  // CURLM, which keeps the connections
+  std::string chain_;
+  std::string key_;
 };
 
 }  // namespace squall::runtime

@@ -4,37 +4,22 @@
 
 #include <string>
 #include <utility>
-#include <vector>
 
+#include "core/runtime/http.h"
 #include "core/runtime/task.h"
 
 namespace squall::scenarios {
 namespace {
 
-// The body of a complete and successful response. A server that is killed while it responds leaves a short one.
-std::optional<std::string> body_of_scrape(const std::string& response) {
-  constexpr std::string_view head_end = "\r\n\r\n";
-  const std::size_t at = response.find(head_end);
-  if (at == std::string::npos || !response.starts_with("HTTP/1.1 200 ")) return std::nullopt;
-  const std::string_view head = std::string_view{response}.substr(0, at + head_end.size());
-  if (!head.contains(fmt::format("\r\nContent-Length: {}\r\n", response.size() - head.size()))) return std::nullopt;
-  return response.substr(head.size());
-}
-
-// Waits until the server closes the connection, or until the fiber is cancelled.
+// Waits for a complete response, or until the fiber is cancelled.
 std::optional<std::string> fetch_metrics_page(runtime::World& world, const runtime::Endpoint& address) {
-  const auto connection = world.connect(address, end_of_time);
-  if (!connection) return std::nullopt;
-  const std::string request =
-      fmt::format("GET /metrics HTTP/1.1\r\nHost: {}\r\nConnection: close\r\n\r\n", runtime::to_string(address));
-  if (!runtime::write_all(**connection, as_bytes(request))) return std::nullopt;
-  std::string response;
-  std::vector<std::uint8_t> buffer(std::size_t{64} * 1024);
-  while (true) {
-    const auto count = (*connection)->read(buffer);
-    if (!count || *count == 0) return body_of_scrape(response);
-    response += as_text(ByteView{buffer}.first(*count));
-  }
+  auto response = world.http({.url = fmt::format("http://{}/metrics", runtime::to_string(address)),
+                              .headers = {{"Connection", "close"}},
+                              .connect_timeout = std::chrono::hours{1},
+                              .timeout = Duration::max(),
+                              .response_bytes_max = SIZE_MAX});
+  if (!response || response->status != 200) return std::nullopt;
+  return std::move(response->body);
 }
 
 class ProcessScrapeEndpoint final : public ScrapeEndpoint {

@@ -1,7 +1,6 @@
 #include "sim/targets/process/target_choice.h"
 
 #include <fmt/format.h>
-#include <sys/resource.h>
 
 #include <algorithm>
 #include <array>
@@ -9,6 +8,7 @@
 #include <vector>
 
 #include "core/base/text.h"
+#include "core/runtime/linux/descriptor_budget.h"
 #include "sim/engine/capabilities.h"
 #include "sim/scenario/plan/real_run_id.h"
 #include "sim/scenario/plan/server_config.h"
@@ -77,16 +77,8 @@ std::expected<void, std::string> assign_addresses(HostResources& host, bool with
   return {};
 }
 
-// All clients share the harness's descriptors.
-void raise_harness_descriptor_limit() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  (void)setrlimit(RLIMIT_NOFILE, &limit);
-}
-
 std::expected<HostResources, std::string> acquire_host(const TargetChoice& target, const Plan& plan, std::uint64_t seed) {
-  raise_harness_descriptor_limit();
+  runtime::raise_descriptor_limit();  // all clients share the harness's descriptors
   HostResources host;
   auto directory =
       RunDirectory::create(target.keep_directory, fmt::format("squall-seed{}", seed), target.launcher->is_apache_kafka());

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "core/runtime/linux/clock.h"
+#include "core/runtime/linux/descriptor_budget.h"
 #include "tools/doctor/model/units.h"
 #include "tools/doctor/sources/failure_log.h"
 #include "tools/doctor/sources/http_client.h"
@@ -81,6 +82,7 @@ struct EndpointScraper::Endpoint {
 };
 
 std::expected<EndpointScraper, std::string> EndpointScraper::create(const SourceOptions& options) {
+  runtime::raise_descriptor_limit();  // libcurl needs several descriptors for each endpoint
   EndpointScraper scraper;
   scraper.access_ = options.endpoint_access;
   scraper.interval_ = options.interval.value_or(default_sample_interval);

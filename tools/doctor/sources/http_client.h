@@ -12,16 +12,16 @@
 #include "tools/doctor/sources/http.h"
 #include "tools/doctor/sources/http_access.h"
 
-namespace httplib {
-class ClientImpl;
+namespace squall::runtime {
+class BlockingHttpClient;
 }
 
 namespace squall::doctor {
 
 struct HttpLimits {
-  std::chrono::milliseconds connect_timeout{};
-  std::chrono::milliseconds timeout{};  // for the whole request, except the DNS lookup
-  std::size_t body_bytes_max = 0;       // after decompression
+  std::chrono::milliseconds connect_timeout{};  // includes the DNS lookup and the TLS handshake
+  std::chrono::milliseconds timeout{};          // for the whole request
+  std::size_t body_bytes_max = 0;               // after decompression
 };
 
 struct HttpResponse {
@@ -42,12 +42,13 @@ using HttpResult = std::expected<HttpResponse, HttpError>;
 // A client of one server. It reads the TLS files once. One thread at a time may use it.
 class HttpServerClient {
  public:
-  // Blocks. A stop request cancels the request once it has connected.
+  // Blocks. A stop request cancels the request.
   [[nodiscard]] HttpResult get(const HttpUrl& url, const HttpCredentials& credentials, const HttpLimits& limits,
                                const std::stop_token& stop = {});
 
  private:
-  std::shared_ptr<httplib::ClientImpl> client_;
+  std::shared_ptr<runtime::BlockingHttpClient> client_;
+  std::string authorities_;  // PEM
 };
 
 // Call it on each thread that sends requests. A write may raise SIGPIPE, and the main thread defers Ctrl-C at times.

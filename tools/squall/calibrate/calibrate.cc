@@ -1,7 +1,6 @@
 #include "tools/squall/calibrate/calibrate.h"
 
 #include <fmt/format.h>
-#include <sys/resource.h>
 
 #include <array>
 #include <cstdlib>
@@ -9,6 +8,7 @@
 #include <fstream>
 
 #include "core/runtime/cost.h"
+#include "core/runtime/linux/descriptor_budget.h"
 #include "reports/commands/calibration_report.h"
 #include "sim/scenario/language/value.h"
 #include "sim/world/prices.h"
@@ -29,19 +29,11 @@ struct Measured {
   [[nodiscard]] bool knows(std::size_t price) const { return price >= known.size() || known[price]; }
 };
 
-// Thousands of logs are open at once.
-void allow_many_files() {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  limit.rlim_cur = limit.rlim_max;
-  (void)::setrlimit(RLIMIT_NOFILE, &limit);
-}
-
 std::expected<Measured, std::string> measured_in(const std::string& folder) {
   std::string own = folder + "/squall-calibrate-XXXXXX";
   if (::mkdtemp(own.data()) == nullptr)
     return std::unexpected(folder + ": cannot create a directory in it; choose another with --dir");
-  allow_many_files();
+  runtime::raise_descriptor_limit();  // thousands of logs are open at once
   CountingWorld world;
   Calibration calibration{.world = world, .directory = own, .measured = *sim::profile_named(reference)};
   Calibrated done;

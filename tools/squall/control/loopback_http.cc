@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "core/base/json.h"
+#include "core/runtime/linux/http_client.h"
 #include "sim/scenario/language/typed_text.h"
 
 namespace squall::scenarios {
@@ -167,15 +168,20 @@ std::optional<ControlEndpoint> parse_control_url(std::string_view url) {
 
 std::expected<HttpReply, std::string> call_control(const ControlEndpoint& endpoint, const HttpCall& call) {
   const std::string url = fmt::format("http://{}:{}", endpoint.host, endpoint.port);
-  constexpr std::time_t timeout_s = 30;
+  constexpr std::chrono::seconds timeout{30};
   static_cast<void>(std::signal(SIGPIPE, SIG_IGN));
-  httplib::Client client{endpoint.host, endpoint.port};
-  client.set_connection_timeout(timeout_s);
-  client.set_read_timeout(timeout_s);
-  const httplib::Result result =
-      call.method == "GET" ? client.Get(call.path) : client.Post(call.path, call.body, http_json_type);
-  if (result) return HttpReply{result->status, result->body};
-  if (result.error() == httplib::Error::Connection) {
+  const runtime::HttpRequest request{.method = call.method,
+                                     .url = url + call.path,
+                                     .headers = {{"Content-Type", http_json_type}},
+                                     .body = call.body,
+                                     .connect_timeout = timeout,
+                                     .timeout = timeout,
+                                     .response_bytes_max = SIZE_MAX};
+  using Failure = runtime::HttpOutcome::Failure;
+  const runtime::HttpOutcome outcome = runtime::BlockingHttpClient{}.perform(request);
+  if (outcome.failure == Failure::none) return HttpReply{outcome.response.status, outcome.response.body};
+  if (outcome.failure == Failure::other) return std::unexpected(outcome.reason);
+  if (outcome.failure == Failure::connect) {
     return std::unexpected(fmt::format("nothing listens on {}; start `squall serve`, and use the URL that it prints", url));
   }
   return std::unexpected(fmt::format("{} did not respond; check that `squall serve` is running and has this URL", url));

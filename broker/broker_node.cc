@@ -13,6 +13,7 @@
 #include "broker/wiring/tiering.h"
 #include "broker/zk_mode/migration_driver.h"
 #include "broker/zk_mode/zookeeper_plane.h"
+#include "core/base/reached.h"
 #include "core/log/files.h"
 #include "core/runtime/deadline.h"
 #include "core/runtime/events.h"
@@ -159,7 +160,9 @@ void BrokerNode::stop() {
   }
   // Skip controlled shutdown after a fatal error: the broker's log or the controller's has failed.
   if (status_.has_started() && !status_.failure() && config_.boolean("controlled.shutdown.enable")) {
+    const std::uint64_t reloads = tls_.reloads();
     control_->controlled_shutdown(grace);
+    if (tls_.reloads() > reloads) reached<"regression: a key store is reloaded during a controlled shutdown">();
   }
   tls_.stop();  // the listeners accept connections during the controlled shutdown
   sasl_.stop();

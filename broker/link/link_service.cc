@@ -8,6 +8,7 @@
 #include "broker/control/quorum_member.h"
 #include "broker/link/link_coordinator.h"
 #include "broker/link/mirror_warnings.h"
+#include "core/base/reached.h"
 #include "core/runtime/deadline.h"
 #include "core/runtime/events.h"
 #include "core/runtime/metric_page.h"
@@ -90,7 +91,10 @@ void LinkService::stop() {
 
 void LinkService::cancel_reports() {
   for (const auto& [link, worker] : workers_) {
-    if (worker.is_reporting) world_.cancel(worker.fiber);
+    if (worker.is_reporting) {
+      reached<"regression: a shutdown cancels a link's report">();
+      world_.cancel(worker.fiber);
+    }
   }
 }
 

@@ -52,6 +52,7 @@ std::optional<FetchTag> Partition::fetch_answered(FetchAnswered answer, MutableB
     answer.own_epoch_end = {own.epoch, own.end_offset};
   }
   FollowerEffects effects = core_.follower()->step(world_.now(), answer);
+  if (effects.late && is_being_written()) reached<"regression: a late fetch response arrives while the log changes">();
   // The high watermark of an earlier leader must not complete a repair.
   if (effects.late) return std::nullopt;
   // After an error the log rejects the append too.

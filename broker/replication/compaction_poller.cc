@@ -9,6 +9,7 @@
 #include "broker/partition/topic_lookup.h"
 #include "broker/replication/leader_queries.h"
 #include "broker/replication/replica_manager.h"
+#include "core/base/reached.h"
 #include "core/protocol/messages/offset_for_leader_epoch.h"
 #include "core/runtime/deadline.h"
 #include "raft/metadata/metadata_image.h"
@@ -99,6 +100,7 @@ void CompactionPoller::poll(NodeId id, Peer& peer) {
     queries.push_back({key, log::compaction_of(partition->log().state()).held.value_or(log::HeldRecords{}).until});
   }
   const auto response = query_compaction(*peer.connection, manager_.options_.self, queries, end_of_time);
+  if (!response && response.error().failure == client::Failure::timed_out) reached<"regression: a compaction poll times out">();
   if (!response) return;
   const std::optional<CompactionReports>& reports = *response;
   for (std::size_t i = 0; i < queries.size(); ++i) {

@@ -7,6 +7,7 @@
 #include "broker/fetch/fetch_reader.h"
 #include "broker/partition/topic_lookup.h"
 #include "broker/replication/leader_queries.h"
+#include "core/base/reached.h"
 #include "core/client/connection.h"
 #include "core/protocol/messages/fetch.h"
 
@@ -57,6 +58,7 @@ class PeerConnections::Source final : public log::RepairSource {
     for (int left = log_.config().remote_storage ? remote_attempts : 1; left > 0 && peers_.world_.now() < deadline; --left) {
       auto records = fetch_once(from, previous_epoch);
       if (!records || !records->bytes.empty()) return records;
+      reached<"regression: a repair repeats an empty fetch">();
     }
     return std::unexpected(log::RepairResult::postponed);
   }
@@ -76,7 +78,10 @@ class PeerConnections::Source final : public log::RepairSource {
     if (error != protocol::ErrorCode::none) return std::unexpected(repair_result_of(error));
     const ByteView bytes = result.records.bytes;
     const bool has_them = from.value() < result.high_watermark && result.diverging_epoch.end_offset < 0;
-    if (bytes.empty() && !has_them) return std::unexpected(log::RepairResult::peer_differs);
+    if (bytes.empty() && !has_them) {
+      reached<"regression: a repair's peer lacks the records">();
+      return std::unexpected(log::RepairResult::peer_differs);
+    }
     return Records{.bytes = {bytes.begin(), bytes.end()}, .high_watermark = Offset{result.high_watermark}};
   }
 

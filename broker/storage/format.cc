@@ -8,6 +8,7 @@
 #include "broker/config/config_schema.h"
 #include "broker/storage/emptied_directory.h"
 #include "broker/storage/scram_option.h"
+#include "core/base/reached.h"
 #include "core/log/directory/meta_properties.h"
 #include "core/log/files.h"
 #include "core/log/topic_partition.h"
@@ -79,6 +80,7 @@ std::expected<bool, StartError> check_dir(runtime::World& world, const BrokerCon
       return failed(ExitCode::storage_failed, fmt::format("{}: cannot be synced: {}; check the disk and try again", dir,
                                                           runtime::to_string(synced.error())));
     }
+    reached<"regression: a format finds a formatted directory">();
     if (options.ignore_formatted) return false;
     return failed(ExitCode::bad_usage,
                   fmt::format("{}: already formatted; pass --ignore-formatted to skip it", properties_path(dir)));

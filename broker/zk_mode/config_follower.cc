@@ -5,6 +5,7 @@
 
 #include "broker/zk_mode/znode_plane.h"
 #include "broker/zookeeper/controller/znodes.h"
+#include "core/base/reached.h"
 
 namespace squall::broker {
 
@@ -39,6 +40,7 @@ void ZnodePlane::take_configs(const std::vector<std::string>& notes, bool some_m
     if (auto topic = note ? zookeeper::decode_config_change(*note) : std::nullopt) topics.insert(std::move(*topic));
   }
   if (some_missed) {
+    if (!image_->topics.empty()) reached<"regression: a config notification was purged unread">();
     for (const auto& [name, topic] : image_->topics) topics.insert(name);
   }
   for (const std::string& topic : topics) take_config(topic, end_of_time);

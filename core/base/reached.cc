@@ -52,12 +52,12 @@ void forget_reached() {
 void observe_reached(ReachedObserver observer) { points().observer = observer; }
 
 ProbePause::ProbePause() : observer_{std::exchange(points().observer, {})} {
-  for (const ReachedPoint* point : all_probes()) counts_.push_back(point->times_);
+  for (const ReachedPoint* point : reached_points()) counts_.push_back(point->times_);
 }
 
 ProbePause::~ProbePause() {
   auto count = counts_.begin();
-  for (ReachedPoint* point : all_probes()) point->times_ = *count++;
+  for (ReachedPoint* point : reached_points()) point->times_ = *count++;
   observe_reached(observer_);
 }
 

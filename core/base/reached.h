@@ -51,7 +51,7 @@ struct ReachedObserver {
 };
 void observe_reached(ReachedObserver observer);
 
-// Hits during its lifetime are neither counted nor reported.
+// Hits during its lifetime are neither counted nor reported. Regression probes still count.
 class ProbePause {
  public:
   ProbePause();

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/reached.h"
 #include "core/runtime/condition.h"
 #include "core/runtime/deadline.h"
 
@@ -76,6 +77,7 @@ Connector::State::Opened Connector::State::open_and_measure(Route& route, const 
 
 Connector::State::Opened Connector::State::open_in_background(Route& route, const runtime::Endpoint& endpoint,
                                                               const ConnectionOptions& options, Instant deadline) {
+  reached<"regression: a connection is set up over a slow link">();
   const auto attempt = route.attempts.emplace_back(std::make_shared<Attempt>());
   attempt->fiber = world.spawn("connection set-up", [self = shared_from_this(), &route, attempt, endpoint, options] {
     const Instant limit = runtime::deadline_in(self->world, std::max(background_timeout, options.setup_timeout));
@@ -108,7 +110,10 @@ std::shared_ptr<Connection> Connector::State::take_ready(Route& route) {
   std::shared_ptr<Connection> ready;
   std::erase_if(route.attempts, [&](const std::shared_ptr<Attempt>& attempt) {
     if (!attempt->is_abandoned || !attempt->result) return false;
-    if (attempt->is_ready()) ready = **attempt->result;
+    if (attempt->is_ready()) {
+      reached<"regression: a connection set-up outlives its call">();
+      ready = **attempt->result;
+    }
     return true;
   });
   return ready;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "core/base/reached.h"
 #include "core/log/damage/damage.h"
 #include "core/log/files.h"
 #include "core/log/segment/batch_scanner.h"
@@ -285,8 +286,10 @@ MetadataLogResult<Offset> MetadataLog::flush(RecoveryPoint recovery_point) {
 MetadataLogResult<log::FileRange> MetadataLog::read(Offset from, Offset end, std::uint64_t bytes_max) {
   State& state = *state_;
   auto range = read_whole_batches(*state.log, from, end, bytes_max, state.options.dir);
-  if (range && range->bytes > 0 && has_wrong_epoch(*state.log, *range, from))
+  if (range && range->bytes > 0 && has_wrong_epoch(*state.log, *range, from)) {
+    reached<"regression: a metadata fetch finds a corrupt epoch">();
     return state.failed("read", log::LogError::corrupt_message);
+  }
   return range;
 }
 

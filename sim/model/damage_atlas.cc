@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/reached.h"
 #include "core/log/topic_partition.h"
 #include "raft/metadata/metadata_topic.h"
 
@@ -56,7 +57,10 @@ std::vector<std::pair<NodeId, StoredDamage>> DamageAtlas::repairable_corruption(
   std::vector<std::pair<NodeId, StoredDamage>> found;
   for (const DamagedLog& log : damaged_logs_) {
     // A batch that has moved within a compaction gap leaves a valid log, so the broker cannot find the corruption.
-    if (log.damage.fits_gap && is_compacted(log)) continue;
+    if (log.damage.fits_gap && is_compacted(log)) {
+      reached<"regression: a corrupt base offset stays within a compaction gap">();
+      continue;
+    }
     const bool is_corrupt = log.damage.kind != StoredDamage::Kind::removed && log.is_on_disk();
     if (is_corrupt && log.partition && !damaged_.contains(*log.partition)) found.emplace_back(log.server, log.damage);
   }

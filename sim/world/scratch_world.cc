@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/reached.h"
+
 namespace squall::sim {
 namespace {
 
@@ -42,6 +44,7 @@ class ScratchFile final : public runtime::File {
 // Long scans yield by waiting for a nanosecond.
 runtime::Wake ScratchWorld::park_until(Instant deadline) {
   SQUALL_ASSERT(deadline <= now() + Duration{1}, "code in a scratch world never waits for another fiber");
+  reached<"regression: a long scan yields in a scratch world">();
   return runtime::Wake::deadline;
 }
 

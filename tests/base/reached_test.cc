@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 
 namespace squall {
@@ -38,6 +39,16 @@ TEST(Reached, TellsOfTheFirstTimeAlone) {
   come_by(true);
   observe_reached({});
   EXPECT_EQ(told, "test: came by;test: went far;");
+}
+
+TEST(Reached, RegressionProbeIsCountedButNotReported) {
+  forget_reached();
+  observe_reached({[](void*, const ReachedPoint& point) { ADD_FAILURE() << point.name(); }, nullptr});
+  reached<"regression: a test">();
+  observe_reached({});
+  const auto is_hit = [](const ReachedPoint* point) { return point->times() > 0; };
+  EXPECT_EQ(std::ranges::count_if(all_probes(), is_hit), 1);
+  EXPECT_EQ(std::ranges::count_if(reached_points(), is_hit), 0);
 }
 
 }  // namespace

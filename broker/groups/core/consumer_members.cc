@@ -89,6 +89,7 @@ void GroupCoordinator::remove_consumers(const GroupMoment& at, Group& group, con
       return Verdict{};
     });
     if (!too_large) return;
+    reached<"regression: a downgrade's record is too large">();
   }
   for (const std::string& id : ids) erase_consumer(group, id);
   begin_epoch(group, group.consumer->metadata_hash, reason);  // an undone downgrade has replaced `consumer`

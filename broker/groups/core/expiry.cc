@@ -86,6 +86,7 @@ bool GroupCoordinator::expire_offsets(Group& group, std::int64_t now_ms) {
   if (classic.state != ClassicState::empty && (classic.state != ClassicState::stable || !in_use)) return true;
   const auto expired = [&](const CommittedOffset& offset) {
     if (offset.expires_ms >= 0) return now_ms >= offset.expires_ms;
+    if (!has_members) reached<"regression: retention checks an empty group's offset">();
     const bool by_state = !has_members && classic.protocol_type && classic.state_since_ms >= 0;
     return now_ms - (by_state ? classic.state_since_ms : offset.committed_ms) >= to_ms(config_.offsets_retention);
   };

@@ -169,6 +169,12 @@ void NodeTls::reload(const ConfigValues& dynamic, Rules rules) {
   }
 }
 
+std::uint64_t NodeTls::reloads() const {
+  std::uint64_t sum = 0;
+  for (const Listener& listener : listeners_) sum += listener.reloads;
+  return sum;
+}
+
 void NodeTls::watch(const NodeStatus& status, DynamicSettings dynamic_settings) {
   if (listeners_.empty()) return;
   // The gate is left before the node goes.

@@ -52,6 +52,7 @@ class NodeTls {
   // Null if that listener does not use TLS. Valid from construction on; its handshakes fail until `load` has run.
   [[nodiscard]] std::shared_ptr<runtime::TlsContext> context_of(std::string_view listener) const;
   [[nodiscard]] const std::vector<Listener>& listeners() const { return listeners_; }
+  [[nodiscard]] std::uint64_t reloads() const;  // of all listeners
 
   // May wait. Loads the stores that server.properties names. The error is one line.
   [[nodiscard]] std::expected<void, std::string> load();

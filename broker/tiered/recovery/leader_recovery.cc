@@ -208,6 +208,7 @@ TieredStep LeaderRecovery::continue_after(const Candidate& candidate, const Stor
     std::optional<OffsetGap> last;
     const Offset from = std::max(start, log.log_end_offset());
     while (const auto gap = first_uncopied(*remote, last ? last->to : from, copy.end_offset, lineage)) last = gap;
+    reached<"regression: a blocked repair records remote segments again">();
     return last ? fill_gap(id, *last, lineage) : TieredStep{};
   }
   // The local records are about to be deleted, so they need recorded copies like any others.

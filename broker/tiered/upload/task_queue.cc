@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "core/base/assert.h"
+#include "core/base/reached.h"
 #include "core/client/backoff.h"
 #include "core/runtime/deadline.h"
 #include "core/runtime/task.h"
@@ -50,6 +51,8 @@ void PartitionTaskQueue::add(const RemotePartitionId& id) {
 void PartitionTaskQueue::wake(const RemotePartitionId& id) {
   add(id);
   Entry& entry = entries_.at(id);
+  if (!entry.is_running && entry.failures == 0 && entry.due < world_.now())
+    reached<"regression: an overdue remote task is woken">();
   if (entry.is_running) {
     entry.is_woken = true;
   } else if (entry.failures == 0 && entry.due > world_.now()) {

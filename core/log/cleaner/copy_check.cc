@@ -107,6 +107,8 @@ class CopyCheck {
       reached<"cleaner: a follower has missed a tombstone or marker">();
       return true;
     }
+    if (!has_unexplained_gap_ && gaps_.end > leader_.compacted_end)
+      reached<"regression: the leader's cleaning ended inside a fetched batch">();
     // A second copy would be no better than the first, and might never end.
     return has_unexplained_gap_ && !state_.is_first_copy && !is_within_delete_retention(log_, history);
   }

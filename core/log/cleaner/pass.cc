@@ -64,6 +64,7 @@ class CleaningPass {
   // A repair can start and end between two checks. The segment that it installs may have values that this pass must remove.
   [[nodiscard]] CleaningResult<void> check_current() const {
     if (is_current(plan_, log_) && log_.swaps == swaps_) return {};
+    if (is_current(plan_, log_)) reached<"regression: a repair replaces a segment during a cleaning pass">();
     return std::unexpected(CleaningError::interrupted);
   }
 

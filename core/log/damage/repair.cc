@@ -113,6 +113,8 @@ RepairResult restore_batches(LogState& log, const std::shared_ptr<Segment>& segm
     const bool is_uncleaned = is_plain || (!must_match_hash && segment->base_offset() >= log.manifest.compacted_end());
     const bool is_complete =
         is_certain && is_uncleaned && copy.is_uncompacted() && std::max(copy.next_offset(), log.log_start) >= found.end.offset;
+    if (result == RepairResult::repaired && !is_identical() && !is_uncleaned && copy.is_uncompacted())
+      reached<"regression: a repair rejects an uncleaned copy">();
     if (result == RepairResult::repaired && !is_identical() && !is_complete) result = RepairResult::peer_differs;
     if (copy.has_failed()) result = RepairResult::postponed;
     if (result == RepairResult::repaired) {
@@ -205,6 +207,8 @@ std::optional<Damage> finish_repair(LogState& log) {
   if (log.needs_replay) {
     // `replay_from` does not cover the indexes that were discarded before the last restart.
     const auto discarded = std::ranges::find_if(log.segments, &Segment::lacked_transactions_at_start);
+    if (discarded != log.segments.end() && (*discarded)->base_offset() < log.replay_from.value_or(log.log_end))
+      reached<"regression: a repair rebuilds an index that an earlier start discarded">();
     if (discarded != log.segments.end())
       log.replay_from = std::min(log.replay_from.value_or(log.log_end), (*discarded)->base_offset());
     if (auto replayed = replay_producers(log, to_ms(log.world.wall_now()), log.replay_from); !replayed) {
@@ -239,6 +243,7 @@ void rebuild_discarded_indexes(LogState& log) {
 RepairResult finish_and_report(Log& log) {
   if (!log.state().needs_replay) rebuild_discarded_indexes(log.state());
   const std::optional<Damage> repaired = finish_repair(log.state());
+  if (repaired && log.is_offline()) reached<"regression: a directory fails at the end of a repair">();
   // While the end of the repair was being stored, the directory may have failed, or a reader may have found new damage.
   if (!repaired || log.is_offline() || !damage_of(log).value_or(Damage{}).is_at_end()) return RepairResult::postponed;
   report_repaired(log, *repaired);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/base/crc32c.h"
+#include "core/base/reached.h"
 #include "core/runtime/cost.h"
 
 namespace squall::log {
@@ -210,7 +211,10 @@ std::string_view to_string(FlawKind kind) {
 bool has_expected_epoch(const RecordBatchView& batch, const LeaderEpochs& epochs) {
   if (epochs.entries().empty() || batch.last_offset() < epochs.entries().front().start) return true;
   // The log start, where the first epoch begins, may be inside the batch.
-  return epochs.at(std::max(batch.base_offset(), epochs.entries().front().start)) == batch.partition_leader_epoch();
+  const Offset first = std::max(batch.base_offset(), epochs.entries().front().start);
+  if (epochs.at(first) == batch.partition_leader_epoch()) return true;
+  if (first > batch.base_offset()) reached<"regression: the batch around the log start has a wrong epoch">();
+  return false;
 }
 
 runtime::Result<SegmentCheck> check_segment_file(runtime::World& world, runtime::File& file, const SegmentBounds& bounds,

@@ -69,6 +69,7 @@ void ManagerState::every(std::string_view name, std::int64_t interval_ms, Work w
   if (!inside || interval_ms <= 0) return;
   world.spawn(name, [self = shared_from_this(), in = std::move(*inside), interval_ms, work] {
     while (!self->stopping_) {
+      if (interval_ms == INT64_MAX) reached<"regression: a log task has the largest interval">();
       const Instant due = self->world.now() + saturated_duration<std::chrono::milliseconds>(interval_ms);
       if (self->stopped_.wait_until(due, [&] { return self->stopping_; })) return;
       work(*self);

@@ -295,7 +295,10 @@ Result<void> Segment::remove_index_file(std::string_view suffix) {
 }
 
 SegmentResult<std::int64_t> Segment::max_timestamp() {
-  if (!loaded_ && max_timestamp_ms_) return *max_timestamp_ms_;
+  if (!loaded_ && max_timestamp_ms_) {
+    reached<"regression: a segment's timestamp is known without its indexes">();
+    return *max_timestamp_ms_;
+  }
   if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());
   return known_->built.max_timestamp_ms;
 }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "core/base/reached.h"
 #include "sim/engine/faults/fault_scheduler.h"
 #include "sim/engine/faults/power_cut_survey.h"
 #include "sim/engine/supervisor.h"
@@ -192,7 +193,10 @@ void FaultScheduler::add_injected(AppliedFault fault, Injected& into) {
   if (fault.busy_until) {
     fault.undo = [this, undo = std::move(fault.undo), busy_until = fault.busy_until] {
       undo();
-      if (const Instant until = busy_until(); until > cluster_.now()) model_.atlas.slowed(cluster_.now(), until);
+      if (const Instant until = busy_until(); until > cluster_.now()) {
+        reached<"regression: a disk's queue outlasts its fault">();
+        model_.atlas.slowed(cluster_.now(), until);
+      }
     };
   }
   if (fault.undo) {

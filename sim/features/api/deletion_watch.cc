@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/base/reached.h"
 #include "raft/metadata/metadata_image.h"
 #include "sim/features/api/history/api_waivers.h"
 #include "sim/targets/node_inspector.h"
@@ -43,6 +44,7 @@ void DeletionWatch::acknowledged(NodeIndex client, std::int64_t below) {
   if (below <= deleted.unconfirmed.to) return;
   observe(request);
   model_.history.partition(request.partition).note_deletion({below, request.sent, cluster_.now()});
+  if (request.leaders.size() > 1) reached<"regression: two brokers lead during a DeleteRecords">();
   // The only leader has responded, so it has deleted the records itself.
   if (request.leaders.size() == 1) request.absent.erase(*request.leaders.begin());
   std::erase_if(request.absent, [&](NodeId id) { return !request.replicas.contains(id); });

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/reached.h"
 #include "sim/features/api/history/api_waivers.h"
 
 namespace squall::scenarios {
@@ -34,6 +35,8 @@ void TopicAudit::created(const std::string& topic, std::int32_t partitions, cons
 void TopicAudit::deleted(const std::string& topic, const AdminResponse& response) {
   changed(topic, TopicChange::remove, protocol::ErrorCode::unknown_topic_or_partition, response);
   if (response.is_done()) return durable_.deleted(topic);
+  if (response.code == protocol::ErrorCode::unknown_topic_or_partition)
+    reached<"regression: a deletion does not find its topic">();
   // In ZooKeeper mode, the topic may be stored but not yet announced. A listing without it then proves no deletion.
   if (cluster_.plan.ensemble > 0) unsettled_.insert(topic);
 }
@@ -76,6 +79,10 @@ bool TopicAudit::listed(const std::map<std::string, std::int32_t>& partitions, b
     if (!is_current && (!is_quiet || at > propagated_ || unsettled_.contains(topic))) {
       if (!std::exchange(has_skipped, true))
         ledger.open(stale_listing_waiver, listings, {at, client_ + " changed topic " + topic});
+      if (durable_.contradicts(topic, partitions.contains(topic))) {
+        reached<"regression: a listing is stale">();
+        if (!cluster_.sending) reached<"regression: a stale listing arrives after the workloads end">();
+      }
       if (durable_.skips("listing", listings)) continue;
     }
     const auto count = partitions.contains(topic) ? std::optional{partitions.at(topic)} : std::nullopt;

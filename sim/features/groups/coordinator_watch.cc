@@ -8,6 +8,7 @@
 #include "broker/config/config.h"
 #include "broker/groups/group_observer.h"
 #include "broker/partition/partition_table.h"
+#include "core/base/reached.h"
 #include "core/base/saturated_duration.h"
 #include "sim/features/groups/member_progress.h"
 #include "sim/features/groups/nodes/coordinator_audit.h"
@@ -246,12 +247,15 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
   }
 
   void classic_owner_rejoined(const std::string& group, const std::string& client_id) override {
+    if (!process_.shared.evicted_classic_members.contains({group, client_id}))
+      reached<"regression: a member that was evicted before an upgrade rejoins">();
     process_.shared.evicted_classic_members.emplace(group, client_id);
   }
 
   void classic_member_committed_unowned(const std::string& group, const std::string& client_id, const CommitKey& key,
                                         std::int32_t generation, std::int64_t offset) override {
     if (!process_.shared.evicted_classic_members.contains({group, client_id})) return;
+    reached<"regression: an evicted member commits a lost partition">();
     process_.shared.groups.commits.accepted_from_former_owner({.group = group,
                                                                .partition = model_.history.partition_id(key.first, key.second),
                                                                .generation = generation,

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "core/base/reached.h"
 #include "raft/metadata/links.h"
 #include "sim/features/link/destination_audit.h"
 #include "sim/features/link/link_steps.h"
@@ -36,7 +37,8 @@ class LinkAdminAudit {
     change_setting("false");
     change_setting(std::nullopt);
     if (!topics.empty()) add_second_link(topics.front());
-    expect_outcome(links_.remove(name_, deadline_), !has_read_only, "the deletion of the link");
+    if (expect_outcome(links_.remove(name_, deadline_), !has_read_only, "the deletion of the link"))
+      reached<"regression: the link is deleted">();
   }
 
  private:

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "core/base/plural.h"
+#include "core/base/reached.h"
 #include "core/protocol/messages/delete_topics.h"
 #include "raft/metadata/links.h"
 #include "sim/features/groups/history/group_checks.h"
@@ -288,6 +289,10 @@ class LinkOperator {
       model.history.partition(id).inherit(partition.inherited_end.value(),
                                           partition.source.preloaded_end(partition.mirrored).value());
       groups.commits.position_reached(id, partition.inherited_end.value());
+      for (const auto& [key, offset] : mirrored) {
+        if (key.second == partition.name && offset > partition.inherited_end)
+          reached<"regression: a log ends below a copied group offset">();
+      }
       for (const WorkloadPlan& workload : link_.destination.plan.workloads) {
         if (workload.group && workload.from_earliest)
           groups.delivered.begins(workload.group->name, id, partition.inherited_end.value());

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/base/reached.h"
 #include "core/log/topic_partition.h"
 #include "core/runtime/events.h"
 #include "raft/metadata/links.h"
@@ -136,8 +137,10 @@ void MirrorWatch::source_event(const runtime::ProductEvent& event, MirroredParti
   } else if (event.name == records_appended) {
     // A wiped replica starts a new log without a truncation or recovery.
     const auto known = partition.source_replicas.find(event.node);
-    if (known != partition.source_replicas.end() && Offset{event.number("first").value_or(0)} < known->second.cursor.next)
+    if (known != partition.source_replicas.end() && Offset{event.number("first").value_or(0)} < known->second.cursor.next) {
+      reached<"regression: a mirror's wiped source starts a new log">();
       partition.source_replicas.erase(known);
+    }
   } else {
     partition.source_replicas.erase(event.node);
   }

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 
+#include "core/base/reached.h"
 #include "core/client/coordinator_link.h"
 #include "core/protocol/messages/offset_fetch.h"
 #include "sim/engine/retention_bound.h"
@@ -145,7 +146,8 @@ class TransactionAudit {
     ReadPositions positions;
     std::optional<Offset> start;
     std::int64_t records_end = -1;
-    Instant limit = std::max(deadline(), world_->now() + 5 * timeout);
+    const Instant first_limit = std::max(deadline(), world_->now() + 5 * timeout);
+    Instant limit = first_limit;
     std::optional<Offset> furthest;
     Instant progressed_at = world_->now();
     while (!start || consumer_.position(partition) < end) {
@@ -155,6 +157,7 @@ class TransactionAudit {
         const Duration taken = world_->now() - std::exchange(progressed_at, world_->now());
         limit += taken;
         deadline_ += taken;
+        if (world_->now() >= first_limit) reached<"regression: a slow committed read outlasts its time limit">();
       }
       if (world_->now() >= limit) {
         checks_->hanging().expect(false, "read_stalls", subject_of(partition), [&] {

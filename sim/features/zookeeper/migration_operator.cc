@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/base/reached.h"
 #include "core/runtime/deadline.h"
 #include "core/runtime/events.h"
 #include "sim/engine/supervisor.h"
@@ -135,6 +136,7 @@ bool MigrationOperator::restart_in(ServerNode& server, MetadataMode mode) {
     // A broker that starts in ZooKeeper mode after the quorum has taken over rejects that controller, and never serves.
     // The quorum may in turn wait for that broker, and may have crashed before it reported its claim.
     const bool is_stuck = server.runs_in == MetadataMode::znodes && has_elected_ && cluster_.target.has_process(server.node);
+    if (is_stuck && !server.serving) reached<"regression: a migration restarts a broker that is still starting">();
     if (server.serving || is_stuck) cluster_.target.request_stop(server.node);  // the supervisor starts it again
     return false;
   });

@@ -2,6 +2,7 @@
 #include <array>
 
 #include "broker/config/config.h"
+#include "core/base/reached.h"
 #include "core/protocol/messages/alter_configs.h"
 #include "core/protocol/messages/describe_configs.h"
 #include "core/protocol/messages/incremental_alter_configs.h"
@@ -156,6 +157,7 @@ void test_dynamic_limits(ApiClient& api) {
   const std::string value{(is_valid ? limits.valid : limits.invalid)[api.random.below(2)]};
   // A limit of 0 is valid if some addresses have their own limit.
   const bool has_overrides = limits.key == "max.connections.per.ip" && !api.broker().config->max_connections_by_address.empty();
+  if (has_overrides && value == "0") reached<"regression: a connection limit of 0 is set with overrides">();
   send_edits(api, broker_resource, "", {{std::string{limits.key}, set_operation, value}}, true,
              is_valid || (has_overrides && value == "0") ? Code::none : Code::invalid_config,
              fmt::format("{}={} for all brokers", limits.key, value));

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/base/reached.h"
 #include "core/runtime/events.h"
 #include "raft/metadata/metadata_image.h"
 #include "raft/metadata/metadata_topic.h"
@@ -92,6 +93,7 @@ void DamageWaivers::update() {
   };
   std::erase_if(renewed_, [&](const auto& one) {
     if (now >= one.second + reopening && !(is_delayed && is_offline(one.first->scope))) one.first->until = now;
+    if (now >= one.second + reopening && one.first->until != now) reached<"regression: a slowed broker reopens a log late">();
     return one.first->until == now;
   });
 }

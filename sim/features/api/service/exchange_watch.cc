@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "core/base/crc32c.h"
+#include "core/base/reached.h"
 #include "core/protocol/api.h"
 #include "core/runtime/events.h"
 #include "raft/metadata/links.h"
@@ -258,7 +259,10 @@ bool ExchangeWatch::wants_large_response(const Exchange& exchange) const {
 bool ExchangeWatch::is_explained(const Exchange& exchange, ErrorCause cause, const ResponsePart& error) const {
   if (cause == ErrorCause::request || cause == ErrorCause::change || is_store_failure(cluster_, model_, exchange, error.code))
     return true;
-  if (is_transaction_outcome(exchange.api, error.code) && has_transactional_id(exchange)) return true;
+  if (is_transaction_outcome(exchange.api, error.code) && has_transactional_id(exchange)) {
+    if (exchange.client == cluster_.control) reached<"regression: the link drill's producer gets a coordinator error">();
+    return true;
+  }
   if (exchange.api == ApiKey::produce && error.code == KafkaError::policy_violation)
     return has_read_only_mirror(cluster_, exchange.server);
   // A compacted topic rejects records without a key.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/config/config.h"
+#include "core/base/reached.h"
 #include "core/log/topic_partition.h"
 #include "core/runtime/events.h"
 #include "raft/metadata/links.h"
@@ -102,8 +103,10 @@ void StabilityWatch::event(const runtime::ProductEvent& event) {
       // A mirror's replicas skip records that the source deleted before they were copied. The link's checks judge the new
       // start.
       if (event.number("restarted") == 1 && event.number("offset") > event.number("high_watermark") &&
-          is_log_of_mirror(cluster_, partition))
+          is_log_of_mirror(cluster_, partition)) {
+        reached<"regression: a mirror skips deleted records">();
         return;
+      }
       if (!may_move && event.at > leader_changed_ + model_.quiet.allowances().replication)
         forbid_when_quiet(event, "log_truncated");
       return;
@@ -156,6 +159,9 @@ void StabilityWatch::judge_idle_writes() {
   const bool new_epoch =
       idle_ && leader != nullptr &&
       zookeeper::epoch_of(zookeeper::Zxid{position}) != zookeeper::epoch_of(zookeeper::Zxid{idle_->position});
+  if (idle_ && position > idle_->position && now <= requests_.writes_until() && now > writes_until_ &&
+      model_.quiet.covers(idle_->at))
+    reached<"regression: an admin request writes metadata in an idle cluster">();
   if (!idle_ || new_epoch || idle_->at <= busy_until || !model_.quiet.covers(idle_->at))
     idle_ = {.at = now, .position = position};
   const Duration no_op_period = leader != nullptr ? Duration{} : shortest_setting(cluster_, "metadata.max.idle.interval.ms");

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "core/base/reached.h"
 #include "core/protocol/framing.h"
 #include "core/protocol/messages/consumer_protocol.h"
 #include "sim/features/groups/nodes/conversion.h"
@@ -435,6 +436,8 @@ void ClassicAudit::resume(Instant now) {
   for (auto& [id, member] : model_.members) {
     if (!member.is_new) member.renewed = now;
   }
+  if (!initial_ && join_ends_ > now && join_ends_ < now + rebalance_timeout())
+    reached<"regression: an outage restarts a running rebalance timeout">();
   if (!initial_) join_ends_ = std::max<Instant>(join_ends_, now + rebalance_timeout());
   sync_ends_ = std::max<Instant>(sync_ends_, now + rebalance_timeout());
 }

@@ -36,6 +36,11 @@ class MetadataDurable final : public Check {
   void listed_during_run(const std::string& topic, std::optional<std::int32_t> partitions, Instant when) {
     if (topics_[topic].certain) listed(topic, partitions, when);
   }
+  // Whether a listing disagrees with the topic's acknowledged creation or deletion. It reports no violation.
+  [[nodiscard]] bool contradicts(const std::string& topic, bool is_listed) const {
+    const auto known = topics_.find(topic);
+    return known != topics_.end() && known->second.certain && known->second.exists != is_listed;
+  }
   // A change of a config is under way, or its outcome was not told; the last change that was acknowledged.
   void config_uncertain(const std::string& topic, const std::string& key) { configs_.erase({topic, key}); }
   void configured(const std::string& topic, const std::string& key, std::string value) {

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <functional>
 
+#include "core/base/reached.h"
+
 namespace squall::scenarios {
 namespace {
 
@@ -327,6 +329,7 @@ struct ReadChecks {
           fmt::format("offset {} of {} was read, but the high watermark is {}", last, partition.name(), batch.high_watermark));
     }
     if (partition.deleted(batch.begun, first)) {
+      reached<"regression: a deleted record is read">();
       check.fail(
           "deleted_record_read", partition.subject({first, first + 1}),
           fmt::format("offset {} of {} was read after DeleteRecords of it had been acknowledged", first, partition.name()));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/reached.h"
 #include "sim/features/quorum/nodes/quorum_invariants.h"
 #include "sim/features/storage/nodes/storage_invariants.h"
 
@@ -146,6 +147,7 @@ bool PartitionMonitor::is_cleaned_copy(const EpochHistory& history, const BatchH
 void PartitionMonitor::follower_appended(NodeId node, const BatchHeader& batch, std::span<const std::uint64_t> records) {
   LogShape& log = replica(node).log;
   if (batch.base > log.end) {
+    if (batch.base > high_watermark_max_) reached<"regression: a follower copies an uncommitted gap">();
     divergence_.expect(is_compacted_ && batch.base <= std::max(high_watermark_max_, mirrored_end_), "offsets_skipped",
                        subject(node), "broker {} skipped the offsets {} to {} of {}, which no cleaner can have removed", node,
                        log.end, batch.base - 1, name_);

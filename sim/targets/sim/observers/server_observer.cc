@@ -6,6 +6,7 @@
 #include "broker/broker.h"
 #include "broker/config/tiered_settings.h"
 #include "broker/partition/partition.h"
+#include "core/base/reached.h"
 #include "core/log/damage/damage.h"
 #include "core/log/directory/checkpoint_text.h"
 #include "core/log/directory/log_dir.h"
@@ -116,7 +117,10 @@ bool ServerObserver::is_observed_after_corruption(const broker::Partition& parti
   monitor.unobserved(id_, partition.log().log_start_offset());
   if (partition.core().leader() != nullptr) {
     monitor.unobserved_leader(leader_view_of(id_, partition), partition.high_watermark());
-    if (partition.is_mirror()) monitor.unobserved_mirror(partition.log().log_end_offset());
+    if (partition.is_mirror()) {
+      reached<"regression: a corrupt replica leads a mirror">();
+      monitor.unobserved_mirror(partition.log().log_end_offset());
+    }
     cluster_.transactions.leader_unobserved({name.topic, name.partition.value()}, partition.leader_epoch());
   }
   if (cluster_.tiers != nullptr) {

@@ -6,6 +6,7 @@
 #include "broker/broker.h"
 #include "broker/partition/partition.h"
 #include "broker/storage/verify.h"
+#include "core/base/reached.h"
 #include "core/log/damage/damage.h"
 #include "core/log/damage/repair.h"
 #include "core/log/files.h"
@@ -51,8 +52,10 @@ void ServerObserver::end_stored_repairs() {
     const std::string key = fmt::format("{} {} ", partition.topic, partition.partition);
     for (const std::string& directory : broker_->config().log_dirs) {
       if (may_contain(directory, log::damage_list_name, "\n" + key) ||
-          may_contain(directory, log::directory_manifest_name, "\ndamage " + key))
+          may_contain(directory, log::directory_manifest_name, "\ndamage " + key)) {
+        reached<"regression: the end of a repair is not stored yet">();
         return false;
+      }
     }
     claims_.repaired(name);
     return true;
@@ -129,6 +132,8 @@ bool ServerObserver::check_position(const Replica& replica) const {
 // The replica vouches for the records below `end`.
 void ServerObserver::check_flush_policy(Replica& replica, Offset end) {
   if (replica.flush_messages != replica.partition.log().config().flush_messages) replica.flush_messages = log::unlimited;
+  if (replica.flush_messages <= end.value() && end <= replica.unobserved_end)
+    reached<"regression: a flush policy meets records from before a repair ended">();
   if (replica.flush_messages > end.value() || end <= replica.unobserved_end || replica.is_truncating) return;
   claims_.flushed(replica.files, end - (replica.flush_messages - 1), "flush.messages");
 }

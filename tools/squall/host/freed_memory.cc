@@ -9,8 +9,12 @@ namespace squall::tools {
 void keep_freed_memory() {
   constexpr long an_hour_ms = 3'600'000;
   if (&mi_option_set == nullptr) return;
+#if MI_MALLOC_VERSION >= 212
+  mi_option_set(mi_option_purge_delay, an_hour_ms);
+#else
   mi_option_set(mi_option_decommit_delay, an_hour_ms);
   mi_option_set(mi_option_segment_decommit_delay, an_hour_ms);  // of whole segments, which the end of a run leaves
+#endif
 }
 
 void use_huge_pages() {

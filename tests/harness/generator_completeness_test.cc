@@ -12,6 +12,10 @@
 #include <vector>
 
 #include "broker/config/config_keys.h"
+#include "sim/features/link/keys/link_keys.h"
+#include "sim/features/security/keys/security_keys.h"
+#include "sim/features/tiered/keys/tiered_keys.h"
+#include "sim/features/zookeeper/keys/zookeeper_keys.h"
 #include "sim/runner/generator/generator.h"
 #include "sim/scenario/language/client_profile.h"
 #include "sim/scenario/language/key_reference.h"
@@ -139,10 +143,12 @@ void add_table(std::string_view name, const Table& table, Items& items) {
 }
 
 void add_workload(const Table& workload, Items& items) {
-  const auto& names = scenarios::workload_kind_names;
-  const auto kind = std::ranges::find_if(names, [&](std::string_view one) { return workload.has(one); }) - names.begin();
+  const auto is_set = [&](const scenarios::WorkloadKindInfo& one) { return workload.has(one.name); };
+  const auto kinds = scenarios::all_workload_kinds();
+  const auto info = std::ranges::find_if(kinds, is_set);
+  ASSERT_TRUE(info != kinds.end());
   for (const schema::Key& key : workload_keys().rows) {
-    if ((key.heading.kinds & schema::kinds(kind)) == 0) continue;
+    if ((key.heading.kinds & schema::kinds(info->kind)) == 0) continue;
     const auto entry = std::ranges::find(workload.entries(), key.name, &Table::Entry::key);
     if (entry != workload.entries().end()) add_entry(key.heading.name, *entry, items);
   }

@@ -14,8 +14,8 @@
 #include "sim/engine/credentials.h"
 #include "sim/engine/operator/running_step.h"
 #include "sim/features/api/history/service_checks.h"
+#include "sim/features/security/keys/user_acl.h"
 #include "sim/features/security/security_waivers.h"
-#include "sim/scenario/language/user_acl.h"
 #include "sim/scenario/plan/security.h"
 
 namespace squall::scenarios {

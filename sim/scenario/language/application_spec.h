@@ -1,4 +1,4 @@
-// `[[application]]`: a program of the user that runs as nodes of the scenario. application_keys.cc describes the members.
+// `[[application]]`: a program of the user that runs as nodes of the scenario. application_rows.cc describes the members.
 #pragma once
 
 #include <cstdint>

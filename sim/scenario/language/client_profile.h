@@ -1,4 +1,4 @@
-// The client libraries that a workload can imitate. Their defaults are in the rows of workload_keys.cc.
+// The client libraries that a workload can imitate. Their defaults are in the rows of [[workload]].
 #pragma once
 
 #include <array>

@@ -62,7 +62,7 @@ std::expected<Translation, std::string> translate(const Row& row, std::string_vi
 bool applies(const Row& row, const Section& workload, WorkloadKind kind) {
   const bool has_group = workload.raw().contains("group") || workload.raw().contains("input");
   if (row.key == "in_flight" && kind != WorkloadKind::produce) return false;
-  return has_workload_key(kind, row.key) && (has_group || !needs_group(row.key));
+  return has_workload_key(kind, row.key) && (has_group || !workload_key_needs(row.key, "group"));
 }
 
 // Returns an empty reason for a setting that is used.

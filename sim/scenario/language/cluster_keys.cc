@@ -1,11 +1,10 @@
-// The keys of [cluster], [[topic]], [migration] and [run].
+// The keys of [cluster], [[topic]] and [run].
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include "sim/scenario/language/parse_internal.h"
 #include "sim/scenario/language/profile_file.h"
-#include "sim/scenario/language/program_keys.h"
 #include "sim/scenario/language/properties.h"
 
 namespace squall::scenarios {
@@ -143,7 +142,6 @@ ConfigEntries parse_config(Section& owner, std::string_view name, std::vector<st
 
 ClusterSpec::ClusterSpec() { schema::keys_of(*this).set_defaults(); }
 TopicSpec::TopicSpec() { schema::keys_of(*this).set_defaults(); }
-MigrationSpec::MigrationSpec() { schema::keys_of(*this).set_defaults(); }
 RunSpec::RunSpec() { schema::keys_of(*this).set_defaults(); }
 
 namespace schema {
@@ -202,7 +200,9 @@ Keys keys_of(ClusterSpec& spec) {
            "0 gives broker-1 the node id 0. Selectors and operator steps still refer to it as broker 1");
   keys.add("racks", &spec.racks, count(1, 64), "",
            "number of racks, named rack-1 and so on. Brokers and dedicated controllers are each assigned round-robin");
-  add_program_keys(keys, spec);
+  for (const FeatureKeys* feature : all_feature_keys()) {
+    if (feature->cluster_rows != nullptr) feature->cluster_rows(keys, spec);
+  }
   keys.add("hardware", &spec.hardware, any_text(), "nvme-10g",
            "a cost profile from `squall list profiles`, or a .toml file from `squall calibrate`, relative to the scenario file")
       .reads([&](Section& in, KeyName) { parse_hardware(in, spec); });
@@ -255,17 +255,6 @@ Keys keys_of(TopicSpec& spec) {
   keys.add("config", Settings{&spec.config, &spec.config_places}, {}, "",
            R"(topic settings, such as { retention.ms = "7d" }. replica.assignment = "1:2,2:3" places the replicas, )"
            "with one list per partition, repeated if there are more partitions");
-  return keys;
-}
-
-Keys keys_of(MigrationSpec& spec) {
-  Keys keys{
-      "migration",
-      "[migration]: a cluster with `ensemble`, `brokers` and `controllers` starts in ZooKeeper mode and migrates to KRaft",
-      &spec.place};
-  keys.add("at", &spec.at, duration(), "0s", "start time").keeps_place(spec.at_place);
-  keys.add("back_at", &spec.back_at, duration(), "", "rollback time. If it is set, the irreversible last step is never taken")
-      .keeps_place(spec.back_place);
   return keys;
 }
 

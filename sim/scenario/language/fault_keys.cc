@@ -1,4 +1,4 @@
-// The keys of [[fault]] and [swarm]. The actions and their parameters are the rows of vocabulary.cc.
+// The keys of [[fault]] and [swarm]. The actions and their parameters are the rows of vocabulary.cc and of the features.
 #include <fmt/format.h>
 
 #include <algorithm>

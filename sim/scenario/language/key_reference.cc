@@ -2,22 +2,15 @@
 
 #include <array>
 
-#include "sim/scenario/language/keys.h"
+#include "sim/scenario/language/feature_keys.h"
 
 namespace squall::scenarios {
 namespace {
 
-template <class Spec>
-void describe_keys(std::vector<KeyTable>& tables, schema::Keys (*rows_of)(Spec&) = schema::keys_of) {
-  Spec spec;
-  const schema::Keys keys = rows_of(spec);
-  for (const schema::Heading& heading : keys.headings) {
-    tables.push_back({heading.name, heading.help, {}});
-    for (const schema::Key& key : keys.rows) {
-      if (key.heading.name != heading.name) continue;
-      tables.back().keys.push_back(
-          {key.name, key.default_value.empty() ? "" : schema::toml_value(key.default_value), key.help});
-    }
+void describe_feature_tables(std::vector<KeyTable>& tables, bool before_faults) {
+  for (const schema::FeatureKeys* feature : schema::all_feature_keys()) {
+    if (feature->describe_tables != nullptr && feature->is_read_before_faults() == before_faults)
+      feature->describe_tables(tables);
   }
 }
 
@@ -60,28 +53,28 @@ constexpr auto selector_help = std::to_array<SelectorInfo>({
 
 }  // namespace
 
+void schema::describe_rows(std::vector<KeyTable>& tables, const Keys& keys) {
+  for (const Heading& heading : keys.headings) {
+    tables.push_back({heading.name, heading.help, {}});
+    for (const Key& key : keys.rows) {
+      if (key.heading.name != heading.name) continue;
+      tables.back().keys.push_back({key.name, key.default_value.empty() ? "" : toml_value(key.default_value), key.help});
+    }
+  }
+}
+
 std::vector<KeyTable> all_key_tables() {
   std::vector<KeyTable> tables;
-  describe_keys<ClusterSpec>(tables);
-  describe_keys<TopicSpec>(tables);
-  describe_keys<WorkloadSpec>(tables, schema::keys_of_all_kinds);
-  describe_keys<ApplicationSpec>(tables);
-  describe_keys<ReadinessSpec>(tables);
-  describe_keys<FeedSpec>(tables);
-  describe_keys<OutcomeSpec>(tables);
-  describe_keys<OutcomeSource>(tables);
-  describe_keys<FaultSpec>(tables);
-  describe_keys<SwarmSpec>(tables);
-  describe_keys<LinkSpec>(tables);
-  describe_keys<DestinationSpec>(tables);
-  describe_keys<WanSpec>(tables);
-  describe_keys<MigrationSpec>(tables);
-  describe_keys<SecuritySpec>(tables);
-  describe_keys<UserSpec>(tables);
-  describe_keys<StoreSpec>(tables);
-  describe_keys<ComponentSpec>(tables);
-  describe_keys<ExpectSpec>(tables);
-  describe_keys<RunSpec>(tables);
+  schema::describe_keys<ClusterSpec>(tables, schema::keys_of);
+  schema::describe_keys<TopicSpec>(tables, schema::keys_of);
+  schema::describe_keys<WorkloadSpec>(tables, schema::keys_of_all_kinds);
+  describe_feature_tables(tables, /*before_faults=*/true);
+  schema::describe_keys<FaultSpec>(tables, schema::keys_of);
+  schema::describe_keys<SwarmSpec>(tables, schema::keys_of);
+  describe_feature_tables(tables, /*before_faults=*/false);
+  schema::describe_keys<ComponentSpec>(tables, schema::keys_of);
+  schema::describe_keys<ExpectSpec>(tables, schema::keys_of);
+  schema::describe_keys<RunSpec>(tables, schema::keys_of);
   return tables;
 }
 

@@ -188,6 +188,16 @@ void write_list(Table& out, KeyName key, const std::vector<std::string>& names) 
   if (!names.empty()) out.words(key, names);
 }
 
+void write_variables(Table& out, KeyName key, const Variables& variables) {
+  Table table;
+  for (const auto& [name, text] : variables) table.word(name, text);
+  if (!table.empty()) out.table(key, table);
+}
+
+void write_unless_empty(Table& out, KeyName key, const Keys& keys) {
+  if (const Table table = keys.write(); !table.empty()) out.table(key, table);
+}
+
 void sample_value(Value& value, const Random& parent, KeyName key) {
   if (value.is_fixed()) return;
   Random stream = parent.fork(key);

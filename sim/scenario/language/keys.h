@@ -1,5 +1,5 @@
 // The keys of a scenario. Each is one row in the `keys_of` function of its table, in a file *_keys.cc. The row serves defaults,
-// parsing, `--set`, printing, sampling and the reference.
+// parsing, `--set`, printing, sampling and the reference. The keys of a feature are in its folder (feature_keys.h).
 #pragma once
 
 #include <cstdint>
@@ -33,7 +33,8 @@ constexpr KindSet kinds(Kinds... each) {
 struct Heading {
   std::string_view name;
   std::string_view help;
-  KindSet kinds = ~0U;  // the workloads that have its keys
+  KindSet kinds = ~0U;       // the workloads that have its keys
+  std::string_view needs{};  // a key without which they do not apply
 };
 
 struct Settings {
@@ -113,31 +114,20 @@ struct Keys {
 [[nodiscard]] Keys keys_of(TopicSpec& spec);
 [[nodiscard]] Keys keys_of(WorkloadSpec& spec);  // of its kind, with the defaults of its client
 [[nodiscard]] Keys keys_of(FaultSpec& spec);     // without the action
-[[nodiscard]] Keys keys_of(ApplicationSpec& spec);
-[[nodiscard]] Keys keys_of(ReadinessSpec& spec);
-[[nodiscard]] Keys keys_of(FeedSpec& spec);
-[[nodiscard]] Keys keys_of(OutcomeSpec& spec);
-[[nodiscard]] Keys keys_of(OutcomeSource& spec);
 [[nodiscard]] Keys keys_of(SwarmSpec& spec);
-[[nodiscard]] Keys keys_of(LinkSpec& spec);
-[[nodiscard]] Keys keys_of(DestinationSpec& spec);
-[[nodiscard]] Keys keys_of(WanSpec& spec);
-[[nodiscard]] Keys keys_of(MigrationSpec& spec);
-[[nodiscard]] Keys keys_of(SecuritySpec& spec);
-[[nodiscard]] Keys keys_of(UserSpec& spec);
-[[nodiscard]] Keys keys_of(StoreSpec& spec);
 [[nodiscard]] Keys keys_of(ComponentSpec& spec);
 [[nodiscard]] Keys keys_of(ExpectSpec& spec);
 [[nodiscard]] Keys keys_of(RunSpec& spec);
 [[nodiscard]] Keys keys_of_all_kinds(WorkloadSpec& spec);
-void add_user_keys(Keys& keys, ClientSpec& spec);
 
 // `text` as a TOML value.
 [[nodiscard]] std::string toml_value(std::string_view text);
 void write_value(Table& out, KeyName key, const Value& value);
-// These two leave out an empty value.
+// These leave out an empty value.
 void write_settings(Table& out, KeyName key, const ConfigEntries& entries);
 void write_list(Table& out, KeyName key, const std::vector<std::string>& names);
+void write_variables(Table& out, KeyName key, const Variables& variables);
+void write_unless_empty(Table& out, KeyName key, const Keys& keys);
 
 void sample_value(Value& value, const Random& parent, KeyName key);
 void sample_settings(ConfigEntries& entries, const Random& parent);

@@ -9,25 +9,23 @@
 #include "sim/scenario/language/kafka_settings.h"
 #include "sim/scenario/language/limits.h"
 #include "sim/scenario/language/parse_internal.h"
-#include "sim/scenario/language/program_keys.h"
 #include "sim/scenario/language/syntax_remedy.h"
 #include "sim/world/profile.h"
 
 namespace squall::scenarios {
 namespace {
 
-template <class Function>
-void for_each_table(Section& document, std::string_view key, ErrorSink& errors, Function&& function) {
-  const toml::node* node = document.node(key);
-  if (node == nullptr) return;
-  const toml::array* array = node->as_array();
-  if (array != nullptr && array->empty()) return;
-  if (array == nullptr || !array->is_homogeneous(toml::node_type::table)) {
-    errors.report(place_of(*node), std::string{key}, fmt::format("write each one as its own table: [[{}]]", key));
-    return;
+void read_workload(Section& section, Scenario& scenario) {
+  for (const schema::FeatureKeys* feature : schema::all_feature_keys()) {
+    if (feature->read_own_workload != nullptr && feature->read_own_workload(section, scenario)) return;
   }
-  for (std::size_t at = 0; at < array->size(); ++at) {
-    function(Section{*(*array)[at].as_table(), fmt::format("{}[{}]", key, at + 1), errors});
+  scenario.workloads.push_back(parse_workload(section));
+}
+
+void read_feature_tables(Section& document, Scenario& scenario, bool before_faults) {
+  for (const schema::FeatureKeys* feature : schema::all_feature_keys()) {
+    if (feature->read_tables != nullptr && feature->is_read_before_faults() == before_faults)
+      feature->read_tables(document, scenario);
   }
 }
 
@@ -35,33 +33,20 @@ void parse_document(const toml::table& table, Scenario& scenario, ErrorSink& err
   Section document{table, "", errors};
   scenario.title = document.text("title").value_or("");
   const auto read_optional = [&](std::string_view key, auto& spec) {
-    if (document.table(key) != nullptr) read_table(document, key, spec.emplace());
+    if (document.table(key) != nullptr) read_table(document, key, schema::keys_of(spec.emplace()));
   };
-  read_table(document, "cluster", scenario.cluster);
-  for_each_table(document, "topic", errors,
-                 [&](Section section) { schema::keys_of(scenario.topics.emplace_back()).read(section); });
-  for_each_table(document, "workload", errors, [&](Section section) {
-    if (!section.raw().contains("feed")) return scenario.workloads.push_back(parse_workload(section));
-    schema::keys_of(scenario.feeds.emplace_back()).read(section);
-  });
-  for_each_table(document, "outcome", errors,
-                 [&](Section section) { schema::keys_of(scenario.outcomes.emplace_back()).read(section); });
-  for_each_table(document, "application", errors,
-                 [&](const Section& section) { schema::keys_of(scenario.applications.emplace_back()).read(section); });
-  if (scenario.clients != Clients::outside) {
-    scenario.clients = scenario.applications.empty() ? Clients::simulated : Clients::applications;
-  }
-  for_each_table(document, "fault", errors, [&](Section section) { scenario.faults.push_back(parse_fault(section)); });
+  read_table(document, "cluster", schema::keys_of(scenario.cluster));
+  for (const Section& section : sections_of(document, "topic")) schema::keys_of(scenario.topics.emplace_back()).read(section);
+  for (Section& section : sections_of(document, "workload")) read_workload(section, scenario);
+  read_feature_tables(document, scenario, /*before_faults=*/true);
+  for (const Section& section : sections_of(document, "fault")) scenario.faults.push_back(parse_fault(section));
   if (scenario.has_real_clients()) std::ranges::for_each(scenario.faults, apply_served_defaults);
   read_optional("swarm", scenario.swarm);
-  scenario.link = parse_link(document);
-  read_optional("migration", scenario.migration);
-  read_optional("security", scenario.security);
-  read_optional("store", scenario.store);
+  read_feature_tables(document, scenario, /*before_faults=*/false);
   read_optional("component", scenario.component);
   if (scenario.component) check_component_scenario(document, scenario);
-  read_table(document, "run", scenario.run);
-  if (read_table(document, "expect", scenario.expect))
+  read_table(document, "run", schema::keys_of(scenario.run));
+  if (read_table(document, "expect", schema::keys_of(scenario.expect)))
     check_impact_bounds({*document.table("expect"), "expect", errors}, scenario);
   document.finish();
   // Last: what is missing stands at the start of the file, and would hide every other error, a misspelt title among them.
@@ -93,6 +78,30 @@ void check_table_counts(const toml::table& document, ErrorSink& errors) {
 }
 
 }  // namespace
+
+std::vector<Section> sections_of(Section& document, std::string_view key) {
+  ErrorSink& errors = document.errors();
+  const toml::node* node = document.node(key);
+  if (node == nullptr) return {};
+  const toml::array* array = node->as_array();
+  if (array != nullptr && array->empty()) return {};
+  if (array == nullptr || !array->is_homogeneous(toml::node_type::table)) {
+    errors.report(place_of(*node), std::string{key}, fmt::format("write each one as its own table: [[{}]]", key));
+    return {};
+  }
+  std::vector<Section> sections;
+  sections.reserve(array->size());
+  for (std::size_t at = 0; at < array->size(); ++at) {
+    sections.emplace_back(*(*array)[at].as_table(), fmt::format("{}[{}]", key, at + 1), errors);
+  }
+  return sections;
+}
+
+bool read_table(Section& document, std::string_view key, const schema::Keys& keys) {
+  const toml::table* table = document.table(key);
+  if (table != nullptr) keys.read(Section{*table, std::string{key}, document.errors()});
+  return table != nullptr;
+}
 
 std::span<const std::string_view> hardware_profile_names() {
   static const std::vector<std::string_view> names = [] {
@@ -144,12 +153,12 @@ std::expected<Scenario, LanguageError> parse_scenario(std::string_view text, std
     ErrorSink exceeded{file};
     check_scenario_limits(scenario, exceeded);
     const auto& limit = exceeded.first();
-    if (!limit) check_references(scenario, errors);
-    if (!limit) check_security_references(scenario, errors);
-    if (!limit && !errors.first()) check_program_references(scenario, errors);
-    if (!limit && !errors.first()) check_feed_references(scenario, errors);
-    if (!limit && !errors.first()) check_outcome_references(scenario, errors);
     if (limit && !errors.first()) errors.report(limit->place, limit->key, limit->message);
+    if (limit) return;
+    check_references(scenario, errors);
+    for (const schema::FeatureKeys* feature : schema::all_feature_keys()) {
+      if (feature->check_file != nullptr) feature->check_file(scenario, errors);
+    }
   });
   if (errors.first()) return std::unexpected(*errors.first());
   return scenario;

@@ -16,7 +16,7 @@ namespace squall::scenarios {
 // Returns every key that the parser looks up in `document`, whether or not it is set.
 [[nodiscard]] KnownKeys known_keys(const toml::table& document);
 
-// Why a consumer's group or protocol rules out this key; empty if they do not.
-[[nodiscard]] std::string_view consumer_key_conflict(const toml::table& workload, std::string_view key);
+// Why the workload's other keys rule out this key; empty if they do not.
+[[nodiscard]] std::string_view workload_key_conflict(const toml::table& workload, std::string_view key);
 
 }  // namespace squall::scenarios

@@ -90,17 +90,8 @@ void parse_step(Section& section, FaultSpec& into) {
       refuse_own_keys(section, "config", step.config_places);
       parse_upgrade(section, into);
       break;
-    case FaultKind::recreate_topic:
-    case FaultKind::add_partitions:
-      section.require("topic", "the name of a topic");
-      step.topic = section.text("topic").value_or("");
-      break;
-    case FaultKind::deploy:
-      step.command = parse_command_words(section, "command");
-      step.env = parse_variables(section, "env");
-      [[fallthrough]];
-    case FaultKind::scale: step.application = section.text("application").value_or(""); break;
-    default: break;
+    default:
+      if (const auto read = fault_info(into.kind).read_step) read(section, step);
   }
 }
 
@@ -122,7 +113,7 @@ Table step_table(const StepSpec& step) {
   if (!step.program.empty()) out.word("program", step.program);
   if (!step.application.empty()) out.word("application", step.application);
   schema::write_list(out, "command", step.command);
-  write_variables(out, "env", step.env);
+  schema::write_variables(out, "env", step.env);
   return out;
 }
 

@@ -34,14 +34,15 @@ std::optional<std::string> parse_workload_topics(Section& section, std::string_v
 }
 
 void parse_workload_kind(Section& section, WorkloadSpec& workload) {
-  const auto& kinds = workload_kind_names;
+  std::vector<std::string_view> kinds;
   std::size_t found = 0;
-  for (std::size_t at = 0; at < kinds.size(); ++at) {
-    const auto topic = parse_workload_topics(section, kinds[at], workload.more_topics);
+  for (const WorkloadKindInfo& info : all_workload_kinds()) {
+    kinds.push_back(info.name);
+    const auto topic = parse_workload_topics(section, info.name, workload.more_topics);
     if (!topic) continue;
-    workload.kind = static_cast<WorkloadKind>(at);
+    workload.kind = info.kind;
     workload.topic = *topic;
-    if (topic->empty()) section.fail(kinds[at], "must not be empty");
+    if (topic->empty()) section.fail(info.name, "must not be empty");
     ++found;
   }
   if (found == 0 && !section.misspells(kinds)) {
@@ -69,13 +70,6 @@ void apply_client_defaults(Section& section, WorkloadSpec& workload) {
   apply(schema::keys_of(workload).at("in_flight"));
 }
 
-// As the producer of Kafka does: what is asked for in so many words is not taken back in silence.
-void refuse_unordered(Section& section, const WorkloadSpec& produce) {
-  if (!section.has("idempotence") || !produce.idempotence.is_fixed() || produce.idempotence.to_string() != "true") return;
-  if (produce.acks.is_fixed() && produce.acks.to_string() != "all") section.fail("idempotence", "needs acks = \"all\"");
-  if (produce.in_flight.least() > 5) section.fail("idempotence", "needs in_flight of at most 5");
-}
-
 void check_client(Section& section, WorkloadSpec& workload) {
   const auto has = [&](std::string_view key) { return section.raw().contains(key); };
   if (workload.kind == WorkloadKind::consume) return;
@@ -96,29 +90,10 @@ void check_client(Section& section, WorkloadSpec& workload) {
 }
 
 void validate_workload(Section& section, WorkloadSpec& workload) {
-  using enum WorkloadKind;
-  const WorkloadKind kind = workload.kind;
-  if (kind == produce) {
-    parse_producer_rate(section, workload);
-    refuse_unordered(section, workload);
+  for (const schema::FeatureKeys* feature : schema::all_feature_keys()) {
+    if (feature->validate_workload != nullptr) feature->validate_workload(section, workload);
   }
-  if (kind == consume && section.has("group") && workload.group.empty()) section.fail("group", "must not be empty");
-  const std::string& path = workload.topic;
-  if (kind == znodes && !path.empty() && (!path.starts_with('/') || path.ends_with('/'))) {
-    section.fail("znodes", "must be the path of a znode, such as \"/app\"");
-  }
-  const bool is_pipeline = kind == transactions && section.has("input");
-  if (is_pipeline && workload.input.empty()) section.fail("input", "must not be empty");
-  for (const auto& [key, place] : workload.places) {
-    if (is_pipeline && key == "transaction_size") section.fail(key, "does not apply to a pipeline; use `poll_records`");
-    if (kind == transactions && !is_pipeline && needs_input(key)) {
-      section.fail(key, "applies only to a pipeline; add input = \"TOPIC\", or remove this key");
-    }
-    if ((kind == transactions || kind == table) && (key == "acks" || key == "idempotence") && section.has(key)) {
-      section.fail(key, "applies only to a `produce` workload; this one is always idempotent with acks=all, so remove the key");
-    }
-  }
-  if (has_client_profile(kind)) check_client(section, workload);
+  if (has_client_profile(workload.kind)) check_client(section, workload);
 }
 
 }  // namespace
@@ -131,24 +106,19 @@ ClientProfile parse_client_profile(Section& section) {
   return static_cast<ClientProfile>(std::ranges::find(client_profile_names, given->to_string()) - client_profile_names.begin());
 }
 
-std::string_view consumer_key_conflict(const toml::table& workload, std::string_view key) {
-  if (!workload.contains("consume")) return {};
-  if (!workload.contains("group")) return needs_group(key) ? "needs a consumer group, such as group = \"billing\"" : "";
-  if (key == "mode" || key == "rewind" || key == "think")
-    return "applies only to consumers without a group; remove it, or remove `group`";
-  const auto uses = [&](const char* protocol) {
-    const toml::node* node = workload.get("protocol");
-    return node != nullptr && value_of(*node, Unit::word, group_protocol_names).value_or(Value{}) == Value::word(protocol);
-  };
-  if (key == "assignor" && uses("cooperative"))
-    return "is always cooperative-sticky with protocol = \"cooperative\"; remove it";
-  if ((key != "session_timeout" && key != "heartbeat_interval") || !uses("consumer")) return {};
-  return "is a broker setting with protocol = \"consumer\"; set group.consumer.session.timeout.ms or "
-         "group.consumer.heartbeat.interval.ms in cluster.config";
+std::string_view workload_key_conflict(const toml::table& workload, std::string_view key) {
+  ErrorSink unused{""};
+  const Section section{workload, "", unused};
+  for (const schema::FeatureKeys* feature : schema::all_feature_keys()) {
+    if (feature->key_conflict == nullptr) continue;
+    if (const std::string_view conflict = feature->key_conflict(section, key); !conflict.empty()) return conflict;
+  }
+  return {};
 }
 
 std::string default_workload_name(const WorkloadSpec& workload) {
-  return fmt::format("{} {}", workload_kind_names[static_cast<std::size_t>(workload.kind)], workload.topic);
+  const auto info = std::ranges::find(all_workload_kinds(), workload.kind, &WorkloadKindInfo::kind);
+  return fmt::format("{} {}", info->name, workload.topic);
 }
 
 WorkloadSpec parse_workload(Section section) {
@@ -160,7 +130,7 @@ WorkloadSpec parse_workload(Section section) {
   workload.name = default_workload_name(workload);
   if (has_client_profile(workload.kind)) apply_client_defaults(section, workload);
   for (const auto& [key, place] : workload.places) {
-    if (const auto conflict = consumer_key_conflict(section.raw(), key); !conflict.empty())
+    if (const auto conflict = workload_key_conflict(section.raw(), key); !conflict.empty())
       section.fail(key, std::string{conflict});
   }
   schema::Keys keys = schema::keys_of(workload);

@@ -9,24 +9,19 @@ namespace squall::scenarios {
 Table document_of(Scenario scenario) {
   using schema::keys_of;
   Table document;
-  const auto add_unless_empty = [&](std::string_view name, const schema::Keys& keys) {
-    if (const Table table = keys.write(); !table.empty()) document.table(name, table);
+  const auto write_features = [&](schema::TablePosition position) {
+    for (const schema::FeatureKeys* feature : schema::all_feature_keys()) {
+      if (feature->write_tables != nullptr && feature->position == position) feature->write_tables(document, scenario);
+    }
   };
   document.word("title", scenario.title);
-  add_unless_empty("cluster", keys_of(scenario.cluster));
+  write_unless_empty(document, "cluster", keys_of(scenario.cluster));
   if (scenario.component) document.table("component", keys_of(*scenario.component).write());
-  if (scenario.security) document.table("security", keys_of(*scenario.security).write());
-  if (scenario.store) document.table("store", keys_of(*scenario.store).write());
+  write_features(schema::TablePosition::after_cluster);
   for (TopicSpec& topic : scenario.topics) document.append("topic", keys_of(topic).write());
-  if (scenario.link) {
-    document.table("link", keys_of(*scenario.link).write());
-    add_unless_empty("destination", keys_of(scenario.link->destination));
-    add_unless_empty("wan", keys_of(scenario.link->wan));
-  }
+  write_features(schema::TablePosition::after_topics);
   for (WorkloadSpec& workload : scenario.workloads) document.append("workload", keys_of(workload).write());
-  for (FeedSpec& feed : scenario.feeds) document.append("workload", keys_of(feed).write());
-  for (OutcomeSpec& outcome : scenario.outcomes) document.append("outcome", keys_of(outcome).write());
-  for (ApplicationSpec& application : scenario.applications) document.append("application", keys_of(application).write());
+  write_features(schema::TablePosition::after_workloads);
   for (std::size_t at = 0; at < scenario.faults.size(); ++at) {
     FaultSpec& fault = scenario.faults[at];
     const std::string_view action = fault_info(fault.kind).name;
@@ -34,9 +29,9 @@ Table document_of(Scenario scenario) {
     document.append("fault", keys_of(fault).write().table(action, action_table(fault)));
   }
   if (scenario.swarm) document.table("swarm", keys_of(*scenario.swarm).write());
-  if (scenario.migration) document.table("migration", keys_of(*scenario.migration).write());
-  add_unless_empty("expect", keys_of(scenario.expect));
-  add_unless_empty("run", keys_of(scenario.run));
+  write_features(schema::TablePosition::after_faults);
+  write_unless_empty(document, "expect", keys_of(scenario.expect));
+  write_unless_empty(document, "run", keys_of(scenario.run));
   return document;
 }
 

@@ -1,14 +1,16 @@
-// The keys that name server programs and Kafka releases. `ProgramSet` checks the installations, before a run.
+// The values that name server programs and Kafka releases. `ProgramSet` checks the installations, before a run.
 #pragma once
 
 #include <string>
 #include <string_view>
+#include <vector>
 
-#include "sim/scenario/language/keys.h"
+#include "sim/scenario/language/scenario.h"
 
 namespace squall::scenarios {
 
-void add_program_keys(schema::Keys& keys, ClusterSpec& spec);
+// Empty if the key is absent or wrong.
+[[nodiscard]] std::string parse_server_program(Section& section, std::string_view key);
 // `program` and `finalize` of a rolling_restart.
 void parse_upgrade(Section& section, FaultSpec& into);
 // The release to whose feature levels the step raises the cluster; empty if there is none.
@@ -16,8 +18,7 @@ void parse_upgrade(Section& section, FaultSpec& into);
 
 // Whether `nodes` of a `ProgramChoice` matches a server in every run.
 [[nodiscard]] bool has_servers_named(const Scenario& scenario, std::string_view nodes);
-
-class ErrorSink;
-void check_program_references(const Scenario& scenario, ErrorSink& errors);
+// The keys that `cluster.programs` may have.
+[[nodiscard]] std::vector<std::string> program_choice_names(const Scenario& scenario);
 
 }  // namespace squall::scenarios

@@ -37,21 +37,6 @@ void check_topics(const Scenario& scenario, ErrorSink& errors) {
   }
 }
 
-// The checks of other workloads expect that every record stays.
-void check_table_topics(const Scenario& scenario, ErrorSink& errors) {
-  for (const WorkloadSpec& workload : scenario.workloads) {
-    const auto is_its_table = [&](const WorkloadSpec& one) {
-      return one.kind == WorkloadKind::table && workload.uses(one.topic);
-    };
-    const auto is_move = [](AdminOperation operation) { return operation == AdminOperation::move_replica; };
-    if (workload.kind == WorkloadKind::admin && std::ranges::all_of(workload.operations, is_move)) continue;
-    const auto table = std::ranges::find_if(scenario.workloads, is_its_table);
-    if (workload.kind == WorkloadKind::table || table == scenario.workloads.end()) continue;
-    errors.report(workload.place, "workload",
-                  fmt::format("\"{}\" is the topic of a table workload; use another topic", table->topic));
-  }
-}
-
 // Who serves a workload must be there.
 void check_servers(const Scenario& scenario, ErrorSink& errors) {
   for (const WorkloadSpec& workload : scenario.workloads) {
@@ -80,23 +65,6 @@ void check_workload_names(const Scenario& scenario, ErrorSink& errors) {
       errors.report(second.name_place.line > 0 ? second.name_place : second.place, fmt::format("workload[{}].name", at + 1),
                     fmt::format("two workloads are named \"{}\"; give each a different `name`", second.name));
     }
-  }
-}
-
-// The coordinator refuses a member that has no assignor in common with the others, unless it assigns by itself.
-void check_groups(const Scenario& scenario, ErrorSink& errors) {
-  const auto is_classic = [](const WorkloadSpec& workload) {
-    return !workload.group.empty() && workload.protocol != Value::word("consumer");
-  };
-  for (std::size_t at = 0; at < scenario.workloads.size(); ++at) {
-    const WorkloadSpec& workload = scenario.workloads[at];
-    if (!is_classic(workload)) continue;
-    const auto first = std::ranges::find_if(
-        scenario.workloads, [&](const WorkloadSpec& one) { return is_classic(one) && one.group == workload.group; });
-    // Each workload draws for itself.
-    if (&*first == &workload || (first->protocol == workload.protocol && workload.protocol.is_fixed())) continue;
-    errors.report(workload.group_place, fmt::format("workload[{}].group", at + 1),
-                  fmt::format("group \"{}\" mixes the eager and cooperative protocols; use only one of them", workload.group));
   }
 }
 
@@ -225,49 +193,6 @@ void check_selector(const Scenario& scenario, const FaultSpec& fault, std::strin
   }
 }
 
-// Static voters stay what they are.
-void check_voter_changes(const Scenario& scenario, ErrorSink& errors) {
-  if (scenario.cluster.dynamic_voters) return;
-  constexpr std::string_view why = "needs voters = \"dynamic\" in [cluster]";
-  for (const FaultSpec& fault : scenario.faults) {
-    if (!is_voter_change(fault.kind)) continue;
-    errors.report(fault.place, fmt::format("fault \"{}\".{}", fault.name, fault_info(fault.kind).name), std::string{why});
-  }
-  if (scenario.swarm && std::ranges::any_of(scenario.swarm->kinds, is_voter_change))
-    errors.report({}, "swarm.faults", std::string{why});
-}
-
-// The brokers' metadata is in an ensemble at first, and controllers of their own are there to take it over.
-void check_migration(const Scenario& scenario, ErrorSink& errors) {
-  if (!scenario.migration) return;
-  const MigrationSpec& migration = *scenario.migration;
-  const ClusterSpec& cluster = scenario.cluster;
-  const auto needs = [&](std::string what) { errors.report(migration.place, "migration", std::move(what)); };
-  if (cluster.ensemble == 0 || cluster.brokers == 0) {
-    needs(
-        "needs `ensemble` and `brokers` in [cluster], such as ensemble = 3, brokers = 3, because it starts in ZooKeeper mode");
-  } else if (!cluster.dedicated_controllers()) {
-    needs("needs dedicated `controllers` in [cluster], such as controllers = 3 without `combined`");
-  } else if (cluster.dynamic_voters) {
-    needs("needs static voters; remove `voters` from [cluster]");
-  }
-  const std::int64_t end = scenario.run.duration.count();
-  if (migration.at.least() >= end) {
-    errors.report(
-        migration.at_place, "migration.at",
-        fmt::format("{} is never reached: the run lasts {}", migration.at.to_string(), show_quantity(end, Unit::duration)));
-  }
-  if (!migration.back_at) return;
-  if (migration.back_at->greatest() <= migration.at.least()) {
-    errors.report(migration.back_place, "migration.back_at",
-                  fmt::format("{} must be after `at`, {}", migration.back_at->to_string(), migration.at.to_string()));
-  } else if (migration.back_at->least() >= end) {
-    errors.report(migration.back_place, "migration.back_at",
-                  fmt::format("{} is never reached: the run lasts {}", migration.back_at->to_string(),
-                              show_quantity(end, Unit::duration)));
-  }
-}
-
 void check_core(const Scenario& scenario, ErrorSink& errors) {
   if (scenario.run.core.greatest() == 0 || (!scenario.expect.unavailable_max && !scenario.expect.produce_latency_max)) return;
   errors.report({}, "run.core",
@@ -285,13 +210,17 @@ void name_faults(Scenario& scenario) {
 }  // namespace
 
 void check_references(Scenario& scenario, ErrorSink& errors) {
+  const auto check_features = [&](schema::ReferenceStage stage) {
+    for (const schema::FeatureKeys* feature : schema::all_feature_keys()) {
+      if (feature->check_references != nullptr && feature->stage == stage) feature->check_references(scenario, errors);
+    }
+  };
   name_faults(scenario);
   check_topics(scenario, errors);
   check_servers(scenario, errors);
-  check_table_topics(scenario, errors);
+  check_features(schema::ReferenceStage::topics);
   check_workload_names(scenario, errors);
-  check_groups(scenario, errors);
-  check_transaction_references(scenario, errors);
+  check_features(schema::ReferenceStage::workloads);
   if (scenario.clients != Clients::outside) check_times(scenario, errors);  // serving ignores run.duration
   std::vector<std::string_view> names;
   for (const FaultSpec& fault : scenario.faults) {
@@ -301,13 +230,11 @@ void check_references(Scenario& scenario, ErrorSink& errors) {
     names.emplace_back(fault.name);
   }
   check_chains(scenario, errors);
-  check_voter_changes(scenario, errors);
-  check_migration(scenario, errors);
-  check_store_references(scenario, errors);
+  check_features(schema::ReferenceStage::servers);
   check_preload_references(scenario, errors);
-  check_link_references(scenario, errors);
+  check_features(schema::ReferenceStage::clusters);
   check_core(scenario, errors);
-  check_application_references(scenario, errors);
+  check_features(schema::ReferenceStage::clients);
   check_step_references(scenario, errors);
   for (const FaultSpec& fault : scenario.faults) {
     if (fault.trigger == TriggerKind::after_fault && std::ranges::find(names, fault.after) == names.end()) {

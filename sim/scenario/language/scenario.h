@@ -102,8 +102,12 @@ struct TopicSpec {
 };
 
 enum class WorkloadKind : std::uint8_t { produce, consume, admin, znodes, table, transactions };
-inline constexpr auto workload_kind_names =
-    std::to_array<std::string_view>({"produce", "consume", "admin", "znodes", "table", "transactions"});
+struct WorkloadKindInfo {
+  WorkloadKind kind;
+  std::string_view name;  // the key that selects the kind, and names its topic
+  std::string_view help;
+};
+[[nodiscard]] std::span<const WorkloadKindInfo> all_workload_kinds();
 
 // The client library whose defaults and behaviour a workload has. `squall` has short timeouts, for short runs.
 enum class ClientProfile : std::uint8_t { squall, java, librdkafka };

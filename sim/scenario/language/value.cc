@@ -225,4 +225,14 @@ std::string Value::to_string() const {
   return fmt::format("{}({})", shape_words[static_cast<std::size_t>(shape_) - 1], fmt::join(parts, ", "));
 }
 
+// Sampled with a fixed seed, so that every run converts a byte rate alike.
+std::int64_t mean_record_size(const Value& size) {
+  if (size.is_fixed()) return size.least();
+  constexpr std::int64_t samples = 4'096;
+  Random random{1};
+  std::int64_t sum = 0;
+  for (std::int64_t sample = 0; sample < samples; ++sample) sum += size.draw(random);
+  return sum / samples;
+}
+
 }  // namespace squall::scenarios

@@ -82,4 +82,6 @@ class Value {
   std::vector<std::string> words_;
 };
 
+[[nodiscard]] std::int64_t mean_record_size(const Value& size);
+
 }  // namespace squall::scenarios

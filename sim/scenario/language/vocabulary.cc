@@ -7,63 +7,20 @@
 
 #include "core/base/assert.h"
 #include "core/protocol/api.h"
-#include "sim/scenario/language/application_spec.h"
 #include "sim/scenario/language/client_apis.h"
+#include "sim/scenario/language/fault_rows.h"
+#include "sim/scenario/language/feature_keys.h"
 #include "sim/scenario/language/hold_words.h"
 
 namespace squall::scenarios {
 namespace schema::fault_rows {
 namespace {
 
-using enum FaultTrait;
-using enum Generated;
-using Text = std::string_view;
-
-struct Faults {
-  std::vector<FaultInfo> rows;
-  std::vector<Text> names;
-  std::array<std::uint8_t, 256> row_of_kind{};
-
-  void add(FaultKind kind, Text name, Harm harm, std::initializer_list<FaultTrait> traits, Text help,
-           std::vector<ParameterInfo> parameters) {
-    row_of_kind[std::to_underlying(kind)] = static_cast<std::uint8_t>(rows.size());
-    rows.push_back({kind, name, harm, traits, help, std::move(parameters)});
-    names.push_back(name);
-  }
-};
-
-ParameterInfo value(Text name, ValueType type, Text fallback, Text help) {
-  return {name, ParameterKind::value, std::move(type), fallback, help};
-}
-ParameterInfo target(Text name, ParameterKind kind, Text fallback, Text help) { return {name, kind, {}, fallback, help}; }
-ParameterInfo own_syntax(Text name, Text help) { return {name, ParameterKind::step, {}, "", help}; }
-
-ParameterInfo server(Text fallback = "any.broker", Text help = "target server") {
-  return target("node", ParameterKind::broker, fallback, help);
-}
 ParameterInfo process() { return server("any.broker", "target server or application"); }
-ParameterInfo node(Text fallback = "any.broker", Text help = "target nodes") {
-  return target("node", ParameterKind::node, fallback, help);
-}
-ParameterInfo clients(Text fallback = "any.client", Text help = "target client") {
-  return target("node", ParameterKind::client, fallback, help);
-}
-ParameterInfo from() { return target("from", ParameterKind::node, "any.client", "nodes at one end of the links"); }
-ParameterInfo to() { return target("to", ParameterKind::node, "any.broker", "nodes at the other end"); }
-ParameterInfo store_users() { return server("all.brokers", "the brokers whose requests are affected"); }
-ParameterInfo standby() { return server("controller.standby", "target controller"); }
-
 ParameterInfo one_way() { return value("one_way", flag(), "false", "affect only traffic from `from` to `to`"); }
-ParameterInfo lasts(Text fallback) { return value("for", duration(), fallback, "duration of the fault"); }
-ParameterInfo down(Text fallback) { return value("for", duration(), fallback, "downtime"); }
-ParameterInfo share(Text fallback, Text help) { return value("rate", probability(), fallback, help); }
 ParameterInfo slowdown() { return value("factor", {Unit::factor, factor_one, 10'000 * factor_one}, "10x", "slowdown factor"); }
 ParameterInfo longest_delay(Text fallback) {
   return value("max", duration(), fallback, "longest delay; delays range from 1/64 of it");
-}
-ParameterInfo direct_request() {
-  return value("direct", flag(), "false",
-               "send the request to the quorum's leader, not through a broker (--bootstrap-controller)");
 }
 ParameterInfo copy_throttle() {
   return value("throttle", bytes_per_second(), "0", "replication throttle per broker, in bytes per second; 0: none");
@@ -248,11 +205,9 @@ void add_fine_grained_faults(Faults& faults) {
              "a random file is deleted; a process that has it open can still use it",
              {server(), value("file", words({"segment", "partition", "metadata_log", "metadata_snapshot"}), "segment",
                               "segment, partition (its whole directory), metadata_log (one segment) or metadata_snapshot")});
-  faults.add(FaultKind::lose_region, "lose_region", Harm::unsynced, {},
-             "all servers of a link's source cluster lose power, and stay off until the heal", {});
 }
 
-void add_request_and_store_faults(Faults& faults) {
+void add_request_faults(Faults& faults) {
   faults.add(FaultKind::request_error, "request_error", Harm::none, {on_requests},
              "the nth request of an API is not applied and gets an error",
              on_nth_request(
@@ -279,45 +234,9 @@ void add_request_and_store_faults(Faults& faults) {
        value("changes", count(1), "1", "number of such changes to wait for"),
        value("lag", duration(), "0s", "time from the last change to the release"),
        value("for", duration(), "10s", "time limit, from the injection; 0s: none")});
-  faults.add(FaultKind::store_outage, "store_outage", Harm::none, {keeps_packets, on_store},
-             "every request to the object store fails",
-             {store_users(),
-              value("mode", words({"refuse", "timeout", "error", "denied", "no_bucket"}), "choice(refuse, timeout, error)",
-                    "refuse (connections), timeout, error (500), denied (wrong credentials) or no_bucket")
-                  .fuzz(any_word),
-              lasts("5s").fuzz(lengths, 2)});
-  faults.add(
-      FaultKind::store_throttle, "store_throttle", Harm::none, {keeps_packets, on_store},
-      "the object store rejects some requests with 503 SlowDown",
-      {store_users(), share("50%", "share of requests that are throttled").fuzz(scaled, 20, 90), lasts("5s").fuzz(lengths, 2)});
-  faults.add(FaultKind::store_slow, "store_slow", Harm::none, {keeps_packets, on_store},
-             "requests to the object store take longer",
-             {store_users(), value("add", duration(), "500ms", "extra time for each request").fuzz(timer, 10, 500),
-              value("limit", bytes_per_second(), "0", "bytes per second of each request; 0: the store's bandwidth"),
-              lasts("5s").fuzz(lengths, 2)});
-  faults.add(
-      FaultKind::store_unknown, "store_unknown", Harm::none, {keeps_packets, on_store},
-      "writes and deletes in the object store fail with a reset connection, so their outcome is unknown",
-      {store_users(), share("50%", "share of writes and deletes that are affected").fuzz(scaled, 20, 90),
-       value("mode", words({"any", "applied", "lost", "late", "corrupt"}), "any",
-             "applied, lost, late (applied after the failure, even if the broker has crashed), any of these three, or "
-             "corrupt (an upload succeeds with one flipped bit)"),
-       value("max", duration(), "3s", "longest delay of a late write").fuzz(timer, 20, 800), lasts("5s").fuzz(lengths, 2)});
-  faults.add(FaultKind::store_damage, "store_damage", Harm::none, {keeps_packets, on_store},
-             "random objects are missing or corrupt until they are restored",
-             {value("mode", words({"missing", "corrupt"}), "choice(missing, corrupt)", "missing, or corrupt (one flipped bit)"),
-              value("objects", count(), "1", "number of objects").fuzz(scaled, 1, 30),
-              value("for", duration(), "5s", "time until an operator restores them").fuzz(lengths, 3)});
 }
 
 void add_operator_faults(Faults& faults) {
-  faults.add(FaultKind::add_voter, "add_voter", Harm::none, {instantaneous, voter_change},
-             "an operator adds a controller to the voters", {server("any.controller", "target controller"), direct_request()});
-  faults.add(FaultKind::remove_voter, "remove_voter", Harm::none, {instantaneous, voter_change},
-             "an operator removes a voter, which may be the leader", {standby(), direct_request()});
-  faults.add(FaultKind::replace_voter, "replace_voter", Harm::stored, {instantaneous, fails_disk, voter_change},
-             "a controller is wiped and reformatted; an operator removes the old voter and adds the new one",
-             {standby(), down("1s")});
   faults.add(FaultKind::add_broker, "add_broker", Harm::none, {operator_step},
              "an operator starts a new, empty broker with the next free id",
              {own_syntax("rack", "its rack (default: the next in turn)")});
@@ -349,65 +268,52 @@ void add_operator_faults(Faults& faults) {
   faults.add(FaultKind::unregister_broker, "unregister_broker", Harm::none, {operator_step},
              "an operator unregisters a running KRaft broker by mistake, and the broker registers again",
              {server("any.broker", "the brokers to unregister")});
-  faults.add(FaultKind::expire_certificate, "expire_certificate", Harm::none, {operator_step},
-             "the TLS certificate of servers expires 1 s later, and an operator renews it; open connections keep working",
-             {server("all.brokers", "the servers whose certificate expires"),
-              value("for", duration(), "5s", "time from the expiry to the renewal")});
-  faults.add(FaultKind::create_link, "create_link", Harm::none, {operator_step, link_step},
-             "an operator creates the cluster link; without this step it exists from the start", {});
-  faults.add(FaultKind::pause_link, "pause_link", Harm::none, {operator_step, link_step}, "an operator pauses the cluster link",
-             {});
-  faults.add(FaultKind::resume_link, "resume_link", Harm::none, {operator_step, link_step},
-             "an operator resumes the cluster link", {});
-  faults.add(
-      FaultKind::promote, "promote", Harm::none, {operator_step, link_step},
-      "an operator stops the source's clients, drains and promotes the mirrors, and starts the clients at the destination", {});
-  faults.add(FaultKind::fail_over, "fail_over", Harm::none, {operator_step, link_step},
-             "an operator makes the mirrors writable at once, and moves the clients to the destination", {});
-  faults.add(FaultKind::add_partitions, "add_partitions", Harm::none, {operator_step, link_step},
-             "an operator adds partitions to a topic",
-             {own_syntax("topic", "a topic that no workload uses, except a feed; with a [link], a mirrored one"),
-              value("count", count(1, 100), "1", "number of new partitions"),
-              value("records", count(1, 10'000), "5", "with a [link]: records that the step then writes to each partition")});
-  faults.add(FaultKind::recreate_topic, "recreate_topic", Harm::none, {operator_step, link_step},
-             "an operator deletes a topic of a link's source, and creates it again",
-             {own_syntax("topic", "a mirrored topic that no workload uses"),
-              value("records", count(1, 10'000), "5",
-                    "records that the step writes to each partition of the old topic; the new one gets twice as many"),
-              value("pause", duration(), "2s", "time between the first writes and the deletion")});
 }
 
-void add_application_steps(Faults& faults) {
-  const ParameterInfo application = own_syntax("application", "its name (default: a random one)");
-  faults.add(
-      FaultKind::deploy, "deploy", Harm::none, {operator_step, on_programs},
-      "an operator restarts the replicas of an application one by one, each with a graceful stop",
-      {application, own_syntax("command", "the new command (default: unchanged)"),
-       own_syntax("env", "variables to add or change"), down("1s"),
-       value("wait", words({"ready", "started"}), "ready", "the next replica stops when the previous one is ready, or started"),
-       value("pause", duration(), "0s", "extra delay after that condition holds")});
-  faults.add(
-      FaultKind::scale, "scale", Harm::none, {operator_step, on_programs},
-      "an operator starts more replicas of an application, or gracefully stops the last ones",
-      {application, value("replicas", count(0, application_replicas_max), "uniform(1, 3)", "the new number of replicas")});
+struct FaultTable {
+  std::vector<FaultInfo> rows;
+  std::vector<Text> names;
+  std::array<std::uint8_t, 256> row_of_kind{};
+};
+
+FaultTable build_table() {
+  FaultTable all;
+  Faults faults{all.rows};
+  add_process_and_network_faults(faults);
+  add_disk_faults(faults);
+  add_clock_and_client_faults(faults);
+  add_fine_grained_faults(faults);
+  add_request_faults(faults);
+  add_operator_faults(faults);
+  for (const FeatureKeys* feature : all_feature_keys()) {
+    Faults of_feature{all.rows};
+    if (feature->add_faults != nullptr) feature->add_faults(of_feature);
+  }
+  for (const FaultInfo& row : all.rows) {
+    all.row_of_kind[std::to_underlying(row.kind)] = static_cast<std::uint8_t>(all.names.size());
+    all.names.push_back(row.name);
+  }
+  return all;
 }
 
-const Faults& table() {
-  static const Faults all = [] {
-    Faults faults;
-    add_process_and_network_faults(faults);
-    add_disk_faults(faults);
-    add_clock_and_client_faults(faults);
-    add_fine_grained_faults(faults);
-    add_request_and_store_faults(faults);
-    add_operator_faults(faults);
-    add_application_steps(faults);
-    return faults;
-  }();
+const FaultTable& table() {
+  static const FaultTable all = build_table();
   return all;
 }
 
 }  // namespace
+
+void Faults::add(FaultKind kind, Text name, Harm harm, std::initializer_list<FaultTrait> traits, Text help,
+                 std::vector<ParameterInfo> parameters, FaultInfo::StepReader read_step) {
+  next_ = rows_.insert(next_, FaultInfo{kind, name, harm, traits, help, std::move(parameters), read_step}) + 1;
+}
+
+void Faults::list_after(FaultKind kind) {
+  next_ = std::ranges::find(rows_, kind, &FaultInfo::kind);
+  SQUALL_ASSERT(next_ != rows_.end(), "the earlier fault already has its row");
+  ++next_;
+}
+
 }  // namespace schema::fault_rows
 
 std::span<const FaultInfo> all_faults() { return schema::fault_rows::table().rows; }

@@ -158,13 +158,19 @@ enum class FaultTrait : std::uint8_t {
   return is_operator_step(kind) && has_trait(kind, FaultTrait::on_programs);
 }
 
+class Section;
+struct StepSpec;
+
 struct FaultInfo {
+  using StepReader = void (*)(Section& section, StepSpec& step);
+
   FaultKind kind;
   std::string_view name;
   Harm harm;
   std::vector<FaultTrait> traits;
   std::string_view help;
   std::vector<ParameterInfo> parameters;
+  StepReader read_step = nullptr;  // for the `step` parameters of a feature's operator step
 };
 
 [[nodiscard]] std::span<const FaultInfo> all_faults();

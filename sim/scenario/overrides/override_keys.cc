@@ -41,7 +41,8 @@ std::vector<std::string> table_spellings(const toml::table& document, const std:
   }
   names.push_back(array + rest);
   if (array == "fault" && rest.empty()) names.push_back(path);
-  for (const std::string_view kind : workload_kind_names) {
+  for (const WorkloadKindInfo& info : all_workload_kinds()) {
+    const std::string_view kind = info.name;
     if (array != "workload" || !element[kind]) continue;
     if (kind == "produce" || kind == "consume") names.push_back(fmt::format("{}r{}", kind, rest));  // producer, consumer
     names.push_back(fmt::format("{}{}", kind, rest));
@@ -119,7 +120,7 @@ std::expected<OverrideTargets, std::string> find_override_targets(toml::table& d
   const bool is_path = narrow_candidates(found, has_path);
   if (!is_path && !narrow_candidates(found, has_suffix)) return std::unexpected(unknown_key_message(key, found));
   narrow_candidates(found,
-                    [](const KeyCandidate& one) { return consumer_key_conflict(*one.target.table, one.target.key).empty(); });
+                    [](const KeyCandidate& one) { return workload_key_conflict(*one.target.table, one.target.key).empty(); });
   if (!is_path && key != "client") {
     narrow_candidates(found, [&](const KeyCandidate& one) {
       return one.family == "cluster" + suffix || one.family == "topic" + suffix || one.family == "produce.rate" ||

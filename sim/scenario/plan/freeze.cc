@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "core/base/random.h"
-#include "sim/scenario/language/keys.h"
+#include "sim/scenario/language/feature_keys.h"
 
 namespace squall::scenarios {
 namespace {
@@ -140,16 +140,9 @@ Scenario freeze(const Scenario& scenario, std::uint64_t seed) {
   for (std::size_t at = 0; at < fixed.workloads.size(); ++at) {
     fix_workload(fixed.workloads[at], root.fork(fmt::format("workload {}", at + 1)));
   }
-  for (ApplicationSpec& one : fixed.applications) keys_of(one).sample(root.fork("application " + one.name));
-  for (FeedSpec& feed : fixed.feeds) keys_of(feed).sample(root.fork("feed " + feed.topic + " " + feed.name));
-  if (fixed.link) {
-    const Random stream = root.fork("link");
-    keys_of(*fixed.link).sample(stream);
-    keys_of(fixed.link->destination).sample(stream);
-    keys_of(fixed.link->wan).sample(stream);
+  for (const schema::FeatureKeys* feature : schema::all_feature_keys()) {
+    if (feature->sample_tables != nullptr) feature->sample_tables(fixed, root);
   }
-  if (fixed.migration) keys_of(*fixed.migration).sample(root.fork("migration"));
-  if (fixed.store) keys_of(*fixed.store).sample(root.fork("store"));
   keys_of(fixed.run).sample(root);
   fixed.faults.clear();
   for (const FaultSpec& fault : scenario.faults) {

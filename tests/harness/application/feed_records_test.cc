@@ -1,4 +1,4 @@
-#include "sim/scenario/language/feed_records.h"
+#include "sim/features/applications/keys/feed_records.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/scenario/language/feed_file.h"
+#include "sim/features/applications/keys/feed_file.h"
 #include "sim/scenario/language/print.h"
 
 namespace squall::scenarios {

@@ -9,9 +9,9 @@
 #include <fstream>
 
 #include "core/base/text.h"
+#include "sim/features/applications/keys/feed_file.h"
 #include "sim/runner/component_scenario.h"
 #include "sim/runner/runner.h"
-#include "sim/scenario/language/feed_file.h"
 #include "sim/scenario/language/limits.h"
 #include "sim/scenario/language/profile_file.h"
 #include "sim/scenario/language/properties.h"

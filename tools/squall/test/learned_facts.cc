@@ -11,10 +11,10 @@
 #include "core/base/assert.h"
 #include "core/base/plural.h"
 #include "reports/run/programs_report.h"
+#include "sim/features/applications/keys/feed_records.h"
 #include "sim/features/applications/outcome/outcome_report.h"
 #include "sim/features/applications/result/applications_result.h"
 #include "sim/features/applications/traffic/application_report.h"
-#include "sim/scenario/language/feed_records.h"
 #include "tools/squall/commands/program_runs.h"
 
 namespace squall::tools {

@@ -7,13 +7,13 @@
 #include <utility>
 
 #include "core/base/text.h"
+#include "sim/features/applications/keys/feed_file.h"
+#include "sim/features/applications/keys/feed_records.h"
+#include "sim/features/applications/keys/record_field.h"
+#include "sim/features/applications/keys/text_file.h"
 #include "sim/scenario/language/application_findings.h"
-#include "sim/scenario/language/feed_file.h"
-#include "sim/scenario/language/feed_records.h"
 #include "sim/scenario/language/limits.h"
 #include "sim/scenario/language/parse.h"
-#include "sim/scenario/language/record_field.h"
-#include "sim/scenario/language/text_file.h"
 #include "sim/targets/process/target_choice.h"
 #include "tools/squall/commands/program_runs.h"
 #include "tools/squall/host/library.h"

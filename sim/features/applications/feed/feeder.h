@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/client/transactional_producer.h"
-#include "sim/scenario/language/feed_records.h"
+#include "sim/features/applications/keys/feed_records.h"
 #include "sim/verdict/impact/write_outages.h"
 
 namespace squall::scenarios {

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "core/base/text.h"
+#include "sim/features/applications/keys/applications_keys.h"
 #include "sim/features/applications/outcome/id_detection.h"
 #include "sim/features/applications/outcome/matched_records.h"
 #include "sim/features/applications/outcome/outcome_judge.h"
-#include "sim/scenario/language/keys.h"
 
 namespace squall::scenarios {
 namespace {

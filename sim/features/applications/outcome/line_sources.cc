@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "core/base/config_text.h"
+#include "sim/features/applications/keys/text_file.h"
 #include "sim/features/applications/programs/hosted_program.h"
-#include "sim/scenario/language/text_file.h"
 
 namespace squall::scenarios {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "core/base/time.h"
-#include "sim/scenario/language/record_field.h"
+#include "sim/features/applications/keys/record_field.h"
 
 namespace squall::scenarios {
 

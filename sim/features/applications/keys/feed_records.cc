@@ -1,0 +1,122 @@
+#include "sim/features/applications/keys/feed_records.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <tuple>
+#include <utility>
+
+#include "core/base/bytes.h"
+#include "core/base/config_text.h"
+#include "core/base/quote.h"
+#include "core/protocol/sasl/crypto.h"
+#include "sim/scenario/language/keys.h"
+
+namespace squall::scenarios {
+namespace {
+
+constexpr const char* default_feed_key = "key-{n % 10}";
+constexpr const char* default_feed_value = R"({"id": "{uuid}", "n": {n}, "key": "key-{n % 10}", "amount": {uniform(1, 100)}})";
+
+std::optional<std::string> decode_feed_text(std::string text, std::string_view encoding) {
+  if (encoding == "text") return text;
+  std::erase_if(text, [](char one) { return one == ' ' || one == '\t' || one == '\n'; });
+  std::string bytes;
+  if (encoding == "base64") {
+    std::ranges::replace(text, '-', '+');
+    std::ranges::replace(text, '_', '/');
+    text.resize((text.size() + 3) / 4 * 4, '=');
+    const auto decoded = protocol::sasl::from_base64(text);
+    if (!decoded) return std::nullopt;
+    bytes = as_text(*decoded);
+  } else if (encoding == "hex") {
+    if (text.size() % 2 != 0) return std::nullopt;
+    for (std::size_t at = text.starts_with("0x") ? 2 : 0; at < text.size(); at += 2) {
+      std::uint8_t byte = 0;
+      if (std::from_chars(&text[at], &text[at + 2], byte, 16).ptr != &text[at + 2]) return std::nullopt;
+      bytes.push_back(static_cast<char>(byte));
+    }
+  } else {
+    const auto number = config_text::parse_integer(text);
+    if (!number || (encoding == "int32" && !std::in_range<std::int32_t>(*number))) return std::nullopt;
+    for (int shift = encoding == "int32" ? 24 : 56; shift >= 0; shift -= 8)
+      bytes.push_back(static_cast<char>(*number >> shift));
+  }
+  return bytes;
+}
+
+}  // namespace
+
+std::expected<FeedRecords, FeedError> FeedRecords::create(const FeedSpec& spec) {
+  FeedRecords records;
+  records.spec_ = &spec;
+  if (!spec.file.empty()) {
+    auto rows = parse_feed_rows(spec);
+    if (!rows) return std::unexpected(FeedError{"file", fmt::format("{}, {}", spec.file, rows.error())});
+    records.file_ = *std::move(rows);
+  }
+  const bool uses_defaults = spec.file.empty() && !spec.value;
+  std::vector<std::tuple<std::string_view, std::string, std::optional<std::string>>> texts{
+      {"key", "", uses_defaults ? spec.key.value_or(default_feed_key) : spec.key},
+      {"value", "", uses_defaults ? default_feed_value : spec.value},
+      {"partition", "", spec.partition},
+      {"timestamp", "", spec.timestamp}};
+  for (const auto& [name, text] : spec.headers) texts.emplace_back("headers", name, text);
+  for (const auto& [key, header, text] : texts) {
+    if (!text) continue;
+    if (!spec.file.empty() && (text->starts_with("json:") || text->starts_with("csv:")))
+      return std::unexpected(FeedError{key, fmt::format("is a template; put the field in braces: \"{{{}}}\"", *text)});
+    auto parsed = RecordTemplate::parse(*text);
+    if (!parsed) return std::unexpected(FeedError{key, parsed.error()});
+    records.slots_.push_back({key, header, *std::move(parsed)});
+  }
+  const std::int64_t tried = std::min(records.count(), std::max<std::int64_t>(10, std::ssize(records.file_.rows)));
+  for (std::int64_t number = 1; number <= tried; ++number) {
+    if (const auto one = records.record(number, Random{0}, 0); !one) return std::unexpected(one.error());
+  }
+  return records;
+}
+
+std::int64_t FeedRecords::count() const {
+  return spec_->count > 0 ? spec_->count : file_.rows.empty() ? INT64_MAX : std::ssize(file_.rows);
+}
+
+std::expected<UserRecord, FeedError> FeedRecords::record(std::int64_t number, const Random& stream,
+                                                         std::int64_t time_ms) const {
+  const FeedRow* const row =
+      file_.rows.empty() ? nullptr : &file_.rows[static_cast<std::size_t>(number - 1) % file_.rows.size()];
+  const TemplateContext context{number, time_ms, stream.fork(std::to_string(number)), row == nullptr ? nullptr : &row->line};
+  const auto reject = [&](std::string_view key, std::string what) {
+    if (row != nullptr)
+      what = fmt::format("{}, line {}: {} in {}", spec_->file, row->line.offset, what, quote(row->line.value.value_or("")));
+    return std::unexpected(FeedError{key, std::move(what)});
+  };
+  UserRecord record = row == nullptr ? UserRecord{} : row->record;
+  for (const Slot& slot : slots_) {
+    auto text = slot.text.render(context);
+    if (!text) return reject(slot.key, text.error());
+    if (slot.key == "headers") {
+      record.headers.emplace_back(slot.header, *std::move(text));
+    } else if (slot.key == "key" || slot.key == "value") {
+      (slot.key == "key" ? record.key : record.value) = *std::move(text);
+    } else if (const std::int64_t whole = config_text::parse_integer(text->value_or("")).value_or(-1); whole < 0) {
+      return reject(slot.key, fmt::format("\"{}\" is not a whole number", quote(text->value_or("null"))));
+    } else if (slot.key == "partition") {
+      record.partition = static_cast<std::int32_t>(whole % INT32_MAX);
+    } else {
+      record.timestamp_ms = whole;
+    }
+  }
+  for (const auto& [key, part, encoding] : {std::tuple{"key_encoding", &record.key, &spec_->key_encoding},
+                                            std::tuple{"value_encoding", &record.value, &spec_->value_encoding}}) {
+    if (!part->has_value()) continue;
+    const std::string text = part->value_or("");
+    *part = decode_feed_text(text, *encoding);
+    if (!part->has_value()) return reject(key, fmt::format("\"{}\" is not {}", quote(text), *encoding));
+  }
+  if (schema::comes_true(spec_->tombstones, context.random.fork("tombstone"))) record.value.reset();
+  return record;
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,44 @@
+// The records of a feed, from its file and its templates.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sim/features/applications/keys/feed_rows.h"
+#include "sim/features/applications/keys/record_template.h"
+
+namespace squall::scenarios {
+
+struct FeedError {
+  std::string_view key;  // of the workload
+  std::string message;
+};
+
+class FeedRecords {
+ public:
+  // Tries the templates on every row of the file. `spec` must outlive the result.
+  [[nodiscard]] static std::expected<FeedRecords, FeedError> create(const FeedSpec& spec);
+
+  // `number` counts from 1. The record depends only on the arguments. Its partition is -1 unless a template sets it.
+  [[nodiscard]] std::expected<UserRecord, FeedError> record(std::int64_t number, const Random& stream,
+                                                            std::int64_t time_ms) const;
+  // INT64_MAX: no limit.
+  [[nodiscard]] std::int64_t count() const;
+  [[nodiscard]] const std::string& note() const { return file_.note; }
+
+ private:
+  struct Slot {
+    std::string_view key;
+    std::string header;
+    RecordTemplate text;
+  };
+
+  const FeedSpec* spec_ = nullptr;
+  FeedRows file_;
+  std::vector<Slot> slots_;
+};
+
+}  // namespace squall::scenarios

@@ -1,0 +1,294 @@
+#include "sim/features/applications/keys/feed_rows.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <utility>
+
+#include "core/base/config_text.h"
+#include "core/base/plural.h"
+#include "core/base/quote.h"
+#include "core/base/text.h"
+#include "sim/features/applications/keys/text_file.h"
+#include "sim/scenario/language/typed_text.h"
+
+namespace squall::scenarios {
+namespace {
+
+using ParsedFeedRows = std::expected<FeedRows, std::string>;
+
+// What `kcat -J`, `rpk topic consume` and similar tools write for a record.
+constexpr auto record_member_names = std::to_array<std::string_view>(
+    {"key", "value", "payload", "headers", "topic", "partition", "offset", "timestamp", "ts", "tstype", "broker"});
+
+bool is_record_member(std::string_view name) { return std::ranges::count(record_member_names, name) > 0; }
+
+std::unexpected<std::string> feed_line_error(std::int64_t line, std::string_view what) {
+  return std::unexpected(fmt::format("line {}: {}", line, what));
+}
+
+FeedRow feed_row_of(std::string_view text, std::int64_t line) {
+  const UserRecord record{.value = std::string{text}, .offset = line};
+  return {record, record};
+}
+
+FeedRows split_plain_feed(std::string_view text) {
+  FeedRows parsed;
+  for (std::int64_t number = 1; !text.empty(); ++number) {
+    const std::string_view line = take_text_line(text);
+    if (!config_text::trim(line).empty()) parsed.rows.push_back(feed_row_of(line, number));
+  }
+  return parsed;
+}
+
+// The length of the JSON value at the start of `text`, if it is valid. At least 1.
+std::size_t json_value_length(std::string_view text) {
+  int depth = 0;
+  bool is_in_string = false;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const char one = text[at];
+    if (one == '"') is_in_string = !is_in_string;
+    if (one == '\\') ++at;
+    if (is_in_string) continue;
+    if (one == '{' || one == '[') ++depth;
+    if ((one == '}' || one == ']') && --depth <= 0) return at + 1;
+    if (depth == 0 && at > 0 && (one == ',' || one == '\n')) return at;
+  }
+  return text.size();
+}
+
+// Each value keeps its spelling. They may span lines, or be the elements of one array.
+FeedRows split_json_feed(std::string_view text) {
+  const std::string_view whole = config_text::trim(text);
+  if (whole.starts_with('[') && whole.ends_with(']') && json_value_length(whole) == whole.size())
+    text = whole.substr(1, whole.size() - 2);
+  FeedRows parsed;
+  for (std::int64_t line = 1; !text.empty();) {
+    const bool is_gap = std::string_view{" \t\n,"}.contains(text[0]);
+    const std::string_view part = text.substr(0, is_gap ? 1 : json_value_length(text));
+    if (!is_gap) parsed.rows.push_back(feed_row_of(config_text::trim(part), line));
+    line += std::ranges::count(part, '\n');
+    text.remove_prefix(part.size());
+  }
+  return parsed;
+}
+
+// Headers are an object, a list of objects with a key and a value, or a list of alternating names and values.
+bool read_json_headers(JsonView headers, UserRecord& into) {
+  for (const auto& [name, value] : headers.members()) into.headers.emplace_back(name, json_as_text(value));
+  const std::vector<JsonView> list = headers.elements();
+  for (std::size_t at = 0; at < list.size(); ++at) {
+    const bool is_pair = list[at].is_object();
+    const auto name = (is_pair ? list[at]["key"] : list[at]).string();
+    if (!name || (!is_pair && ++at == list.size())) return false;
+    into.headers.emplace_back(*name, json_as_text(is_pair ? list[at]["value"] : list[at]));
+  }
+  return headers.is_null() || headers.is_object() || headers.is_array();
+}
+
+JsonView record_value_member(JsonView object) { return object["value"].exists() ? object["value"] : object["payload"]; }
+
+bool looks_like_records(const std::vector<Json>& objects) {
+  const auto fits = [](const Json& one) {
+    return record_value_member(one).exists() &&
+           std::ranges::all_of(one.members(), [](const auto& member) { return is_record_member(member.first); });
+  };
+  const auto is_clear = [](const Json& one) {
+    return one["key"].exists() || one["headers"].exists() || one["offset"].exists();
+  };
+  return std::ranges::all_of(objects, fits) && std::ranges::any_of(objects, is_clear);
+}
+
+ParsedFeedRows parse_json_feed(std::string_view text, const FeedSpec& spec) {
+  FeedRows parsed = split_json_feed(text);
+  std::vector<Json> objects;
+  for (const FeedRow& row : parsed.rows) {
+    auto object = Json::parse(row.line.value.value_or(""), {.depth_max = 128});
+    if (!object) {
+      return feed_line_error(row.line.offset, quote(row.line.value.value_or("")) +
+                                                  R"( is not valid JSON; fix it, or send it as it is with format = "lines")");
+    }
+    objects.push_back(*std::move(object));
+  }
+  if (spec.format != "records") {
+    if (spec.format != "auto" || spec.value || !looks_like_records(objects)) return parsed;
+    parsed.note = R"(each object was read as the key, value and headers of a record; format = "json" sends whole objects)";
+  }
+  for (std::size_t at = 0; at < objects.size(); ++at) {
+    UserRecord& record = parsed.rows[at].record;
+    if (!record_value_member(objects[at]).exists())
+      return feed_line_error(record.offset, R"(there is no "value"; write "value": null for a tombstone)");
+    record.key = json_as_text(objects[at]["key"]);
+    record.value = json_as_text(record_value_member(objects[at]));
+    if (!read_json_headers(objects[at]["headers"], record))
+      return feed_line_error(record.offset, R"("headers" must be an object, such as {"source": "web"})");
+  }
+  return parsed;
+}
+
+struct FeedCsvRow {
+  std::vector<std::string> cells;
+  std::string_view text;
+  std::int64_t line = 0;
+
+  [[nodiscard]] std::ptrdiff_t filled() const { return std::ssize(cells) - std::ranges::count(cells, std::string{}); }
+};
+
+// Leaves out empty rows.
+std::expected<std::vector<FeedCsvRow>, std::string> split_csv_feed(std::string_view text, char delimiter) {
+  std::vector<FeedCsvRow> rows;
+  for (std::int64_t line = 1; !text.empty();) {
+    std::string_view whole = text;
+    auto cells = take_csv_row(text, delimiter);
+    if (!cells) return feed_line_error(line, "a quote is not closed; write \"\" for a quote inside quotes");
+    whole.remove_suffix(text.size());
+    FeedCsvRow row{*std::move(cells), whole.substr(0, whole.size() - 1), line};
+    if (row.filled() > 0 && !(line == 1 && whole.starts_with("sep="))) rows.push_back(std::move(row));
+    line += std::ranges::count(whole, '\n');
+  }
+  return rows;
+}
+
+bool is_json_number(std::string_view cell) {
+  static const BytePattern number = BytePattern::parse(R"(-?(0|[1-9]\d{0,14})(\.\d+)?([eE][-+]\d\d?)?)").value();
+  return number.matches_whole(cell);
+}
+
+// Removes the header, its repetitions, and the title rows before it.
+std::expected<std::vector<std::string>, std::string> take_csv_header(std::vector<FeedCsvRow>& rows, std::string& note) {
+  std::ptrdiff_t widest = 0;
+  std::map<std::size_t, int> widths;
+  for (const FeedCsvRow& row : rows) ++widths[row.cells.size()];
+  const std::size_t usual =
+      std::ranges::max_element(widths, {}, [](const auto& one) { return std::pair{one.second, one.first}; })->first;
+  for (const FeedCsvRow& row : rows) widest = std::max(widest, row.cells.size() == usual ? row.filled() : 0);
+  const FeedCsvRow header = *std::ranges::find_if(rows, [&](const FeedCsvRow& row) { return 2 * row.filled() > widest; });
+  for (const std::string& name : header.cells) {
+    if (is_json_number(name) || (!name.empty() && std::ranges::count(header.cells, name) > 1)) {
+      return feed_line_error(header.line, fmt::format("\"{}\" is not a distinct column name; for a file without a header row, "
+                                                      "set columns = [\"id\", ...]",
+                                                      quote(name)));
+    }
+  }
+  if (header.line != rows.front().line) note = fmt::format("the header is on line {}; earlier rows were ignored", header.line);
+  std::erase_if(rows, [&](const FeedCsvRow& row) { return row.line < header.line || row.cells == header.cells; });
+  return header.cells;
+}
+
+// Empty unless the columns are the parts of a record.
+std::optional<UserRecord> csv_record_of(const std::vector<std::string>& columns, const FeedCsvRow& row) {
+  UserRecord record{.offset = row.line};
+  bool has_value = false;
+  bool is_clear = columns.size() == 1;
+  for (std::size_t at = 0; at < columns.size(); ++at) {
+    const std::string name = ascii_lower(columns[at]);
+    const auto cell = row.cells[at].empty() ? std::nullopt : std::optional{row.cells[at]};
+    const bool is_header = name.starts_with("header:");
+    if (!is_header && !name.empty() && !is_record_member(name)) return std::nullopt;
+    if (is_header && cell) record.headers.emplace_back(columns[at].substr(name.find(':') + 1), cell);
+    if (const auto list = name == "headers" ? json_within(row.cells[at]) : std::nullopt) read_json_headers(*list, record);
+    if (name == "key") record.key = cell;
+    if (name == "value") record.value = cell;
+    has_value |= name == "value";
+    is_clear |= is_header || name == "key";
+  }
+  return has_value && is_clear ? std::optional{record} : std::nullopt;
+}
+
+std::string csv_row_as_json(const std::vector<std::string>& columns, const std::vector<bool>& is_numeric,
+                            const FeedCsvRow& row) {
+  std::string members;
+  for (std::size_t at = 0; at < columns.size(); ++at) {
+    if (columns[at].empty()) continue;
+    const std::string& cell = row.cells[at];
+    members += fmt::format("{}{}:{}", members.empty() ? "" : ",", Json{columns[at]}.dump(),
+                           cell.empty()     ? "null"
+                           : is_numeric[at] ? cell
+                                            : Json{cell}.dump());
+  }
+  return '{' + members + '}';
+}
+
+// Names what the conversion to JSON may have misread: a second header row, a total row, or a formatted number.
+void note_doubtful_columns(const std::vector<std::string>& columns, const std::vector<FeedCsvRow>& rows, std::string& note) {
+  static const BytePattern formatted = BytePattern::parse(R"((\$|€|£) ?[-\d.,]+|-?[\d.]+,[\d.,]+|[-\d.,]+ ?(€|%))").value();
+  for (std::size_t at = 0; at < columns.size(); ++at) {
+    const auto is_number = [at](const FeedCsvRow& row) { return is_json_number(row.cells[at]); };
+    const auto odd = std::ranges::find_if(
+        rows, [&](const FeedCsvRow& row) { return !row.cells[at].empty() && (columns[at].empty() || !is_number(row)); });
+    if (odd == rows.end()) continue;
+    if (!columns[at].empty() && std::ranges::none_of(rows, is_number) && !formatted.matches_whole(odd->cells[at])) continue;
+    note +=
+        fmt::format("{}column {} {} line {} has \"{}\"", note.empty() ? "" : "; ", at + 1,
+                    columns[at].empty() ? "has no name and is left out, although" : "is sent as strings, not numbers, because",
+                    odd->line, quote(odd->cells[at]));
+  }
+}
+
+ParsedFeedRows parse_csv_feed(std::string_view text, const FeedSpec& spec) {
+  const auto layout = std::make_shared<CsvLayout>(CsvLayout{.columns = spec.columns});
+  layout->delimiter = !spec.delimiter.empty()    ? spec.delimiter[0]
+                      : text.starts_with("sep=") ? text[4]
+                                                 : detect_csv_delimiter(text);
+  auto rows = split_csv_feed(text, layout->delimiter);
+  if (!rows) return std::unexpected(rows.error());
+  FeedRows parsed;
+  std::vector<std::string>& columns = layout->columns;
+  if (columns.empty() && !rows->empty()) {
+    auto header = take_csv_header(*rows, parsed.note);
+    if (!header) return std::unexpected(header.error());
+    columns = *std::move(header);
+    while (columns.back().empty()) columns.pop_back();
+  }
+  std::vector<bool> is_numeric(columns.size(), true);
+  for (FeedCsvRow& row : *rows) {
+    while (row.cells.size() > columns.size() && row.cells.back().empty()) row.cells.pop_back();
+    if (row.cells.size() != columns.size()) {
+      return feed_line_error(row.line, fmt::format("the row has {} for {}; fix or remove it, or set `delimiter`",
+                                                   counted(row.cells.size(), "cell"), counted(columns.size(), "column")));
+    }
+    for (std::size_t at = 0; at < columns.size(); ++at)
+      is_numeric[at] = is_numeric[at] && (row.cells[at].empty() || is_json_number(row.cells[at]));
+  }
+  if (!spec.value && !rows->empty() && !csv_record_of(columns, rows->front()))
+    note_doubtful_columns(columns, *rows, parsed.note);
+  for (const FeedCsvRow& row : *rows) {
+    FeedRow& added = parsed.rows.emplace_back(feed_row_of(row.text, row.line));
+    added.line.layout = layout;
+    added.record.value = csv_row_as_json(columns, is_numeric, row);
+    added.record = csv_record_of(columns, row).value_or(added.record);
+  }
+  return parsed;
+}
+
+std::string_view feed_format_of(const FeedSpec& spec) {
+  if (spec.format != "auto") return spec.format;
+  const std::string name = ascii_lower(spec.file);
+  if (name.ends_with(".csv") || name.ends_with(".tsv") || !spec.delimiter.empty() || !spec.columns.empty()) return "csv";
+  return name.ends_with("json") || name.ends_with(".jsonl") ? "json" : "lines";
+}
+
+}  // namespace
+
+ParsedFeedRows parse_feed_rows(const FeedSpec& spec) {
+  const std::string decoded = spec.charset == "windows-1252" ? decode_windows_1252(spec.file_text) : spec.file_text;
+  std::string text;  // every line ends in LF
+  std::int64_t number = 1;
+  for (std::string_view rest = decoded; !rest.empty(); ++number) {
+    std::string_view line = take_text_line(rest);
+    if (line.starts_with("\xEF\xBB\xBF")) line.remove_prefix(3);  // files that were joined
+    if (valid_utf8(line) != line)
+      return feed_line_error(number, R"(the text is not UTF-8; save it as UTF-8, or set charset = "windows-1252")");
+    text.append(line).push_back('\n');
+  }
+  const std::string_view format = feed_format_of(spec);
+  ParsedFeedRows parsed = format == "lines" ? ParsedFeedRows{split_plain_feed(text)}
+                          : format == "csv" ? parse_csv_feed(text, spec)
+                                            : parse_json_feed(text, spec);
+  if (parsed && parsed->rows.empty()) return feed_line_error(number, "the file ends without a record");
+  return parsed;
+}
+
+}  // namespace squall::scenarios

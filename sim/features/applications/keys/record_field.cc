@@ -1,0 +1,191 @@
+#include "sim/features/applications/keys/record_field.h"
+
+#include <fmt/format.h>
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <array>
+#include <ranges>
+
+#include "core/base/config_text.h"
+#include "sim/features/applications/keys/text_file.h"
+#include "sim/scenario/language/typed_text.h"
+#include "sim/scenario/language/value.h"
+
+namespace squall::scenarios {
+namespace {
+
+// By `RecordField::Kind`.
+constexpr auto record_field_names = std::to_array<std::string_view>(
+    {"value", "line", "json:", "csv:", "word:", "regex:", "key", "key-json:", "header:", "partition", "offset"});
+
+// Accepts a.b[0], a.b.0, $.a.b[0] and .a["b.c"]. Empty if the path is malformed.
+std::vector<std::string> split_json_path(std::string_view text) {
+  if (text.starts_with("$.") || text.starts_with("$[")) text.remove_prefix(1);
+  std::vector<std::string> steps;
+  while (!text.empty()) {
+    if (text.starts_with('.')) text.remove_prefix(1);
+    const bool is_bracket = text.starts_with('[');
+    if (is_bracket && !text.contains(']')) return {};
+    std::string_view step = is_bracket ? text.substr(1, text.find(']') - 1) : text.substr(0, text.find_first_of(".["));
+    text.remove_prefix(step.size() + (is_bracket ? 2 : 0));
+    if (step.empty() || step == "*") return {};
+    if (is_bracket && step.size() >= 2 && (step[0] == '"' || step[0] == '\'')) step = step.substr(1, step.size() - 2);
+    steps.emplace_back(step);
+  }
+  return steps;
+}
+
+}  // namespace
+
+std::optional<Json> json_within(std::string_view text) {
+  constexpr JsonParseOptions options{.depth_max = 128, .keep_invalid_utf8 = true};
+  if (text.starts_with('[') || text.starts_with('"')) {
+    if (auto whole = Json::parse(text, options)) return *std::move(whole);
+  }
+  text = text.substr(0, text.rfind('}') + 1);
+  if (!text.contains('{')) return std::nullopt;
+  if (auto object = Json::parse(text.substr(text.find('{')), options)) return *std::move(object);
+  return std::nullopt;
+}
+
+std::optional<std::string> json_as_text(JsonView value) {
+  if (value.is_null()) return std::nullopt;
+  const auto text = value.string();
+  return text ? std::string{*text} : value.dump();
+}
+
+std::vector<std::string_view> split_at_spaces(std::string_view text) {
+  std::vector<std::string_view> words;
+  while (!(text = config_text::trim(text)).empty()) {
+    words.push_back(text.substr(0, text.find_first_of(" \t")));
+    text.remove_prefix(words.back().size());
+  }
+  return words;
+}
+
+std::expected<BytePattern, std::string> BytePattern::parse(std::string_view text) {
+  re2::RE2::Options options{re2::RE2::Latin1};
+  options.set_log_errors(false);
+  options.set_dot_nl(true);
+  BytePattern pattern;
+  pattern.compiled_ = std::make_shared<const re2::RE2>(re2::StringPiece{text.data(), text.size()}, options);
+  if (pattern.compiled_->ok()) return pattern;
+  return std::unexpected(
+      fmt::format("\"{}\" is not a regular expression in RE2's syntax: {}", text, pattern.compiled_->error()));
+}
+
+std::string BytePattern::escape(std::string_view text) {
+  std::string escaped;
+  for (const char one : text) {
+    if (std::string_view{R"(\.+*?()|[]{}^$)"}.contains(one)) escaped += '\\';
+    escaped += one >= ' ' && one <= '~' ? std::string{one} : fmt::format("\\x{:02x}", static_cast<std::uint8_t>(one));
+  }
+  return escaped;
+}
+
+bool BytePattern::matches_whole(std::string_view text) const {
+  return compiled_->Match({text.data(), text.size()}, 0, text.size(), re2::RE2::ANCHOR_BOTH, nullptr, 0);
+}
+
+std::optional<std::string> BytePattern::find(std::string_view text) const {
+  const int count = compiled_->NumberOfCapturingGroups() + 1;
+  std::vector<re2::StringPiece> groups(static_cast<std::size_t>(count));
+  if (!compiled_->Match({text.data(), text.size()}, 0, text.size(), re2::RE2::UNANCHORED, groups.data(), count))
+    return std::nullopt;
+  std::string joined;
+  for (std::size_t at = count > 1 ? 1 : 0; at < groups.size(); ++at) {
+    if (!groups[at].empty()) joined.append(joined.empty() ? "" : "/").append(groups[at].data(), groups[at].size());
+  }
+  return joined;
+}
+
+std::expected<RecordField, std::string> RecordField::parse(std::string_view text) {
+  const std::string_view name = text.contains(':') ? text.substr(0, text.find(':') + 1) : text;
+  const auto* const known = std::ranges::find(record_field_names, name);
+  if (known == record_field_names.end() || (name == text && name.ends_with(':'))) {
+    return std::unexpected(
+        fmt::format("\"{}\" is not a field; use value, json:PATH, csv:COLUMN, word:NUMBER, regex:PATTERN, key, key-json:PATH, "
+                    "header:NAME, partition or offset",
+                    text));
+  }
+  RecordField field;
+  field.kind_ = static_cast<Kind>(known - record_field_names.begin());
+  field.argument_ = config_text::trim(text.substr(name.size()));
+  field.number_ = whole_number(field.argument_).value_or(0);
+  if ((field.kind_ == Kind::word && field.number_ == 0) || (field.kind_ == Kind::csv && field.argument_ == "0"))
+    return std::unexpected(fmt::format("\"{}\" needs a position that counts from 1, such as {}1", text, name));
+  if (field.kind_ == Kind::json || field.kind_ == Kind::key_json) {
+    field.path_ = split_json_path(field.argument_);
+    if (field.path_.empty()) return std::unexpected(fmt::format("\"{}\" needs a path to one value, such as items[0].id", text));
+  } else if (field.kind_ == Kind::regex) {
+    auto pattern = BytePattern::parse(text.substr(name.size()));
+    if (!pattern) return std::unexpected(pattern.error());
+    field.pattern_ = *std::move(pattern);
+  }
+  return field;
+}
+
+std::optional<Json> RecordField::follow_path(std::string_view text) const {
+  std::optional<Json> current = json_within(text);
+  for (const std::string& step : path_) {
+    // A result often carries its input as a string of JSON.
+    if (const auto inner = current ? current->string() : std::nullopt) current = json_within(*inner);
+    if (!current) break;
+    const std::vector<JsonView> elements = current->elements();
+    const std::size_t index = whole_number(step).value_or(SIZE_MAX);
+    const JsonView next = index < elements.size() ? elements[index] : (*current)[step];
+    if (!next.exists()) return std::nullopt;
+    current = Json{next};
+  }
+  return current;
+}
+
+std::optional<std::string> RecordField::cell_of(std::string_view row, const CsvLayout* layout) const {
+  const char delimiter = layout != nullptr ? layout->delimiter : detect_csv_delimiter(row);
+  const auto cells = take_csv_row(row, delimiter);
+  std::size_t number = number_;
+  if (number == 0 && layout != nullptr) {
+    const auto column = std::ranges::find(layout->columns, ascii_lower(argument_), ascii_lower);
+    if (column != layout->columns.end()) number = static_cast<std::size_t>(column - layout->columns.begin()) + 1;
+  }
+  if (!cells || number == 0 || number > cells->size()) return std::nullopt;
+  return (*cells)[number - 1];
+}
+
+bool RecordField::is_json_null(const UserRecord& record) const {
+  const auto found = kind_ == Kind::json ? follow_path(record.value.value_or("")) : std::nullopt;
+  return found && found->is_null();
+}
+
+std::optional<std::string> RecordField::of(const UserRecord& record) const {
+  if (!needs_topic() && !record.value) return std::nullopt;
+  const std::string_view value = record.value ? std::string_view{*record.value} : std::string_view{};
+  switch (kind_) {
+    case Kind::value:
+    case Kind::line: return record.value;
+    case Kind::json:
+    case Kind::key_json: {
+      const auto found = kind_ == Kind::json ? follow_path(value) : follow_path(record.key.value_or(""));
+      return found ? json_as_text(*found) : std::nullopt;
+    }
+    case Kind::csv: return cell_of(value, record.layout.get());
+    case Kind::word: {
+      const auto words = split_at_spaces(value);
+      if (number_ <= words.size()) return std::string{words[number_ - 1]};
+      break;
+    }
+    case Kind::regex: return pattern_.find(value);
+    case Kind::key: return record.key;
+    case Kind::header:
+      for (const auto& [name, text] : record.headers | std::views::reverse) {
+        if (name == argument_) return text;
+      }
+      break;
+    case Kind::partition: return std::to_string(record.partition);
+    case Kind::offset: return std::to_string(record.offset);
+  }
+  return std::nullopt;
+}
+
+}  // namespace squall::scenarios

@@ -309,7 +309,7 @@ struct FactorLimit {
 };
 
 FactorLimit factor_limit_of(const Scenario& real, WorkloadSpec workload) {
-  if (std::ranges::any_of(workload.operations, [](AdminOperation one) { return one >= AdminOperation::test_records; })) {
+  if (std::ranges::any_of(workload.operations, is_conformance_round)) {
     return {1, "tests exact limits of the API"};
   }
   if (workload.kind == WorkloadKind::consume) {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/scenario/language/kafka_settings.h"
+#include "sim/scenario/language/parse.h"
 #include "sim/scenario/language/parse_internal.h"
 
 namespace squall::scenarios {

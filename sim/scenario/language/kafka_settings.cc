@@ -9,6 +9,7 @@
 #include "broker/config/config_keys.h"
 #include "broker/config/unsupported_keys.h"
 #include "sim/scenario/language/limits.h"
+#include "sim/scenario/language/parse.h"
 #include "sim/scenario/language/typed_text.h"
 
 namespace squall::scenarios {

@@ -1,4 +1,4 @@
-// Classifies Kafka's settings for the simulator, and converts values with units to the numbers that Kafka takes.
+// Classifies Kafka's settings for the simulator.
 #pragma once
 
 #include <cstdint>
@@ -6,7 +6,6 @@
 #include <string_view>
 
 #include "broker/config/config_check.h"
-#include "sim/scenario/language/document.h"
 
 namespace squall::scenarios {
 
@@ -29,8 +28,5 @@ namespace squall::scenarios {
 [[nodiscard]] std::int64_t time_unit_of(std::string_view key);
 // Whether two keys differ at most in their unit, as log.retention.ms and log.retention.hours do.
 [[nodiscard]] bool is_same_setting(std::string_view left, std::string_view right);
-
-// Rewrites values such as `"retention.ms" = "1h"` in place, in all config tables of the document.
-void convert_setting_units(toml::table& document, ErrorSink& errors);
 
 }  // namespace squall::scenarios

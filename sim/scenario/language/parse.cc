@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <array>
 
-#include "sim/scenario/language/kafka_settings.h"
 #include "sim/scenario/language/limits.h"
 #include "sim/scenario/language/parse_internal.h"
 #include "sim/scenario/language/syntax_remedy.h"

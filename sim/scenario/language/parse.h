@@ -19,4 +19,7 @@ namespace squall::scenarios {
 // Why the workload's other keys rule out this key; empty if they do not.
 [[nodiscard]] std::string_view workload_key_conflict(const toml::table& workload, std::string_view key);
 
+// Rewrites values such as `"retention.ms" = "1h"` in place, in all config tables of the document.
+void convert_setting_units(toml::table& document, ErrorSink& errors);
+
 }  // namespace squall::scenarios

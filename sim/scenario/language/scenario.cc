@@ -39,4 +39,38 @@ std::vector<std::string> OutcomeSpec::promises() const {
   return words;
 }
 
+WorkloadSpec::WorkloadSpec(const WorkloadSpec&) = default;
+WorkloadSpec::WorkloadSpec(WorkloadSpec&&) noexcept = default;
+WorkloadSpec& WorkloadSpec::operator=(const WorkloadSpec&) = default;
+WorkloadSpec& WorkloadSpec::operator=(WorkloadSpec&&) noexcept = default;
+WorkloadSpec::~WorkloadSpec() = default;
+
+FaultSpec::FaultSpec(const FaultSpec&) = default;
+FaultSpec::FaultSpec(FaultSpec&&) noexcept = default;
+FaultSpec& FaultSpec::operator=(const FaultSpec&) = default;
+FaultSpec& FaultSpec::operator=(FaultSpec&&) noexcept = default;
+FaultSpec::~FaultSpec() = default;
+
+Scenario::Scenario() = default;
+Scenario::Scenario(const Scenario&) = default;
+Scenario::Scenario(Scenario&&) noexcept = default;
+Scenario& Scenario::operator=(const Scenario&) = default;
+Scenario& Scenario::operator=(Scenario&&) noexcept = default;
+Scenario::~Scenario() = default;
+
+bool WorkloadSpec::uses(std::string_view name_of_topic) const {
+  return topic == name_of_topic || std::ranges::count(more_topics, name_of_topic) > 0;
+}
+
+std::int64_t count_own_faults(std::span<const FaultSpec> faults, FaultKind kind) {
+  return std::ranges::count_if(faults, [kind](const FaultSpec& one) { return one.kind == kind && !one.targets_destination(); });
+}
+
+bool is_conformance_round(AdminOperation operation) {
+  using enum AdminOperation;
+  constexpr std::array rounds{test_records,    test_topics,    test_cluster,      test_groups, test_access,
+                              test_pipelining, test_lifecycle, test_transactions, test_admin};
+  return std::ranges::count(rounds, operation) > 0;
+}
+
 }  // namespace squall::scenarios

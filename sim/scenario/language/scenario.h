@@ -1,5 +1,6 @@
 // A scenario as it was written: distributions not yet drawn, roles not yet resolved. docs/reference/scenarios.md is its
 // reference. The rows in *_keys.cc describe the members, and the constructors take the defaults from them (keys.h).
+// The large structs define their special members out of line, because hundreds of files include this header.
 #pragma once
 
 #include <algorithm>
@@ -129,7 +130,6 @@ enum class AdminOperation : std::uint8_t {
   wrong_epoch,
   large_assignment,
   move_replica,
-  // From here on: harness/conformance/
   test_records,
   test_topics,
   test_cluster,
@@ -140,6 +140,8 @@ enum class AdminOperation : std::uint8_t {
   test_transactions,
   test_admin,
 };
+// Whether the operation is a round of boundary and invalid requests.
+[[nodiscard]] bool is_conformance_round(AdminOperation operation);
 
 // What a client of an ensemble does.
 enum class ZnodeOperation : std::uint8_t {
@@ -227,6 +229,12 @@ struct WorkloadSpec : ClientSpec,
                       ZnodesSpec,
                       TransactionsSpec {
   WorkloadSpec();
+  WorkloadSpec(const WorkloadSpec&);
+  WorkloadSpec(WorkloadSpec&&) noexcept;
+  WorkloadSpec& operator=(const WorkloadSpec&);
+  WorkloadSpec& operator=(WorkloadSpec&&) noexcept;
+  ~WorkloadSpec();
+
   WorkloadKind kind = WorkloadKind::produce;
   std::string name;   // given, or its kind and topic
   std::string topic;  // admin: the prefix of its topics; znodes: a path
@@ -239,9 +247,7 @@ struct WorkloadSpec : ClientSpec,
 
   std::int64_t first_client = 0;  // the number of its first client, if that does not follow from the earlier workloads
 
-  [[nodiscard]] bool uses(std::string_view name_of_topic) const {
-    return topic == name_of_topic || std::ranges::count(more_topics, name_of_topic) > 0;
-  }
+  [[nodiscard]] bool uses(std::string_view name_of_topic) const;
 };
 
 enum class TriggerKind : std::uint8_t { at_time, on_event, after_fault };
@@ -279,6 +285,12 @@ struct StepSpec {
 
 struct FaultSpec {
   FaultSpec();
+  FaultSpec(const FaultSpec&);
+  FaultSpec(FaultSpec&&) noexcept;
+  FaultSpec& operator=(const FaultSpec&);
+  FaultSpec& operator=(FaultSpec&&) noexcept;
+  ~FaultSpec();
+
   std::string name;  // given, or `pause#1`
   TriggerKind trigger = TriggerKind::at_time;
   Value at = Value::fixed(0, Unit::duration);
@@ -320,9 +332,7 @@ struct FaultSpec {
 };
 
 // Leaves out the faults that target the destination of a link.
-[[nodiscard]] inline std::int64_t count_own_faults(std::span<const FaultSpec> faults, FaultKind kind) {
-  return std::ranges::count_if(faults, [kind](const FaultSpec& one) { return one.kind == kind && !one.targets_destination(); });
-}
+[[nodiscard]] std::int64_t count_own_faults(std::span<const FaultSpec> faults, FaultKind kind);
 
 // The highest number of replicas that the application can have.
 [[nodiscard]] std::int64_t most_replicas(const ApplicationSpec& application, std::span<const FaultSpec> faults);
@@ -449,6 +459,13 @@ struct ComponentSpec {
 };
 
 struct Scenario {
+  Scenario();
+  Scenario(const Scenario&);
+  Scenario(Scenario&&) noexcept;
+  Scenario& operator=(const Scenario&);
+  Scenario& operator=(Scenario&&) noexcept;
+  ~Scenario();
+
   std::string file;    // as it was named to the parser
   std::string name;    // `broker/gc_pause`: what ids call it
   std::string digest;  // 8 hexadecimal digits of its text

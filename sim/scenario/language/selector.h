@@ -78,8 +78,15 @@ struct Selector {
     return kind == Kind::application || kind == Kind::applications || kind == Kind::any_application ||
            kind == Kind::all_applications;
   }
+  [[nodiscard]] bool is_controller() const {
+    return kind == Kind::controller || kind == Kind::any_controller || kind == Kind::all_controllers ||
+           kind == Kind::active_controller || kind == Kind::standby_controller;
+  }
   // Whether it names servers of a ZooKeeper ensemble alone.
-  [[nodiscard]] bool is_zookeeper() const { return kind >= Kind::zookeeper; }
+  [[nodiscard]] bool is_zookeeper() const {
+    return kind == Kind::zookeeper || kind == Kind::any_zookeeper || kind == Kind::all_zookeepers ||
+           kind == Kind::zookeeper_leader || kind == Kind::zookeeper_follower;
+  }
 };
 
 // What selectors are resolved against. Nodes are named by index into whatever list the implementation keeps.

@@ -125,8 +125,7 @@ class StepReferences {
       return fail(fault, "config", R"(must reach every broker; use node = "all.brokers" or "all.servers")");
     }
     if (fault.kind != FaultKind::remove_broker) return;
-    const bool by_role = node.kind >= Kind::controller && node.kind <= Kind::standby_controller;
-    if (everyone || node.is_zookeeper() || (by_role && cluster_.controllers > 0)) {
+    if (everyone || node.is_zookeeper() || (node.is_controller() && cluster_.controllers > 0)) {
       return fail(fault, "node", R"(must name some of the brokers, such as "broker.3")");
     }
     if (cluster_.combined && node.kind == Kind::broker && node.number <= cluster_.controllers) {

@@ -452,4 +452,32 @@ Plan make_plan(const Scenario& written, std::uint64_t seed) {
   return plan;
 }
 
+Plan::Plan() = default;
+Plan::Plan(const Plan&) = default;
+Plan::Plan(Plan&&) noexcept = default;
+Plan& Plan::operator=(const Plan&) = default;
+Plan& Plan::operator=(Plan&&) noexcept = default;
+Plan::~Plan() = default;
+
+const Value& GroupPlan::work_on(PartitionIndex partition) const {
+  const auto found = partition_work.find(partition.value());
+  return found == partition_work.end() ? work : found->second;
+}
+
+bool WorkloadPlan::uses(std::string_view name_of_topic) const {
+  return topic == name_of_topic || std::ranges::count(more_topics, name_of_topic) > 0;
+}
+
+bool WorkloadPlan::tests_api() const { return std::ranges::any_of(operations, is_conformance_round); }
+
+bool Plan::uses_transaction_coordinator() const { return std::ranges::any_of(workloads, &WorkloadPlan::is_transactional); }
+
+bool Plan::is_outside_topic(std::string_view topic) const {
+  const auto changes_it = [topic](const FaultSpec& one) { return is_link_step(one.kind) && one.step.topic == topic; };
+  if (link && std::ranges::any_of(faults, changes_it)) return true;
+  return outside_clients && std::ranges::none_of(workloads, [topic](const WorkloadPlan& one) {
+           return one.uses(topic) || one.transactions.input == topic || one.kind == WorkloadKind::admin;
+         });
+}
+
 }  // namespace squall::scenarios

@@ -77,10 +77,7 @@ struct GroupPlan {
   std::int64_t stray_request = 0;
   Value assign_time;
 
-  [[nodiscard]] const Value& work_on(PartitionIndex partition) const {
-    const auto found = partition_work.find(partition.value());
-    return found == partition_work.end() ? work : found->second;
-  }
+  [[nodiscard]] const Value& work_on(PartitionIndex partition) const;
 };
 
 struct TablePlan {
@@ -129,8 +126,50 @@ struct ClientPlan {
   Duration fetch_backoff{};
 };
 
+struct ProducePlan {
+  std::string acks;
+  bool idempotence = false;
+  std::string compression;
+  std::int64_t record_size_max = 0;
+  Value record_size;  // drawn for each record
+  Value keys;         // likewise
+  std::string partition;
+  std::int64_t batch_size = 0;
+  Duration linger{};
+  std::int64_t in_flight = 5;
+  std::int64_t first_sequence = 0;
+  std::int64_t headers = 0;
+  Duration delivery_timeout{};
+  Duration retry_backoff_max = std::chrono::seconds{1};
+  std::int64_t records = 0;
+  Duration churn_interval{};  // between two new producer ids of one client; 0: none
+};
+
+struct ConsumePlan {
+  bool from_earliest = true;
+  bool reads_preload = false;  // otherwise it has read a topic's existing data before the run
+  Duration max_wait{};
+  std::int64_t min_bytes = 1;
+  std::int64_t max_bytes = 0;
+  Value think;
+  Value rewind;
+};
+
+struct AdminPlan {
+  std::vector<AdminOperation> operations;
+  std::int64_t topics = 4;
+  std::int64_t topic_replication = 3;
+};
+
+struct ZnodesPlan {
+  std::vector<ZnodeOperation> znode_operations;
+  std::int64_t znodes = 8;
+  Value data_size;  // drawn for each write
+  Duration session_timeout{};
+};
+
 // A workload with its settings drawn. Settings of the other kinds keep their defaults.
-struct WorkloadPlan {
+struct WorkloadPlan : ProducePlan, ConsumePlan, AdminPlan, ZnodesPlan {
   std::size_t index = 0;
   WorkloadKind kind{};
   std::string name;
@@ -149,55 +188,17 @@ struct WorkloadPlan {
   std::int64_t rack = 0;                 // from 1; 0: none
   std::optional<RateSchedule> schedule;  // if the rate varies; `interval_ns` is then the final interval
 
-  std::string acks;
-  bool idempotence = false;
-  std::string compression;
-  std::int64_t record_size_max = 0;
-  Value record_size;  // drawn for each record
-  Value keys;         // likewise
-  std::string partition;
-  std::int64_t batch_size = 0;
-  Duration linger{};
-  std::int64_t in_flight = 5;
-  std::int64_t first_sequence = 0;
-  std::int64_t headers = 0;
-  Duration delivery_timeout{};
-  Duration retry_backoff_max = std::chrono::seconds{1};
-  std::int64_t records = 0;
-  Duration churn_interval{};  // between two new producer ids of one client; 0: none
-
-  bool from_earliest = true;
-  bool reads_preload = false;  // otherwise it has read a topic's existing data before the run
-  Duration max_wait{};
-  std::int64_t min_bytes = 1;
-  std::int64_t max_bytes = 0;
-  Value think;
-  Value rewind;
   std::optional<GroupPlan> group;
   std::optional<TablePlan> table;
-
-  std::vector<AdminOperation> operations;
-  std::int64_t topics = 4;
-  std::int64_t topic_replication = 3;
-
-  std::vector<ZnodeOperation> znode_operations;
-  std::int64_t znodes = 8;
-  Value data_size;  // drawn for each write
-  Duration session_timeout{};
-
   TransactionPlan transactions;
 
-  [[nodiscard]] bool uses(std::string_view name_of_topic) const {
-    return topic == name_of_topic || std::ranges::count(more_topics, name_of_topic) > 0;
-  }
+  [[nodiscard]] bool uses(std::string_view name_of_topic) const;
   [[nodiscard]] std::vector<std::string> all_topics() const;
   [[nodiscard]] bool is_transactional() const {
     return kind == WorkloadKind::transactions || (table && table->is_transactional());
   }
   // Whether its clients send invalid requests on purpose, and validate the responses themselves.
-  [[nodiscard]] bool tests_api() const {
-    return std::ranges::any_of(operations, [](AdminOperation one) { return one >= AdminOperation::test_records; });
-  }
+  [[nodiscard]] bool tests_api() const;
   // The time to a client's next record, after one that was due `elapsed` after the workload's start.
   [[nodiscard]] Duration interval_after(Duration elapsed) const {
     return schedule ? schedule->interval_at(start + elapsed) : Duration{interval_ns};
@@ -211,6 +212,13 @@ struct MigrationPlan {
 };
 
 struct Plan {
+  Plan();
+  Plan(const Plan&);
+  Plan(Plan&&) noexcept;
+  Plan& operator=(const Plan&);
+  Plan& operator=(Plan&&) noexcept;
+  ~Plan();
+
   std::string cluster_name;         // empty for the first cluster of a run
   std::vector<ServerPlan> servers;  // brokers first; none beside an ensemble alone
   std::int64_t ensemble = 0;        // servers of a ZooKeeper ensemble: `zookeeper-1`, …
@@ -262,22 +270,14 @@ struct Plan {
   // Whether there is a `transactions` workload.
   [[nodiscard]] bool has_transactions() const;
   // Likewise, or a transactional table.
-  [[nodiscard]] bool uses_transaction_coordinator() const {
-    return std::ranges::any_of(workloads, &WorkloadPlan::is_transactional);
-  }
+  [[nodiscard]] bool uses_transaction_coordinator() const;
   // Whether partition leaders verify transactional writes under the old protocol.
   [[nodiscard]] bool verifies_transactions() const;
   [[nodiscard]] std::int32_t transaction_state_partitions() const;
   [[nodiscard]] std::int32_t transaction_state_partition_of(std::string_view transactional_id) const;
 
   // Whether the declared topic exists only for outside clients, or for a step of a link. The history then leaves it out.
-  [[nodiscard]] bool is_outside_topic(std::string_view topic) const {
-    const auto changes_it = [topic](const FaultSpec& one) { return is_link_step(one.kind) && one.step.topic == topic; };
-    if (link && std::ranges::any_of(faults, changes_it)) return true;
-    return outside_clients && std::ranges::none_of(workloads, [topic](const WorkloadPlan& one) {
-             return one.uses(topic) || one.transactions.input == topic || one.kind == WorkloadKind::admin;
-           });
-  }
+  [[nodiscard]] bool is_outside_topic(std::string_view topic) const;
   // Whether a table workload uses the topic.
   [[nodiscard]] bool is_table(std::string_view topic) const;
   // Whether the topic has the cleanup policy `compact` at any time.

@@ -378,8 +378,8 @@ class KafkaLauncher final : public Launcher {
   [[nodiscard]] std::optional<LanguageError> find_inapplicable_round(const Scenario& scenario, const Plan& plan) const {
     for (const WorkloadPlan& workload : plan.workloads) {
       const bool needs_squall = std::ranges::any_of(workload.operations, [](AdminOperation one) {
-        return one == AdminOperation::test_records || one == AdminOperation::test_cluster ||
-               one >= AdminOperation::test_pipelining;
+        return is_conformance_round(one) && one != AdminOperation::test_topics && one != AdminOperation::test_groups &&
+               one != AdminOperation::test_access;
       });
       if (kafka_.major >= 4 ? !needs_squall : !workload.tests_api()) continue;
       return LanguageError{

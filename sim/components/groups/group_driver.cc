@@ -1,4 +1,4 @@
-// Turns operations into requests, sends them to the server and the model, and compares responses and visible state.
+// Turns operations into requests, sends them to the server, and compares its visible state with the model.
 #include <algorithm>
 #include <utility>
 
@@ -7,10 +7,6 @@
 
 namespace squall::components::groups_search {
 namespace {
-
-std::string response_text(const Response& response) {
-  return fmt::format("{}{}{}", to_string(response.error), response.body.empty() ? "" : " ", response.body);
-}
 
 std::optional<Names> reported_partitions(const Member& member, std::string_view owns) {
   if (owns == "unreported") return std::nullopt;
@@ -48,18 +44,17 @@ void change_configuration(Request& request, const Operation& operation) {
 
 class Driver {
  public:
-  explicit Driver(ComponentRun& run) : run_{run}, server_{run, model_} {
+  explicit Driver(ComponentRun& run) : run_{run}, server_{run, world_} {
     const Operation& settings = run.settings();
     const std::string_view migration = settings.word("migration");
-    model_.upgrades = migration == "bidirectional" || migration == "upgrade";
-    model_.downgrades = migration == "bidirectional" || migration == "downgrade";
-    model_.initial_delay = settings.number("initial_delay_s") * second;
-    model_.retention = settings.number("retention_s") * second;
-    model_.classic_size_max = static_cast<std::size_t>(settings.number("max_size"));
-    model_.consumer_size_max = static_cast<std::size_t>(settings.number("consumer_max_size"));
-    model_.topics = {{"a", {1, settings.int32("partitions")}}, {"b", {2, 2}}};
-    model_.groups = {{"g0", {}}, {"g1", {}}};
-    fail_over(server_, model_);
+    world_.config.upgrades = migration == "bidirectional" || migration == "upgrade";
+    world_.config.downgrades = migration == "bidirectional" || migration == "downgrade";
+    world_.config.initial_rebalance_delay = std::chrono::seconds{settings.number("initial_delay_s")};
+    world_.config.offsets_retention = std::chrono::seconds{settings.number("retention_s")};
+    world_.config.max_size = static_cast<std::size_t>(settings.number("max_size"));
+    world_.config.consumer_max_size = static_cast<std::size_t>(settings.number("consumer_max_size"));
+    world_.topics = {{"a", {Uuid{'a', 1}, settings.int32("partitions")}}, {"b", {Uuid{'b', 2}, 2}}};
+    server_.load();
   }
 
   void apply(const Operation& operation) {
@@ -70,14 +65,27 @@ class Driver {
     } else {
       apply_to_coordinator(operation);
     }
-    advance(model_.now + 1);  // keeps the deadlines of different operations apart
-    compare_state(server_, model_, is_for_one_group ? group_id_ : "");
-    for (const auto& [name, each] : model_.groups) {
-      for (const auto& [id, member] : each.members) {
-        Member& last = last_seen_[name][id] = member;
-        if (!each.is_consumer) last.previous_epoch = (last.epoch = each.epoch) - 1;
-      }
+    advance(world_.now + 1);  // keeps the deadlines of different operations apart
+    compare_state(server_, is_for_one_group ? group_id_ : "");
+    for (const auto& [name, each] : server_.groups()) {
+      for (const Client& client : members_of(name)) last_seen_[name][client.id] = client.member;
     }
+  }
+
+  // Whatever came before, a KIP-848 group becomes stable once its members cooperate, even if each loses a response in every
+  // round.
+  void settle() {
+    constexpr int rounds = 4;  // enough for a new target, two revocations and the release
+    group_id_ = "g0";
+    for (const Client& client : clients()) {
+      if (client.member.epoch == -2) send(request_of(client, Api::leave), false);
+    }
+    for (int round = 0; round < rounds && group().is_consumer; ++round) {
+      for (const Client& client : clients()) lose_response(client);
+    }
+    if (!group().is_consumer || group().members.empty()) return;
+    run_.expect(group().state == "Stable", "description", "the group does not settle: {}", group().describe());
+    compare_state(server_);
   }
 
  private:
@@ -86,92 +94,48 @@ class Driver {
     Member member;
   };
 
-  Group& group() { return model_.groups.at(group_id_); }
+  [[nodiscard]] const Group& group() const { return server_.groups().at(group_id_); }
 
-  static void observe(Server& server, Model& model) {
-    for (auto& [id, each] : model.groups) each.chosen = server.choices(id);
-  }
-
-  static void fail_over(Server& server, Model& model) {
-    server.load();
-    observe(server, model);
-    model.fail_over();
-  }
-
-  void compare_responses(Server& server, Model& model, std::string_view code) {
-    for (const auto& [id, expected] : std::exchange(model.responses, {})) {
-      const auto actual = server.responses.extract(id);
-      const std::string received = actual ? response_text(actual.mapped()) : "no response";
-      const std::string wanted = response_text(expected);
-      if (received != wanted + expected.optional_suffix && !run_.expect_equal(received, wanted, code, code)) return;
-      run_.expect(!expected.needs_commit || actual.mapped().needs_commit, "early_response",
-                  "'{}' is sent before its records are committed", received);
-    }
-    for (const auto& [id, extra] : std::exchange(server.responses, {}))
-      run_.expect_equal(response_text(extra), "no response yet", code, code);
-    run_.expect(model.illegal_choice.empty(), "illegal_choice", "{}", model.illegal_choice);
-  }
-
-  void compare_state(Server& server, Model& model, std::string_view only_group = "") {
+  void compare_state(Server& server, std::string_view only_group = "") {
     if (run_.mismatch()) return;
     Names listed;
-    for (const auto& [id, each] : model.groups) {
-      if (each.exists())
-        listed.insert(
-            fmt::format("{}:{}:{}", id, each.state(), each.is_consumer ? "consumer/consumer" : "classic/" + each.type));
+    for (const auto& [id, each] : server.groups()) {
+      if (each.exists)
+        listed.insert(fmt::format("{}:{}:{}", id, each.state, each.is_consumer ? "consumer/consumer" : "classic/" + each.type));
       if (!only_group.empty() && id != only_group) continue;
-      run_.expect_equal(server.describe(id), model.describe(each), "description", id);
+      run_.expect_equal(server.describe(id), each.describe(), "description", id);
       Request fetch;
       fetch.api = Api::fetch;
       fetch.group = id;
-      for (const bool require_stable : {false, true}) {
-        if (require_stable && each.transactional.empty()) break;
-        fetch.id = ++requests_;
-        fetch.require_stable = require_stable;
-        server.send(fetch);
-        model.apply(fetch);
-        for (const auto& [partition, producers] : each.transactional) fetch.partitions.insert(partition);
-      }
+      server.send(fetch);
+      fetch.require_stable = true;
+      fetch.partitions = each.unstable;
+      if (!each.unstable.empty()) server.send(fetch);
+      server.compare_internals(id, each);
     }
-    compare_responses(server, model, "offsets");
     if (!run_.mismatch()) run_.expect_equal(text(server.list()), text(listed), "description", "ListGroups");
-    for (const auto& [id, each] : model.groups) {
-      if (only_group.empty() || id == only_group) server.compare_internals(id, each);
-    }
   }
 
-  void send(Request request, bool is_reported = true) {
+  void send(const Request& request, bool is_reported = true) {
     if (run_.mismatch()) return;
-    request.id = ++requests_;
-    server_.send(request);
-    const auto response = server_.responses.find(request.id);
-    const bool waits = response == server_.responses.end();
-    if (is_reported) {
-      const std::string& sender = request.member.empty() ? request.new_member : request.member;
-      run_.result("{}{}", waits ? "waits" : response_text(response->second),
-                  sender.empty() ? "" : fmt::format(" (sent by {} in epoch {})", sender, request.epoch));
-    }
-    group().chosen = server_.choices(group_id_);
-    group().chosen.accepts_commit =
-        !waits && (response->second.error == Error::none || response->second.error == Error::offset_metadata_too_large);
-    model_.apply(request);
-    compare_responses(server_, model_, "response");
+    const std::optional<Response> response = server_.send(request);
+    if (!is_reported) return;
+    const std::string& sender = request.member.empty() ? request.new_member : request.member;
+    run_.result("{}{}", response ? response_text(*response) : "waits",
+                sender.empty() ? "" : fmt::format(" (sent by {} in epoch {})", sender, request.epoch));
   }
 
   // Stops at every deadline of either side.
   void advance(Micros until) {
     for (std::int32_t ticks = 0; !run_.mismatch(); ++ticks) {
-      const Micros next = std::min({server_.next_deadline(), model_.member_deadline(), model_.retention_check});
+      const Micros next = std::min({server_.next_deadline(), server_.member_deadline(), server_.retention_check()});
       if (next > until || !run_.expect(ticks < 1000, "timer_loop", "a timer fires without end")) break;
-      model_.now = std::max(model_.now, next);
+      world_.now = std::max(world_.now, next);
       server_.tick();
-      observe(server_, model_);
-      model_.run_timers();
-      if (std::min(server_.next_deadline(), model_.member_deadline()) <= model_.now) continue;  // more is due at this instant
-      compare_responses(server_, model_, "response");
-      compare_state(server_, model_);
+      if (std::min(server_.next_deadline(), server_.member_deadline()) <= world_.now) continue;  // more is due at this instant
+      compare_state(server_);
     }
-    model_.now = until;
+    world_.now = until;
   }
 
   static Member new_member(bool is_classic) {
@@ -185,13 +149,19 @@ class Driver {
     return member;
   }
 
-  std::vector<Client> clients() {
+  std::vector<Client> members_of(const std::string& name) {
     std::vector<Client> all;
-    for (const auto& [id, member] : group().members) {
+    for (const auto& [id, member] : server_.groups().at(name).members) {
       all.push_back({id, member});
-      if (!group().is_consumer) all.back().member.previous_epoch = (all.back().member.epoch = group().epoch) - 1;
+      // For the client, a temporary leave starts no epoch.
+      if (member.epoch == -2) all.back().member.previous_epoch = last_seen_[name][id].previous_epoch;
     }
-    for (const auto& [id, ends] : group().pending) all.push_back({id, new_member(true)});
+    return all;
+  }
+
+  std::vector<Client> clients() {
+    std::vector<Client> all = members_of(group_id_);
+    for (const std::string& id : group().pending) all.push_back({id, new_member(true)});
     return all;
   }
 
@@ -230,7 +200,7 @@ class Driver {
     if (client.id != group().leader || !group().members.contains(client.id)) return request;
     request.assignments[client.id];
     auto owner = group().members.find(client.id);
-    for (const std::string& one : model_.partitions_of({"a", "b"})) {
+    for (const std::string& one : world_.partitions_of({"a", "b"})) {
       if (++owner == group().members.end()) owner = group().members.begin();
       if (owner->second.topics.contains(topic_of(one))) request.assignments[owner->first].insert(without_id(one));
     }
@@ -297,12 +267,20 @@ class Driver {
     check_load(false);
   }
 
+  // The client repeats its request with all fields, in the epoch and with the partitions that it had before.
+  void lose_response(const Client& client) {
+    const Request full = join_request(client, "assigned");
+    Request first = client.member.is_classic() || full.epoch == 0 ? full : request_of(client, Api::heartbeat);
+    first.owned = full.owned;
+    send(first, false);
+    send(full, false);
+  }
+
   void check_load(bool compacted) {
     Server server = server_;
-    Model model = model_;
     if (compacted) server.compact(100, true);
-    fail_over(server, model);
-    compare_state(server, model);
+    server.load();
+    compare_state(server);
   }
 
   void rebalance(const Operation& operation) {
@@ -314,26 +292,28 @@ class Driver {
       const std::vector<Client> all = clients();
       for (std::size_t at = skipped; at < all.size(); ++at) {
         const Client& client = all[(at + operation.index("member", all.size())) % all.size()];
-        if (until == "followers_synced" && group().phase == Phase::completing && client.id == group().leader) continue;
+        if (until == "followers_synced" && group().phase == Phase::completing_rebalance && client.id == group().leader)
+          continue;
         if (client.member.epoch != -2 && client.member.join == 0) send(action(client), false);
       }
     };
     for (std::int32_t rounds = group().is_consumer && until == "stable" ? 3 : 1; rounds > 0; --rounds)
       each_client(0, [&](const Client& client) { return join_request(client, owns); });
-    if (group().phase == Phase::preparing) each_client(0, [&](const Client& client) { return join_request(client, owns); });
-    while (group().initial_delay_left && !run_.mismatch()) advance(group().join_ends);
+    if (group().phase == Phase::preparing_rebalance)
+      each_client(0, [&](const Client& client) { return join_request(client, owns); });
+    while (group().initial_delay && !run_.mismatch()) advance(group().join_ends);
     if (until != "joined")
       each_client(until == "all_but_one_synced" ? 1 : 0, [&](const Client& client) {
         return request_of(client, client.member.is_classic() ? Api::sync : Api::heartbeat);
       });
-    run_.result("{}", model_.describe(group()));
+    run_.result("{}", group().describe());
   }
 
   Names partitions(const Operation& operation, const Member& member) const {
     const std::string which{operation.word("partitions")};
-    if (which == "all") return model_.without_ids(model_.with_ids({"a-0", "a-1", "b-0", "c-0"}));
+    if (which == "all") return world_.without_ids(world_.with_ids({"a-0", "a-1", "b-0", "c-0"}));
     const Names& owned = member.revoking.empty() ? member.assigned : member.revoking;
-    return model_.without_ids(model_.with_ids({which != "owned" ? which : owned.empty() ? "a-0" : without_id(*owned.begin())}));
+    return world_.without_ids(world_.with_ids({which != "owned" ? which : owned.empty() ? "a-0" : without_id(*owned.begin())}));
   }
 
   void commit(Request request, const Operation& operation) {
@@ -404,16 +384,17 @@ class Driver {
   }
 
   void wait(const Operation& operation) {
-    const Micros deadline = model_.member_deadline() == never ? model_.retention_check : model_.member_deadline();
-    const Micros ends[] = {model_.now + second, deadline, std::max(deadline - millisecond, model_.now), model_.retention_check};
+    const Micros deadline = server_.member_deadline() == never ? server_.retention_check() : server_.member_deadline();
+    const Micros ends[] = {world_.now + second, deadline, std::max(deadline - millisecond, world_.now),
+                           server_.retention_check()};
     const Micros until = ends[operation.number("to")];
-    run_.result("waited {} ms", (until - model_.now) / millisecond);
+    run_.result("waited {} ms", (until - world_.now) / millisecond);
     group_id_ = "g0";
-    while (operation.flag("with_heartbeats") && model_.now < until) {
+    while (operation.flag("with_heartbeats") && world_.now < until) {
       for (const Client& client : clients()) {
         if (client.member.epoch > 0 && client.member.join == 0) send(request_of(client, Api::heartbeat), false);
       }
-      advance(std::min(until, model_.now + 25 * second));
+      advance(std::min(until, world_.now + 25 * second));
     }
     advance(until);
   }
@@ -423,21 +404,20 @@ class Driver {
     const bool deletes = operation.name() == "delete_topic";
     std::int32_t added = deletes ? 2 : operation.int32("count");
     if (deletes) {
-      if (operation.flag("same_size") && model_.topics.contains(name)) added = model_.topics.at(name).partitions;
-      if (model_.topics.erase(name) == 0) return run_.result("skipped");
+      if (operation.flag("same_size") && world_.topics.contains(name)) added = world_.topics.at(name).partitions;
+      if (world_.topics.erase(name) == 0) return run_.result("skipped");
       run_.result("deleted");
       if (operation.flag("during_failover"))
-        fail_over(server_, model_);
+        server_.load();
       else
         server_.topics_changed({name});
-      model_.drop_offsets(name);
       if (!operation.flag("create_again")) return;
     }
-    Model::Topic& topic = model_.topics[name];
-    if (topic.id == 0) topic.id = ++topic_ids_;
+    Environment::Topic& topic = world_.topics[name];
+    if (topic.id.is_zero()) topic.id = Uuid{static_cast<std::uint8_t>(name[0]), ++topic_ids_};
     topic.partitions = std::min(topic.partitions + added, 7);
     server_.topics_changed({});
-    run_.result("now {}", text(model_.partitions_of({name})));
+    run_.result("now {}", text(world_.partitions_of({name})));
   }
 
   // The model cannot predict the repair. But it must leave valid groups, which survive another compaction and load.
@@ -469,29 +449,29 @@ class Driver {
       return send(marker);
     }
     if (name == "set_session") {
-      model_.g0_session = operation.number("interval_s") * 9 * second;
+      world_.g0_session = operation.number("interval_s") * 9 * second;
     } else if (name == "deny_topic") {
-      model_.denied_topic = operation.word("topic");
-      ++model_.acl_version;
+      world_.denied_topic = operation.word("topic");
+      ++world_.acl_version;
+      server_.acl_changed();
     } else if (name == "outage") {
-      model_.now += operation.number("seconds") * second;
+      world_.now += operation.number("seconds") * second;
       server_.resume();
-      model_.resume();
     } else if (name == "failover") {
-      if (operation.flag("new_max_size")) model_.classic_size_max = static_cast<std::size_t>(operation.number("new_max_size"));
-      fail_over(server_, model_);
+      if (operation.flag("new_max_size")) world_.config.max_size = static_cast<std::size_t>(operation.number("new_max_size"));
+      server_.load();
     } else {
       check_load(operation.flag("compacted"));
     }
-    run_.result("{}", model_.describe(model_.groups.at("g0")));
+    run_.result("{}", server_.groups().at("g0").describe());
   }
 
   ComponentRun& run_;
-  Model model_;
+  Environment world_;
   Server server_;
   std::string group_id_ = "g0";                                     // of the current operation
   std::map<std::string, std::map<std::string, Member>> last_seen_;  // by group and member id
-  std::uint64_t requests_ = 0, members_ = 0, topic_ids_ = 2;
+  std::uint64_t members_ = 0, topic_ids_ = 2;
 };
 
 }  // namespace
@@ -499,6 +479,7 @@ class Driver {
 void run_groups(ComponentRun& run) {
   Driver driver{run};
   while (const Operation* const operation = run.next()) driver.apply(*operation);
+  driver.settle();
 }
 
 }  // namespace squall::components::groups_search

@@ -10,8 +10,6 @@ constexpr std::size_t record_bytes_max = 1 << 16;
 
 std::optional<std::string> nullable(const std::string& value) { return value.empty() ? std::nullopt : std::optional{value}; }
 std::int32_t milliseconds(Micros time) { return static_cast<std::int32_t>(time / millisecond); }
-std::int64_t wall_ms(Micros time) { return 1'800'000'000'000 + time / millisecond; }
-Micros micros(Instant at) { return at == end_of_time ? never : at.time_since_epoch() / std::chrono::microseconds{1}; }
 std::int32_t index_of(const std::string& partition) { return partition[2] - '0'; }
 std::string_view error_name(std::int16_t code) { return to_string(protocol::error_from_wire(code)); }
 
@@ -19,22 +17,6 @@ template <class Topic>
 Topic& entry_for(std::vector<Topic>& topics, const std::string& partition) {
   if (topics.empty() || topics.back().name != topic_of(partition)) topics.emplace_back().name = topic_of(partition);
   return topics.back();
-}
-
-template <class Topic>
-Names partition_names(const std::vector<Topic>& topics) {
-  Names names;
-  for (const Topic& topic : topics) {
-    for (const std::int32_t index : topic.partitions) {
-      if constexpr (requires { topic.topic_id; }) {
-        names.insert(fmt::format("{}-{}#{}", static_cast<char>(topic.topic_id.most_significant), index,
-                                 topic.topic_id.least_significant));
-      } else {
-        names.insert(fmt::format("{}-{}", topic.topic, index));
-      }
-    }
-  }
-  return names;
 }
 
 template <class Message>
@@ -64,31 +46,34 @@ std::string assignment_text(const ByteBuffer& bytes) {
 
 }  // namespace
 
-std::optional<Server::Topic> Server::find(std::string_view name) const {
-  const auto topic = world_.topics.find(std::string{name});
-  if (topic == world_.topics.end()) return std::nullopt;
-  return Topic{{static_cast<std::uint8_t>(name[0]), topic->second.id}, topic->second.partitions};
-}
+// Reports the findings of the audit as mismatches.
+class Server::Model final : public scenarios::AuditHost {
+ public:
+  Model(ComponentRun& of_run, const broker::GroupConfig& of_server) : run{of_run}, config{of_server} {}
 
-std::optional<std::string> Server::name_of(Uuid id) const {
-  for (const auto& [topic_name, topic] : world_.topics) {
-    if (topic.id == id.least_significant) return topic_name;
+  [[nodiscard]] scenarios::Subject subject(std::string_view /*group*/) const override { return {}; }
+  void fail(const scenarios::Check& check, std::string_view /*code*/, std::string_view /*group*/,
+            const std::string& what) override {
+    const std::map<const scenarios::Check*, std::string_view> codes{
+        {&checks.committed, "early_response"},   {&checks.errors, "response"},
+        {&checks.answered, "response"},          {&checks.offsets, "offsets"},
+        {&checks.assignments, "illegal_choice"}, {&checks.timeouts, "internal_state"}};
+    run.expect(false, codes.contains(&check) ? codes.at(&check) : "description", "{}", what);
   }
-  return std::nullopt;
-}
+  // The exact rules forbid them in a new epoch.
+  [[nodiscard]] bool permits_unsubscribed_targets() const override { return true; }
 
-std::expected<Names, std::string> Server::matching(const std::string& regex) const {
-  if (regex == "[") return std::unexpected("missing ]");
-  return world_.matching(regex);
-}
+  ComponentRun& run;
+  broker::GroupConfig config;
+  scenarios::CheckList list;
+  scenarios::CoordinatorChecks checks{list};
+  scenarios::CoordinatorAudit audit{config, checks, *this};
+};
 
-std::optional<Duration> Server::group_setting(std::string_view group, std::string_view key) const {
-  if (group != "g0" || world_.g0_session == 0) return std::nullopt;
-  return std::chrono::microseconds{world_.g0_session / (key == "consumer.session.timeout.ms" ? 1 : 9)};
-}
+Micros Server::retention_check() const { return micros(model_->audit.retention_check()); }
 
 broker::GroupMoment Server::moment() const {
-  return {Instant{std::chrono::microseconds{world_.now}}, wall_ms(world_.now), this, this};
+  return {Instant{std::chrono::microseconds{world_.now}}, wall_ms(world_.now), &world_, &world_};
 }
 
 Micros Server::next_deadline() const { return micros(core_->next_deadline()); }
@@ -101,7 +86,7 @@ std::string Server::name(const std::string& id) {
 
 std::string Server::id_of(const std::string& member) const { return ids_.contains(member) ? ids_.at(member) : member; }
 
-broker::GroupEffects Server::step_member(const broker::GroupCall& call, const Request& request) {
+void Server::step_member(const broker::GroupCall& call, const Request& request) {
   const auto send_as_member = [&](auto& message) {
     message.group_id = request.group;
     message.member_id = id_of(request.member);
@@ -112,7 +97,7 @@ broker::GroupEffects Server::step_member(const broker::GroupCall& call, const Re
     if constexpr (requires { message.session_timeout_ms; }) {
       if (request.version == 0) message.rebalance_timeout_ms = -1;
     }
-    return core_->step(call, message);
+    apply(broker::GroupStep::Request{&call, &message}, core_->step(call, message), &request);
   };
   if (request.api == Api::join) {
     protocol::JoinGroupRequest join;
@@ -153,14 +138,17 @@ broker::GroupEffects Server::step_member(const broker::GroupCall& call, const Re
   return send_as_member(heartbeat);
 }
 
-broker::GroupEffects Server::step(const broker::GroupCall& call, const Request& request) {
+void Server::step(const broker::GroupCall& call, const Request& request) {
+  const auto submit = [&](const auto& message) {
+    apply(broker::GroupStep::Request{&call, &message}, core_->step(call, message), &request);
+  };
   switch (request.api) {
     case Api::leave: {
       protocol::LeaveGroupRequest leave;
       leave.group_id = request.group;
       leave.members.push_back({id_of(request.member), nullable(request.instance), std::nullopt});
       if (!request.second_member.empty()) leave.members.push_back({id_of(request.second_member), std::nullopt, std::nullopt});
-      return core_->step(call, leave);
+      return submit(leave);
     }
     case Api::commit: {
       broker::TransactionalCommit commit{{request.group,
@@ -175,24 +163,27 @@ broker::GroupEffects Server::step(const broker::GroupCall& call, const Request& 
       for (const std::string& one : request.partitions)
         entry_for(commit.topics, one)
             .partitions.push_back({index_of(one), request.offset, leader_epoch, nullable(request.metadata)});
-      return request.producer != 0 ? core_->step(call, commit)
-                                   : core_->step(call, static_cast<protocol::OffsetCommitRequest&>(commit));
+      return request.producer != 0 ? submit(commit) : submit(static_cast<protocol::OffsetCommitRequest&>(commit));
     }
     case Api::fetch: {
       broker::FetchGroupOffsets fetch{{request.group, nullable(id_of(request.member)), request.epoch}, request.require_stable};
       for (const std::string& one : request.partitions)
         entry_for(*fetch.topics, one).partition_indexes.push_back(index_of(one));
       if (request.partitions.empty()) fetch.topics.reset();
-      return core_->step(call, fetch);
+      return submit(fetch);
     }
     case Api::delete_offsets: {
       protocol::OffsetDeleteRequest deletion{request.group, {}};
       for (const std::string& one : request.partitions) entry_for(deletion.topics, one).partitions.push_back({index_of(one)});
-      return core_->step(call, deletion);
+      return submit(deletion);
     }
-    case Api::delete_group: return core_->step(call, broker::DeleteGroup{request.group});
-    case Api::marker:
-      return core_->end_transaction(request.id, {ProducerId{request.producer}, ProducerEpoch{3}, request.commits, 0});
+    case Api::delete_group: return submit(broker::DeleteGroup{request.group});
+    case Api::marker: {
+      const broker::OffsetsMarker marker{ProducerId{request.producer}, ProducerEpoch{3}, request.commits, 0};
+      apply(broker::GroupStep::Marker{request.id, &marker}, core_->end_transaction(request.id, marker));
+      run_.expect(responses_.size() == 1 && responses_.begin()->second.error == Error::none, "response", "a marker fails");
+      return;
+    }
     default: return step_member(call, request);
   }
 }
@@ -250,77 +241,107 @@ Response Server::translate(const broker::GroupAnswer& answer) {
   return response;
 }
 
-void Server::send(const Request& request) {
+std::optional<Response> Server::send(Request request) {
   if (!request.new_member.empty()) next_name_ = request.new_member;
-  Names& subjects = subjects_[request.id];
-  if (request.api >= Api::commit) subjects.insert(request.api == Api::marker ? "markers" : request.group + " offsets");
-  if (request.api < Api::commit || request.api == Api::delete_group) subjects.insert(request.group);
-  const broker::GroupEffects effects =
-      step({moment(), request.id, request.version, request.client, "host", request.connection}, request);
-  if (effects.transaction)
-    run_.expect(effects.transaction->producer_epoch == ProducerEpoch{3}, "record", "wrong producer epoch");
-  apply(effects);
+  request.id = ++requests_;
+  step({moment(), request.id, request.version, request.client, "host", request.connection}, request);
+  return responses_.contains(request.id) ? std::optional{responses_.at(request.id)} : std::nullopt;
 }
 
 void Server::append(const broker::GroupRecord& record, const std::optional<broker::RecordTransaction>& transaction) {
   using enum Entry::Kind;
   ++position_;
   const ProducerId producer = transaction ? transaction->producer_id : no_producer;
-  log_.push_back({record, !transaction ? plain : transaction->is_marker ? marker : open, producer, batches_});
-  if (log_.back().kind == marker) {
-    for (Entry& entry : log_) {
-      if (entry.kind == open && entry.producer == producer) entry.kind = record.key.back() == 1 ? committed : aborted;
-    }
-    for (const std::string& subject : std::exchange(transaction_subjects_[producer], {})) last_write_[subject] = position_;
-    last_write_["markers"] = position_;
-    return;
+  log_.push_back({record, !transaction ? plain : transaction->is_marker ? marker : open, producer, batches_, log_end_++});
+  if (transaction) run_.expect(transaction->producer_epoch == ProducerEpoch{3}, "record", "wrong producer epoch");
+  if (log_.back().kind != marker) return;
+  for (Entry& entry : log_) {
+    if (entry.kind == open && entry.producer == producer) entry.kind = record.key.back() == 1 ? committed : aborted;
   }
-  // Every key starts with its type and the length of the group id. Types 0 and 1 are offsets.
-  const std::string subject = std::string{as_text(record.key).substr(4, record.key[3])} + (record.key[1] < 2 ? " offsets" : "");
-  last_write_[subject] = position_;
-  if (transaction) transaction_subjects_[producer].insert(subject);
-  if (record.value) return;
-  for (auto& [other, subjects] : transaction_subjects_) subjects.erase(subject);  // its marker may have no effect now
 }
 
-void Server::apply(const broker::GroupEffects& effects) {
+// A response that reports a group also waits for its tombstones. `reported_group` may be empty.
+void Server::check_wait(const broker::GroupReply& reply, const std::string& reported_group) {
+  if (run_.mismatch()) return;
+  std::int64_t required = model_->audit.take_required_offset(reply.request).value_or(0);
+  if (!reported_group.empty()) required = model_->audit.groups().at(reported_group).log.end_offset;
+  run_.expect(reply.after <= position_, "response", "a response waits for an unwritten record");
+  model_->audit.check_committed(required, reply.after == 0 ? 0 : log_end_ - static_cast<std::int64_t>(position_ - reply.after));
+}
+
+void Server::audit(const broker::GroupStep::Input& input, const broker::GroupEffects& effects) {
   ++batches_;
   for (const broker::GroupRecord& record : effects.records) append(record, effects.transaction);
   run_.expect_equal(core_->position(), position_, "record", "the number of written records");
+  if (run_.mismatch()) return;
+  Environment visible = world_;
+  visible.applies_acl = true;
+  model_->audit.stepped({{moment().now, moment().wall_ms, &visible}, input, effects, *core_});
+}
+
+Group Server::view(const std::string& id) {
+  const auto found = model_->audit.groups().find(id);
+  if (found == model_->audit.groups().end()) return {};
+  return view_of(found->second, [this](const std::string& member) { return name(member); });
+}
+
+void Server::apply(const broker::GroupStep::Input& input, const broker::GroupEffects& effects, const Request* request) {
+  audit(input, effects);
+  responses_.clear();
   for (const broker::GroupReply& reply : effects.replies) {
-    const auto subjects = subjects_.extract(reply.request);
-    if (!run_.expect(subjects && reply.after <= position_, "response",
-                     "a response is repeated, or waits for an unwritten record"))
-      return;
-    Response& response = responses[reply.request] = translate(reply.answer);
-    response.needs_commit =
-        std::ranges::all_of(subjects.mapped(), [&](const auto& one) { return reply.after >= last_write_[one]; });
+    const Response& response = responses_[reply.request] = translate(reply.answer);
+    const bool reports_group = request != nullptr && request->api >= Api::consumer_heartbeat && response.error == Error::none;
+    check_wait(reply, reports_group ? request->group : "");
+  }
+  for (auto& [id, group] : groups_) {
+    if (run_.mismatch() || has_lost_records_ || (request != nullptr && request->group != id)) continue;
+    if (request != nullptr && request->api == Api::fetch && effects.records.empty()) {
+      check_responses({run_, world_, group, group, request, responses_, facts_[id]});
+      continue;
+    }
+    const Group before = std::exchange(group, view(id));
+    const Transition transition{run_, world_, before, group, request, responses_, facts_[id]};
+    if (std::holds_alternative<broker::GroupStep::Loaded>(input)) {
+      check_load(transition);
+    } else {
+      check_responses(transition);
+      check_membership(transition);
+    }
   }
 }
 
+// The model also sees the deadlines for which the server has no timer.
 void Server::tick() {
-  if (next_deadline() <= world_.now) apply(core_->tick(moment()));
+  apply(broker::GroupStep::Tick{}, next_deadline() <= world_.now ? core_->tick(moment()) : broker::GroupEffects{});
 }
+
+void Server::resume() {
+  core_->resume(moment());
+  model_->audit.resume(moment());
+  for (auto& [id, group] : groups_) group = view(id);
+}
+
+void Server::acl_changed() { model_->audit.topics_changed(); }
 
 void Server::topics_changed(const Names& deleted) {
   core_->topics_changed();
-  if (!deleted.empty()) apply(core_->topics_deleted(deleted, *this));
+  model_->audit.topics_changed();
+  if (!deleted.empty()) apply(broker::GroupStep::TopicsDeleted{&deleted}, core_->topics_deleted(deleted, world_));
 }
 
 // Follows GroupShard.
 void Server::load() {
-  broker::GroupConfig config;
-  config.initial_rebalance_delay = std::chrono::microseconds{world_.initial_delay};
-  config.offsets_retention = std::chrono::microseconds{world_.retention};
+  broker::GroupConfig config = world_.config;
   config.offsets_retention_check_interval = std::chrono::microseconds{retention_interval};
-  config.max_size = world_.classic_size_max;
-  config.consumer_max_size = world_.consumer_size_max;
-  config.upgrades = world_.upgrades;
-  config.downgrades = world_.downgrades;
   config.offset_metadata_max_bytes = metadata_bytes_max;
   config.record_bytes_max = record_bytes_max;
   core_.emplace(config, Random{++loads_});
-  for (const auto& [record, kind, producer, batch] : log_) {
+  model_ = std::make_shared<Model>(run_, config);
+  for (const auto& [record, kind, producer, batch, offset] : log_) {
+    const broker::RecordTransaction transaction{
+        .producer_id = producer, .producer_epoch = ProducerEpoch{3}, .is_marker = kind == Entry::Kind::marker};
+    model_->audit.replay(offset, record.key, record.value,
+                         kind == Entry::Kind::plain ? std::nullopt : std::optional{transaction});
     if (kind == Entry::Kind::marker) {
       core_->replay_marker(producer, record.key.back() == 1);
       continue;
@@ -336,13 +357,12 @@ void Server::load() {
     else
       core_->replay_pending(producer, std::get<protocol::OffsetCommitKey>(key), std::get<protocol::OffsetCommitValue>(value));
   }
-  subjects_.clear();
+  model_->audit.log_ends_at(log_end_, [](std::int64_t) { return false; });
   position_ = broker::loaded_position;
-  for (auto& [subject, position] : last_write_) position = position_;
-  apply(core_->loaded(moment()));
+  apply(broker::GroupStep::Loaded{}, core_->loaded(moment()));
   Names deleted = core_->committed_topics();
   std::erase_if(deleted, [&](const std::string& topic) { return world_.topics.contains(topic); });
-  if (!deleted.empty()) apply(core_->topics_deleted(deleted, *this));
+  if (!deleted.empty()) apply(broker::GroupStep::TopicsDeleted{&deleted}, core_->topics_deleted(deleted, world_));
 }
 
 // As Kafka's cleaner, it stops at the first open transaction and drops aborted records.
@@ -360,29 +380,11 @@ std::size_t Server::compact(std::int64_t percent, bool drops_tombstones) {
 
 std::size_t Server::truncate(std::int64_t percent) {
   if (log_.empty()) return 0;
+  has_lost_records_ = true;
   const std::uint64_t first_lost = log_.rbegin()[std::ssize(log_) * percent / 100].batch;
   const std::size_t lost = std::erase_if(log_, [&](const Entry& entry) { return entry.batch >= first_lost; });
   std::erase_if(log_, [](const Entry& entry) { return entry.kind != Entry::Kind::plain; });
   return lost;
-}
-
-Choices Server::choices(const std::string& group) {
-  Choices chosen;
-  const auto found = core_->groups().find(group);
-  if (found == core_->groups().end()) return chosen;
-  for (const auto& [id, member] : found->second.classic.members) name(id);
-  chosen.leader = name(found->second.classic.leader.value_or(""));
-  if (const auto& consumer = found->second.consumer) {
-    chosen.epoch = consumer->epoch;
-    chosen.assignor = consumer->preferred_assignor();
-
-    for (const auto& [id, target] : consumer->targets) {
-      protocol::ConsumerGroupHeartbeatResponse::Assignment listed;
-      broker::list_partitions(target, listed.topic_partitions);
-      chosen.targets[name(id)] = partition_names(listed.topic_partitions);
-    }
-  }
-  return chosen;
 }
 
 Names Server::list() const {
@@ -403,7 +405,7 @@ void Server::compare_internals(const std::string& id, const Group& model) {
   };
   for (const auto& [key, expected] : model.members) {
     if (const broker::ClassicMember* const classic = group.classic.find(id_of(key))) {
-      same(micros(classic->deadline()), expected.deadline(), "the deadline", key);
+      same(micros(classic->deadline()), expected.session_ends, "the deadline", key);
       same(to_ms(classic->session_timeout), expected.session / millisecond, "the session timeout", key);
       same(to_ms(classic->rebalance_timeout), expected.rebalance / millisecond, "the rebalance timeout", key);
       same(classic->protocols.size(), expected.protocols.size(), "the number of assignors", key);
@@ -423,18 +425,24 @@ void Server::compare_internals(const std::string& id, const Group& model) {
   if (!model.is_consumer) same(group.classic.generation, model.epoch, "the generation", id);
   same(micros(group.classic.join_ends), model.join_ends, "the join deadline", id);
   same(group.classic.pending.size(), model.pending.size(), "the number of pending ids", id);
-  same(group.pending_offsets.size(), model.transactional.size(), "the number of unstable offsets", id);
+  same(group.pending_offsets.size(), model.unstable.size(), "the number of unstable offsets", id);
   for (const auto& [key, expected] : model.offsets) {
-    const broker::CommittedOffset& offset = group.offsets.at(topic_of(key)).at(index_of(key));
-    same(offset.committed_ms, wall_ms(expected.committed), "the commit time", key);
-    same(offset.expires_ms, expected.expires == never ? -1 : wall_ms(expected.expires), "the expiry", key);
+    const auto& [partition, producer] = key;
+    run_.expect(world_.topics.contains(topic_of(partition)), "offsets", "the offset of {} outlives its topic", partition);
+    if (producer != 0) continue;
+    const broker::CommittedOffset& offset = group.offsets.at(topic_of(partition)).at(index_of(partition));
+    same(offset.committed_ms, expected.committed_ms, "the commit time", partition);
+    same(offset.expires_ms, expected.expires_ms, "the expiry", partition);
   }
 }
 
 std::string Server::describe(const std::string& group) {
   const auto query = [&]<class Query>(const Query& request) {
-    broker::GroupReply reply = std::move(core_->step({moment(), 0, 5, "admin", "host"}, request).replies.at(0));
-    run_.expect(reply.after >= last_write_[group], "early_response", "{} is described before its records are committed", group);
+    const broker::GroupCall call{moment(), ++requests_, 5, "admin", "host"};
+    broker::GroupEffects effects = core_->step(call, request);
+    audit(broker::GroupStep::Request{&call, &request}, effects);
+    broker::GroupReply& reply = effects.replies.at(0);
+    check_wait(reply, group);
     return std::get<typename broker::GroupAnswerTo<Query>::Type>(std::move(reply.answer));
   };
   Names members;

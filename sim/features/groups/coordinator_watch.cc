@@ -93,7 +93,7 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
 
   void timers_checked(const broker::GroupMoment& at) override {
     // A member cannot be blamed for the time in which its requests were rejected.
-    if (std::exchange(has_rejected_, false) && audit_) audit_->resume(at.now);
+    if (std::exchange(has_rejected_, false) && audit_) audit_->resume(at);
     timers_checked_ = {cluster_.now(), at.now};
   }
 

@@ -36,9 +36,9 @@ class AuditHost {
     return holds;
   }
   // By retention, or on request.
-  virtual void offset_expired(const std::string& group, const CommitKey& key) = 0;
+  virtual void offset_expired(const std::string& /*group*/, const CommitKey& /*key*/) {}
   // The group's generations may start again at 0.
-  virtual void group_deleted(const std::string& group) = 0;
+  virtual void group_deleted(const std::string& /*group*/) {}
   // A consumer group evicted a member that uses the classic protocol.
   virtual void classic_member_evicted(const std::string& /*group*/, const std::string& /*client_id*/) {}
   // A consumer group added a classic member that still claims partitions. It may have been evicted before the group's upgrade.
@@ -50,9 +50,12 @@ class AuditHost {
   // A classic group in this generation was converted to a consumer group.
   virtual void group_upgraded(const std::string& /*group*/, std::int32_t /*generation*/) {}
   // Not called for a member that this coordinator knows only from its log.
-  virtual void member_timed_out(const std::string& group, const std::string& client_id, const MemberTimeout& timeout) = 0;
+  virtual void member_timed_out(const std::string& /*group*/, const std::string& /*client_id*/,
+                                const MemberTimeout& /*timeout*/) {}
   // A generation or group epoch began, or a member joined or was fenced.
-  virtual void membership_work(const std::string& group) = 0;
+  virtual void membership_work(const std::string& /*group*/) {}
+  // Whether a member may keep a target outside its subscription. An upgrade or an ACL change that starts no epoch causes that.
+  [[nodiscard]] virtual bool permits_unsubscribed_targets() const { return false; }
 
  protected:
   ~AuditHost() = default;
@@ -103,6 +106,9 @@ struct AuditStep {
   // Whether a record of the group could exceed the size limit of the offsets topic.
   [[nodiscard]] bool record_may_not_fit() const {
     constexpr std::size_t member_bytes_max = 4096;
+    const auto* const sync = request<protocol::SyncGroupRequest>();
+    const auto is_oversized = [&](const auto& one) { return one.assignment.size() > config.record_bytes_max; };
+    if (sync != nullptr && std::ranges::any_of(sync->assignments, is_oversized)) return true;
     return config.record_bytes_max < (state.classic.members.size() + 1) * member_bytes_max;
   }
 

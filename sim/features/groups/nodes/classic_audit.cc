@@ -12,15 +12,6 @@ namespace {
 
 using broker::ClassicState;
 
-// Kafka's NEW_MEMBER_JOIN_TIMEOUT_MS.
-constexpr Duration new_member_timeout = std::chrono::minutes{5};
-
-// A member that waits for a response cannot send heartbeats.
-Instant classic_session_end(const ClassicModel::Member& member, Instant renewed) {
-  if (member.is_new) return renewed + new_member_timeout;
-  return member.join || member.sync ? end_of_time : renewed + member.session_timeout;
-}
-
 void expect_waiting_requests_answered(const AuditStep& step, const std::string& id, const ClassicModel::Member& member) {
   const auto* const join = member.join ? step.response<protocol::JoinGroupResponse>(*member.join) : nullptr;
   const auto* const sync = member.sync ? step.response<protocol::SyncGroupResponse>(*member.sync) : nullptr;
@@ -73,6 +64,17 @@ void check_leader_assignment(const AuditStep& step, const protocol::GroupMetadat
 
 }  // namespace
 
+// A member that waits for a response cannot send heartbeats.
+Instant ClassicModel::Member::session_end(Instant since) const {
+  if (is_new) return since + timeout_while_new;
+  return join || sync ? end_of_time : since + session_timeout;
+}
+
+void ClassicAudit::forget() {
+  model_.protocol_type.clear();
+  model_.first_join_ms.reset();
+}
+
 void ClassicAudit::reset(std::int32_t generation) {
   *this = {};
   model_.generation = generation;
@@ -82,10 +84,11 @@ void ClassicAudit::adopt(const AuditStep& step) {
   const broker::ClassicGroup& group = step.state.classic;
   reset(step.log.classic ? step.log.classic->generation : 0);
   if (step.log.classic) {
+    model_.protocol_type = step.log.classic->protocol_type;
     for (const auto& logged : step.log.classic->members) {
       Member& member = model_.members[logged.member_id];
       member.instance = logged.group_instance_id;
-      member.client_id = logged.client_id;
+      member.client_id = member.first_client_id = logged.client_id;
       member.assignment = logged.assignment;
       member.session_timeout = member_timeout(logged.session_timeout);
       member.rebalance_timeout = member_timeout(logged.rebalance_timeout);
@@ -146,14 +149,16 @@ void ClassicAudit::note_request(const AuditStep& step) {
   if (!heartbeat_counts && commit == nullptr) return;
   const auto member = model_.members.find(commit != nullptr ? commit->member_id : heartbeat->member_id);
   if (member == model_.members.end()) return;
+  member->second.timeout_while_new = member->second.session_timeout;
   member->second.renewed = step.now();
   member->second.last_request = step.now();
 }
 
 void ClassicAudit::follow_pending(const AuditStep& step) {
-  std::erase_if(model_.pending, [&](const auto& one) {
-    return (step.is_tick() && one.second <= step.now()) || step.leaves(one.first, std::nullopt);
-  });
+  if (step.is_tick()) std::erase_if(model_.pending, [&](const auto& one) { return one.second <= step.now(); });
+  if (const auto* const leave = step.accepted<protocol::LeaveGroupRequest>()) {
+    for (const auto& leaving : leave->members) model_.pending.erase(leaving.member_id);
+  }
   const auto* const join = step.request<protocol::JoinGroupRequest>();
   if (join == nullptr) return;
   if (step.error == protocol::ErrorCode::member_id_required) {
@@ -182,17 +187,21 @@ void ClassicAudit::follow_join(const AuditStep& step, Causes& causes) {
   } else if (known != model_.members.end() && model_.state == ClassicState::stable && model_.leader == id) {
     causes.requires_rebalance = "the leader rejoined";
   }
+  // The member has missed its response, and only gets it again.
+  const bool is_repeated = known != model_.members.end() && causes.requires_rebalance == nullptr &&
+                           model_.state != ClassicState::preparing_rebalance;
   Member& member = known != model_.members.end() ? known->second : admit(step, *request, id, causes);
   if (member.join) {
     step.expect(step.checks.answered, step.response<protocol::JoinGroupResponse>(*member.join) != nullptr,
                 "does not respond to the earlier JoinGroup of {}", id);
   }
   member.join = step.call().request;
+  member.last_request = step.now();
+  if (is_repeated) return;
   member.protocols = request->protocols;
   member.session_timeout = member_timeout(request->session_timeout_ms);
   member.rebalance_timeout =
       member_timeout(request->rebalance_timeout_ms < 0 ? request->session_timeout_ms : request->rebalance_timeout_ms);
-  member.last_request = step.now();
 }
 
 // Adds a member, or replaces the one that has the same instance id.
@@ -203,8 +212,10 @@ ClassicAudit::Member& ClassicAudit::admit(const AuditStep& step, const protocol:
   Member member;
   if (old == model_.members.end()) {
     causes.requires_rebalance = "a member joined";
-    if (initial_) initial_->member_arrived = true;
+    if (model_.initial) model_.initial->member_arrived = true;
+    if (model_.members.empty()) model_.protocol_type = request.protocol_type;
     member.is_new = true;
+    member.first_client_id = step.call().client_id;
   } else {
     step.expect(step.checks.membership, !step.state.classic.members.contains(old->first),
                 "keeps both {} and {}, which have the same instance id", old->first, id);
@@ -213,6 +224,7 @@ ClassicAudit::Member& ClassicAudit::admit(const AuditStep& step, const protocol:
       causes.requires_rebalance = "the leader assigns to a replaced member";
     causes.permits_rebalance = !std::ranges::equal(old->second.protocols, request.protocols, {}, &broker::ClassicProtocol::name,
                                                    &broker::ClassicProtocol::name);
+    member.first_client_id = old->second.first_client_id;
     member.assignment = old->second.assignment;
     member.owes_sync = old->second.owes_sync;
     model_.members.erase(old);
@@ -271,9 +283,9 @@ void ClassicAudit::follow_removals(const AuditStep& step, Causes& causes) {
 
 void ClassicAudit::check_eviction(const AuditStep& step, const std::string& id, const Member& member) const {
   const Instant now = step.now();
-  const bool session_ended = classic_session_end(member, member.renewed) <= now;
-  const bool missed_join = join_ends_ <= now && !member.join && !member.instance;
-  const bool missed_sync = sync_ends_ <= now && member.owes_sync;
+  const bool session_ended = member.session_end(member.renewed) <= now;
+  const bool missed_join = model_.join_ends <= now && !member.join && !member.instance;
+  const bool missed_sync = model_.sync_ends <= now && member.owes_sync;
   step.expect(step.checks.membership, step.is_tick() && (session_ended || missed_join || missed_sync),
               "evicts {} although no timeout has expired: its session of {} ms was renewed {} ms ago{}", id,
               to_ms(member.session_timeout), to_ms(now - member.renewed),
@@ -341,36 +353,42 @@ void ClassicAudit::follow_state(const AuditStep& step, bool all_joined) {
   const broker::ClassicGroup& group = step.state.classic;
   const Instant now = step.now();
   if (group.state == ClassicState::completing_rebalance && group.generation != model_.generation) {
-    step.expect(step.checks.rebalances, initial_ ? initial_->ends <= now : all_joined || join_ends_ <= now,
+    step.expect(step.checks.rebalances, model_.initial ? model_.initial->ends <= now : all_joined || model_.join_ends <= now,
                 "starts generation {} before all members have joined or the wait for them has ended", group.generation);
     for (auto& [id, member] : model_.members) {
       member.renewed = now;
       member.is_new = false;
       member.owes_sync = true;
     }
-    sync_ends_ = now + rebalance_timeout();
+    model_.sync_ends = now + rebalance_timeout();
     model_.has_assignment = false;
     step.host.membership_work(step.group_id);
   }
   if (group.state != ClassicState::preparing_rebalance) {
-    join_ends_ = end_of_time;
-    initial_.reset();
+    model_.join_ends = end_of_time;
+    model_.initial.reset();
     if (group.state != ClassicState::completing_rebalance) model_.has_assignment = true;
   } else if (model_.state == ClassicState::empty) {
-    join_ends_ = now + step.config.initial_rebalance_delay;
-    initial_ = InitialDelay{.ends = join_ends_};
+    model_.join_ends = now + step.config.initial_rebalance_delay;
+    model_.initial = ClassicModel::InitialDelay{
+        .ends = model_.join_ends, .left = std::max(rebalance_timeout() - step.config.initial_rebalance_delay, Duration{0})};
+    model_.first_join_ms = step.step.at.wall_ms;
   } else if (model_.state != ClassicState::preparing_rebalance) {
-    join_ends_ = now + rebalance_timeout();
+    model_.join_ends = now + rebalance_timeout();
     for (auto& [id, member] : model_.members) member.owes_sync = false;
-  } else if (step.is_tick() && join_ends_ <= now) {
+  } else if (step.is_tick() && model_.join_ends <= now) {
     // The wait continues only for more new members, or for static members if none of them has joined.
     const auto is_absent_static = [](const auto& one) { return one.second.instance && !one.second.join; };
-    const bool continues = initial_ ? std::exchange(initial_->member_arrived, false)
-                                    : !model_.members.empty() && std::ranges::all_of(model_.members, is_absent_static);
+    const bool continues = model_.initial ? std::exchange(model_.initial->member_arrived, false)
+                                          : !model_.members.empty() && std::ranges::all_of(model_.members, is_absent_static);
     step.expect(step.checks.timeouts, continues, "still waits for members to join after its rebalance timeout");
-    join_ends_ = now + (initial_ ? step.config.initial_rebalance_delay : rebalance_timeout());
+    const Duration extension =
+        model_.initial ? std::min(step.config.initial_rebalance_delay, model_.initial->left) : rebalance_timeout();
+    if (model_.initial) model_.initial->left -= extension;
+    model_.join_ends = now + extension;
   }
-  if (std::ranges::none_of(model_.members, [](const auto& one) { return one.second.owes_sync; })) sync_ends_ = end_of_time;
+  const bool is_synced = std::ranges::none_of(model_.members, [](const auto& one) { return one.second.owes_sync; });
+  if (is_synced && (group.state != ClassicState::stable || model_.sync_ends <= now)) model_.sync_ends = end_of_time;
   model_.state = group.state;
   model_.generation = group.generation;
   model_.leader = group.leader;
@@ -384,7 +402,7 @@ void ClassicAudit::check_waiting(const AuditStep& step) const {
       model_.members, [&](const auto& one) { return (one.second.join && !preparing) || (one.second.sync && !completing); });
   step.expect(step.checks.answered, stuck == model_.members.end(), "is {}, but does not respond to the {} of a member",
               broker::to_string(model_.state), stuck != model_.members.end() && stuck->second.sync ? "SyncGroup" : "JoinGroup");
-  step.expect(step.checks.answered, !preparing || initial_ || !all_joined(),
+  step.expect(step.checks.answered, !preparing || model_.initial || !all_joined(),
               "does not complete its rebalance although all {} members have joined", model_.members.size());
 }
 
@@ -436,18 +454,18 @@ void ClassicAudit::resume(Instant now) {
   for (auto& [id, member] : model_.members) {
     if (!member.is_new) member.renewed = now;
   }
-  if (!initial_ && join_ends_ > now && join_ends_ < now + rebalance_timeout())
+  if (!model_.initial && model_.join_ends > now && model_.join_ends < now + rebalance_timeout())
     reached<"regression: an outage restarts a running rebalance timeout">();
-  if (!initial_) join_ends_ = std::max<Instant>(join_ends_, now + rebalance_timeout());
-  sync_ends_ = std::max<Instant>(sync_ends_, now + rebalance_timeout());
+  if (!model_.initial) model_.join_ends = std::max<Instant>(model_.join_ends, now + rebalance_timeout());
+  model_.sync_ends = std::max<Instant>(model_.sync_ends, now + rebalance_timeout());
 }
 
 Instant ClassicAudit::deadline() const {
-  Instant earliest = std::min(join_ends_, sync_ends_);
+  Instant earliest = model_.join_ends;
   for (const auto& [id, expires] : model_.pending) earliest = std::min(earliest, expires);
   for (const auto& [id, member] : model_.members) {
-    earliest =
-        std::min(earliest, classic_session_end(member, std::max(member.renewed, member.last_request.value_or(Instant{}))));
+    if (member.owes_sync) earliest = std::min(earliest, model_.sync_ends);
+    earliest = std::min(earliest, member.session_end(std::max(member.renewed, member.last_request.value_or(Instant{}))));
   }
   return earliest;
 }

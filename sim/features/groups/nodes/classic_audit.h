@@ -17,25 +17,41 @@ struct ClassicModel {
   struct Member {
     std::optional<std::string> instance;
     std::string client_id;
+    std::string first_client_id;  // descriptions keep it when a static member returns
     std::vector<broker::ClassicProtocol> protocols;
     ByteBuffer assignment;
     Duration session_timeout{};
     Duration rebalance_timeout{};
-    Instant renewed{};                           // the session lasts at least from here
-    std::optional<Instant> last_request;         // that was accepted; it may have renewed the session too
-    std::optional<broker::GroupRequestId> join;  // requests that wait for a response
+    Duration timeout_while_new = std::chrono::minutes{5};  // Kafka's NEW_MEMBER_JOIN_TIMEOUT_MS, until a heartbeat
+    Instant renewed{};                                     // the session lasts at least from here
+    std::optional<Instant> last_request;                   // that was accepted; it may have renewed the session too
+    std::optional<broker::GroupRequestId> join;            // requests that wait for a response
     std::optional<broker::GroupRequestId> sync;
     bool is_new = false;  // it has not been part of a generation yet
     bool owes_sync = false;
+
+    // When the session ends if it was last renewed at `since`.
+    [[nodiscard]] Instant session_end(Instant since) const;
+  };
+  // The first rebalance of an empty group lasts at least until `ends`, and is extended while members arrive (KIP-134).
+  struct InitialDelay {
+    Instant ends{};
+    Duration left{};  // for extensions
+    bool member_arrived = false;
   };
 
   broker::ClassicState state = broker::ClassicState::empty;
   std::int32_t generation = 0;
   std::optional<std::string> leader;
   std::optional<std::string> protocol;
-  bool has_assignment = true;  // the leader has assigned this generation
+  std::string protocol_type;
+  std::optional<std::int64_t> first_join_ms;  // counts as the time at which a group without a record became empty
+  bool has_assignment = true;                 // the leader has assigned this generation
   std::map<std::string, Member, std::less<>> members;
   std::map<std::string, Instant, std::less<>> pending;  // KIP-394 member ids, and when they expire
+  Instant join_ends = end_of_time;
+  Instant sync_ends = end_of_time;  // for the members that owe a SyncGroup
+  std::optional<InitialDelay> initial;
 };
 
 class ClassicAudit {
@@ -44,6 +60,8 @@ class ClassicAudit {
   void adopt(const AuditStep& step);
   // Starts as an empty group that continues at `generation`.
   void reset(std::int32_t generation);
+  // The coordinator has dropped the group, which has neither members nor records.
+  void forget();
   void follow(const AuditStep& step);
   // The group has become a KIP-848 group in this step.
   void check_upgrade(const AuditStep& step) const;
@@ -78,14 +96,6 @@ class ClassicAudit {
   [[nodiscard]] Duration rebalance_timeout() const;
 
   ClassicModel model_;
-  Instant join_ends_ = end_of_time;
-  Instant sync_ends_ = end_of_time;
-  // The first rebalance of an empty group lasts at least until `ends`, and is extended while members arrive (KIP-134).
-  struct InitialDelay {
-    Instant ends{};
-    bool member_arrived = false;
-  };
-  std::optional<InitialDelay> initial_;
 };
 
 }  // namespace squall::scenarios

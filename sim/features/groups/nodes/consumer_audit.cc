@@ -285,8 +285,10 @@ void ConsumerAudit::check_downgrade(const AuditStep& step) const {
               "downgrades from epoch {} to generation {}, or against its policy", epoch_, step.state.classic.generation);
 }
 
-void ConsumerAudit::resume(Instant now) {
+void ConsumerAudit::resume(Instant now, const LoggedGroup& log, Duration session_timeout) {
   for (auto& [id, timers] : timers_) {
+    const LoggedMember* const member = log.find(id);
+    if (member != nullptr && !member->is_classic()) timers.session_timeout = session_timeout;
     timers.renewed = now;
     if (timers.revocation_ends != end_of_time) timers.revocation_ends = now + timers.rebalance_timeout;
     timers.join_ends = std::max<Instant>(timers.join_ends, now + timers.rebalance_timeout);

@@ -13,20 +13,6 @@ namespace squall::scenarios {
 
 class ConsumerAudit {
  public:
-  // Starts from the log, after a load or an upgrade, and compares the coordinator's state with it.
-  void adopt(const AuditStep& step);
-  void follow(const AuditStep& step);
-  // The group has been deleted, or has become a classic group, in this step.
-  void check_downgrade(const AuditStep& step) const;
-  // Timers were suspended, and restart.
-  void resume(Instant now);
-  void topics_changed() { topics_may_have_changed_ = true; }
-
-  [[nodiscard]] std::int32_t epoch() const { return epoch_; }
-  // The coordinator must act by then.
-  [[nodiscard]] Instant deadline() const;
-
- private:
   struct Timers {
     Duration session_timeout{};
     Duration rebalance_timeout{};
@@ -37,6 +23,22 @@ class ConsumerAudit {
     Instant sync_ends = end_of_time;
     std::int64_t connection = 0;  // of its last ConsumerGroupHeartbeat
   };
+
+  // Starts from the log, after a load or an upgrade, and compares the coordinator's state with it.
+  void adopt(const AuditStep& step);
+  void follow(const AuditStep& step);
+  // The group has been deleted, or has become a classic group, in this step.
+  void check_downgrade(const AuditStep& step) const;
+  // Timers were suspended, and restart. KIP-848 members get the group's current `session_timeout`.
+  void resume(Instant now, const LoggedGroup& log, Duration session_timeout);
+  void topics_changed() { topics_may_have_changed_ = true; }
+
+  [[nodiscard]] std::int32_t epoch() const { return epoch_; }
+  [[nodiscard]] const auto& timers() const { return timers_; }
+  // The coordinator must act by then.
+  [[nodiscard]] Instant deadline() const;
+
+ private:
   // The member that an accepted ConsumerGroupHeartbeat or JoinGroup reconciles.
   struct Caller {
     std::string id;

@@ -24,15 +24,6 @@ void check_classic_description(const AuditStep& step, const ClassicModel& classi
               classic.members.size(), described.group_state, described.members.size());
 }
 
-std::string_view consumer_group_state(const LoggedGroup& log) {
-  if (log.members.empty()) return "Empty";
-  if (log.epoch > log.assignment_epoch) return "Assigning";
-  const bool is_reconciled = std::ranges::all_of(log.members, [&](const auto& one) {
-    return one.second.epoch == log.epoch && one.second.revoking.empty() && one.second.assigned == log.target_of(one.first);
-  });
-  return is_reconciled ? "Stable" : "Reconciling";
-}
-
 void check_consumer_description(const AuditStep& step,
                                 const protocol::ConsumerGroupDescribeResponse::DescribedGroup& described) {
   const LoggedGroup& log = step.log;
@@ -162,6 +153,11 @@ void AuditStep::fail(const Check& check, const std::string& problem) const {
   host.fail(check, code, group_id, fmt::format("group \"{}\" {}", group_id, problem));
 }
 
+bool CoordinatorAudit::Group::exists() const {
+  const bool has_records = log.has_group_record() || !log.offsets.empty() || !log.pending.empty();
+  return has_records || classic.model().state != broker::ClassicState::empty || !classic.model().pending.empty();
+}
+
 CoordinatorAudit::Groups::value_type* CoordinatorAudit::apply(std::optional<ByteView> key, std::optional<ByteView> value,
                                                               const std::optional<broker::RecordTransaction>& transaction) {
   ++end_offset_;
@@ -240,7 +236,7 @@ void CoordinatorAudit::stepped(const broker::GroupStep& step) {
   for (auto& entry : groups_) {
     const AuditStep audited = view(step, entry);
     audit_group(audited, entry.second);
-    if (checks_retention) audit_offset_expiry(audited, !entry.second.classic.model().pending.empty());
+    if (checks_retention) audit_offset_expiry(audited, entry.second.classic.model());
     audited.expect(checks_.timeouts, step.coordinator.next_deadline() <= retention_check_,
                    "has no timer for its retention check");
     entry.second.change = {};
@@ -293,8 +289,9 @@ void CoordinatorAudit::audit_marker(const broker::GroupStep& step, const broker:
                       "the coordinator does not write a transaction marker as it was sent");
   apply(effects.records.front().key, effects.records.front().value, effects.transaction);
   required_[input.request] = end_offset_;
-  for (const auto& entry : groups_) {
-    if (entry.second.log.end_offset == end_offset_) audit_offsets(view(step, entry));
+  for (auto& entry : groups_) {
+    if (!entry.second.exists()) entry.second.classic.forget();
+    if (entry.second.log.end_offset == end_offset_) audit_offsets(view(step, entry), entry.second.classic.model());
   }
 }
 
@@ -321,7 +318,7 @@ void CoordinatorAudit::audit_group(const AuditStep& step, Group& group) {
     group.consumer = {};
   }
   if (!std::holds_alternative<broker::GroupStep::Loaded>(step.step.input)) check_group_events(step, generation_before);
-  audit_offsets(step);
+  audit_offsets(step, group.classic.model());
   audit_admin_request(step, group.classic.model());
   if (group.change.group_tombstone && !group.log.has_group_record()) {
     const bool is_deleted = (step.is_tick() || step.request<broker::DeleteGroup>() != nullptr) && group.log.offsets.empty();
@@ -329,6 +326,7 @@ void CoordinatorAudit::audit_group(const AuditStep& step, Group& group) {
     if (!is_join) group.classic.reset(0);
     host_.group_deleted(step.group_id);
   }
+  if (!group.exists()) group.classic.forget();
   // These requests only postpone deadlines.
   const bool postpones = step.request<protocol::OffsetCommitRequest>() != nullptr ||
                          step.request<broker::TransactionalCommit>() != nullptr ||
@@ -369,10 +367,10 @@ void CoordinatorAudit::check_committed(std::int64_t required, std::int64_t high_
                "a response reports records up to offset {}, but the high watermark is {}", required, high_watermark);
 }
 
-void CoordinatorAudit::resume(Instant now) {
+void CoordinatorAudit::resume(const broker::GroupMoment& at) {
   for (auto& [id, group] : groups_) {
-    group.classic.resume(now);
-    group.consumer.resume(now);
+    group.classic.resume(at.now);
+    group.consumer.resume(at.now, group.log, at.setting(id, "consumer.session.timeout.ms", config_.consumer_session_timeout));
   }
 }
 

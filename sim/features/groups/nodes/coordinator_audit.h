@@ -1,4 +1,5 @@
-// Validates every step of one group coordinator, from its load until it is discarded.
+// The model of a group coordinator, for cluster runs and for the `groups` component. It validates every step of one
+// coordinator, from its load until it is discarded.
 //
 // The audit replays the coordinator's records itself, and numbers them with their log offsets: a leader's log has no other
 // writer.
@@ -17,6 +18,18 @@ namespace squall::scenarios {
 
 class CoordinatorAudit {
  public:
+  struct Group {
+    LoggedGroup log;
+    LogChange change;  // of the current step
+    ClassicAudit classic;
+    ConsumerAudit consumer;
+    bool is_consumer_group = false;  // before the current step
+
+    // Kafka removes an unused group at the next retention check. Squall does so at once if the group has no record.
+    [[nodiscard]] bool exists() const;
+  };
+  using Groups = std::map<std::string, Group, std::less<>>;
+
   // All arguments must outlive the audit.
   CoordinatorAudit(const broker::GroupConfig& config, const CoordinatorChecks& checks, AuditHost& host)
       : config_{config}, checks_{checks}, host_{host} {}
@@ -29,7 +42,7 @@ class CoordinatorAudit {
   void log_ends_at(std::int64_t offset, const std::function<bool(std::int64_t)>& has_record_from = nullptr);
   void stepped(const broker::GroupStep& step);
   // Timers were suspended, and restart.
-  void resume(Instant now);
+  void resume(const broker::GroupMoment& at);
   void topics_changed();
 
   // The log offset up to which records must be committed before the response to a request is sent. Empty while the coordinator
@@ -45,17 +58,10 @@ class CoordinatorAudit {
   [[nodiscard]] bool has_waiting_requests() const { return !waiting_.empty() || !required_.empty(); }
   // The earliest time at which a member or a rebalance must time out. Costs O(members).
   [[nodiscard]] Instant deadline() const;
+  [[nodiscard]] Instant retention_check() const { return retention_check_; }
+  [[nodiscard]] const Groups& groups() const { return groups_; }
 
  private:
-  struct Group {
-    LoggedGroup log;
-    LogChange change;  // of the current step
-    ClassicAudit classic;
-    ConsumerAudit consumer;
-    bool is_consumer_group = false;  // before the current step
-  };
-  using Groups = std::map<std::string, Group, std::less<>>;
-
   Groups::value_type* apply(std::optional<ByteView> key, std::optional<ByteView> value,
                             const std::optional<broker::RecordTransaction>& transaction);
   [[nodiscard]] AuditStep view(const broker::GroupStep& step, const Groups::value_type& group) const;

@@ -24,11 +24,13 @@ class ErrorOracle {
     const Code fenced = check_generation(request->member_id, request->group_instance_id, request->generation_id);
     if (fenced != Code::none) return fenced;
     if (const LoggedMember* const member = log.find(request->member_id)) {
-      if (member->epoch < log.epoch && member->revoking.empty()) return Code::rebalance_in_progress;
+      if (request->protocol_type.value_or("consumer") != "consumer") return Code::inconsistent_group_protocol;
       const std::string& preferred = member->metadata.classic_member_metadata->supported_protocols.front().name;
-      return request->protocol_name.value_or(preferred) == preferred ? Code::none : Code::inconsistent_group_protocol;
+      if (request->protocol_name.value_or(preferred) != preferred) return Code::inconsistent_group_protocol;
+      return member->epoch < log.epoch && member->revoking.empty() ? Code::rebalance_in_progress : Code::none;
     }
     if (classic.state == broker::ClassicState::preparing_rebalance) return Code::rebalance_in_progress;
+    if (request->protocol_type && request->protocol_type != classic.protocol_type) return Code::inconsistent_group_protocol;
     const bool differs = request->protocol_name && request->protocol_name != classic.protocol;
     return differs ? Code::inconsistent_group_protocol : Code::none;
   }
@@ -103,9 +105,15 @@ class ErrorOracle {
     return classic.state != broker::ClassicState::empty || !log.members.empty() ? Code::non_empty_group : if_group_exists();
   }
 
-  [[nodiscard]] std::optional<Code> operator()(const protocol::OffsetDeleteRequest*) const { return if_group_exists(); }
+  [[nodiscard]] std::optional<Code> operator()(const protocol::OffsetDeleteRequest*) const {
+    return uses_other_type("consumer") ? Code::non_empty_group : if_group_exists();
+  }
 
  private:
+  [[nodiscard]] bool uses_other_type(std::string_view protocol_type) const {
+    return classic.state != broker::ClassicState::empty && classic.protocol_type != protocol_type;
+  }
+
   [[nodiscard]] Code check_metadata_size(const protocol::OffsetCommitRequest& request) const {
     for (const auto& topic : request.topics) {
       for (const auto& partition : topic.partitions) {
@@ -230,7 +238,7 @@ class ErrorOracle {
         return std::ranges::count(one.second.protocols, offered.name, &broker::ClassicProtocol::name) > 0;
       });
     });
-    if (!shares_protocol) return Code::inconsistent_group_protocol;
+    if (!shares_protocol || uses_other_type(request.protocol_type)) return Code::inconsistent_group_protocol;
     if (request.member_id.empty()) return needs_member_id(request) ? Code::member_id_required : Code::none;
     if (classic.pending.contains(request.member_id)) return request.group_instance_id ? Code::unknown_member_id : Code::none;
     return check_identity(classic.members, request.member_id, request.group_instance_id);
@@ -244,7 +252,7 @@ class ErrorOracle {
                                    [&](const auto& known) { return known.name == offered.name; });
       });
     });
-    if (!shares_protocol) return Code::inconsistent_group_protocol;
+    if (!shares_protocol || request.protocol_type != "consumer") return Code::inconsistent_group_protocol;
     const auto holder = find_instance(log.members, request.group_instance_id);
     if (holder != log.members.end()) {
       return request.member_id.empty() || holder->first == request.member_id ? Code::none : Code::fenced_instance_id;
@@ -257,7 +265,8 @@ class ErrorOracle {
 
   [[nodiscard]] Code join_by_heartbeat(const protocol::ConsumerGroupHeartbeatRequest& request) const {
     if (classic.state != broker::ClassicState::empty) {
-      if (!config.upgrades || classic.members.size() > config.consumer_max_size) return Code::unknown_member_id;
+      if (!config.upgrades || uses_other_type("consumer") || classic.members.size() > config.consumer_max_size)
+        return Code::unknown_member_id;
       const bool replaces = find_instance(classic.members, request.instance_id) != classic.members.end();
       return replaces || classic.members.size() < config.consumer_max_size ? Code::none : Code::group_max_size_reached;
     }

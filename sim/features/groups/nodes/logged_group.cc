@@ -182,6 +182,7 @@ AssignedPartitions LoggedGroup::available_to(std::string_view member) const {
 
 bool LoggedGroup::subscribes(const std::string& topic) const {
   if (!classic) return std::ranges::any_of(members, [&](const auto& one) { return topics_of(one.second).contains(topic); });
+  if (classic->protocol_type != "consumer") return !classic->members.empty();
   return std::ranges::any_of(classic->members, [&](const auto& member) {
     protocol::Reader reader{member.subscription};
     protocol::ConsumerProtocolSubscription subscription;
@@ -192,6 +193,15 @@ bool LoggedGroup::subscribes(const std::string& topic) const {
 std::optional<std::int64_t> LoggedGroup::empty_since_ms() const {
   if (!classic || !classic->members.empty() || classic->protocol_type.empty()) return std::nullopt;
   return classic->current_state_timestamp;
+}
+
+std::string_view consumer_group_state(const LoggedGroup& log) {
+  if (log.members.empty()) return "Empty";
+  if (log.epoch > log.assignment_epoch) return "Assigning";
+  const bool is_reconciled = std::ranges::all_of(log.members, [&](const auto& one) {
+    return one.second.epoch == log.epoch && one.second.revoking.empty() && one.second.assigned == log.target_of(one.first);
+  });
+  return is_reconciled ? "Stable" : "Reconciling";
 }
 
 const std::string& group_id_of(const protocol::GroupKey& key) {

@@ -108,6 +108,8 @@ struct LoggedGroup {
   [[nodiscard]] std::optional<std::int64_t> empty_since_ms() const;
 };
 
+// Kafka's name for the state of a KIP-848 group.
+[[nodiscard]] std::string_view consumer_group_state(const LoggedGroup& log);
 // The id of the group that a record belongs to.
 [[nodiscard]] const std::string& group_id_of(const protocol::GroupKey& key);
 

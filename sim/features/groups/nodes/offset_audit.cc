@@ -7,10 +7,11 @@ namespace {
 
 // An offset is kept while the group rebalances or subscribes to its topic. Its retention starts when a classic group becomes
 // empty, and otherwise at its commit.
-bool offset_has_expired(const AuditStep& step, const CommitKey& key, const protocol::OffsetCommitValue& value,
-                        std::optional<std::int64_t> empty_since_ms) {
+bool offset_has_expired(const AuditStep& step, const ClassicModel& classic, const CommitKey& key,
+                        const protocol::OffsetCommitValue& value, std::optional<std::int64_t> empty_since_ms) {
   const broker::ClassicState state = step.state.classic.state;
   if (state != broker::ClassicState::empty && state != broker::ClassicState::stable) return false;
+  if (!empty_since_ms && !step.log.classic) empty_since_ms = classic.first_join_ms;
   const std::int64_t now_ms = step.step.at.wall_ms;
   const std::int64_t ends_ms = value.expire_timestamp >= 0
                                    ? value.expire_timestamp
@@ -105,12 +106,12 @@ void check_deleted_pending_offsets(const AuditStep& step) {
   }
 }
 
-void check_deleted_offsets(const AuditStep& step) {
+void check_deleted_offsets(const AuditStep& step, const ClassicModel& classic) {
   const auto* const topics = std::get_if<broker::GroupStep::TopicsDeleted>(&step.step.input);
   const bool on_request =
       step.request<protocol::OffsetDeleteRequest>() != nullptr || step.request<broker::DeleteGroup>() != nullptr;
   for (const auto& [key, value, empty_since_ms] : step.change.offsets_deleted) {
-    const bool expired = step.is_tick() && offset_has_expired(step, key, value, empty_since_ms);
+    const bool expired = step.is_tick() && offset_has_expired(step, classic, key, value, empty_since_ms);
     const bool is_unused = on_request && (step.state.classic.state == broker::ClassicState::preparing_rebalance ||
                                           step.state.classic.state == broker::ClassicState::completing_rebalance ||
                                           !step.log.subscribes(key.first));
@@ -172,11 +173,11 @@ void check_loaded_offsets(const AuditStep& step) {
 
 }  // namespace
 
-void audit_offsets(const AuditStep& step) {
+void audit_offsets(const AuditStep& step, const ClassicModel& classic) {
   check_committed_offsets(step);
   report_unowned_commits(step);
   check_pending_offsets(step);
-  check_deleted_offsets(step);
+  check_deleted_offsets(step, classic);
   check_deleted_pending_offsets(step);
   check_fetched_offsets(step);
   if (std::holds_alternative<broker::GroupStep::Loaded>(step.step.input) ||
@@ -185,13 +186,13 @@ void audit_offsets(const AuditStep& step) {
   }
 }
 
-void audit_offset_expiry(const AuditStep& step, bool has_pending_members) {
+void audit_offset_expiry(const AuditStep& step, const ClassicModel& classic) {
   for (const auto& [key, value] : step.log.offsets) {
-    step.expect(step.checks.offsets, !offset_has_expired(step, key, value, step.log.empty_since_ms()),
+    step.expect(step.checks.offsets, !offset_has_expired(step, classic, key, value, step.log.empty_since_ms()),
                 "keeps its offset for {}/{} after the retention time", key.first, key.second);
   }
   const bool is_unused = step.state.classic.state == broker::ClassicState::empty && step.log.members.empty() &&
-                         step.log.offsets.empty() && step.log.pending.empty() && !has_pending_members;
+                         step.log.offsets.empty() && step.log.pending.empty() && classic.pending.empty();
   step.expect(step.checks.offsets, !is_unused || !step.log.has_group_record(), "has no members or offsets, but is not deleted");
 }
 

@@ -10,7 +10,6 @@
 
 #include "broker/broker.h"
 #include "broker/storage/format.h"
-#include "core/client/connection.h"
 #include "core/log/directory/meta_properties.h"
 #include "core/log/files.h"
 #include "core/protocol/messages/broker_heartbeat.h"
@@ -19,11 +18,10 @@
 #include "core/protocol/messages/init_producer_id.h"
 #include "core/protocol/messages/update_features.h"
 #include "core/runtime/deadline.h"
-#include "core/runtime/wait_queue.h"
 #include "raft/controller/decision.h"
 #include "raft/metadata/record_version.h"
 #include "raft/shell/format.h"
-#include "sim/world/simulation.h"
+#include "tests/support/broker_cluster.h"
 
 namespace squall::broker {
 namespace {
@@ -31,89 +29,34 @@ namespace {
 using namespace std::chrono_literals;
 using protocol::ErrorCode;
 
-const std::string cluster = Uuid{1, 2}.to_string();
-
 // Node 1, "a", is a broker and a controller; node 2, "b", if it is started, a controller. The metadata is on a disk of its own.
-struct ControlPlaneTest : testing::Test {
-  ControlPlaneTest() {
-    for (const char* name : {"a", "b"}) {
-      sim::NodeOptions options;
-      options.name = name;
-      options.disks.push_back({.mount = "/logs", .capacity_bytes = 0});
-      nodes.push_back(&simulation.add_node(std::move(options)));
-    }
-    client = &simulation.add_node({.name = "client"});
-  }
+struct ControlPlaneTest : testing::Test, tests::BrokerCluster {
+  void TearDown() override { EXPECT_EQ(failures, std::vector<std::string>{}); }
 
-  [[nodiscard]] static ConfigValues values_of(std::size_t index, const std::string& voters) {
-    ConfigValues values{{"node.id", std::to_string(index + 1)},
-                        {"controller.listener.names", "CONTROLLER"},
+  Member& add_voter(std::int32_t id, const std::string& voters = "1@a:9093") {
+    ConfigValues values{{"controller.listener.names", "CONTROLLER"},
                         {"controller.quorum.voters", voters},
                         {"metadata.log.dir", "/meta"},
                         {"log.dirs", "/logs/data"}};
-    values["process.roles"] = index == 0 ? "broker,controller" : "controller";
-    values["listeners"] = index == 0 ? "PLAINTEXT://a:9092,CONTROLLER://a:9093" : "CONTROLLER://b:9093";
-    return values;
+    values["process.roles"] = id == 1 ? "broker,controller" : "controller";
+    values["listeners"] = id == 1 ? "PLAINTEXT://a:9092,CONTROLLER://a:9093" : "CONTROLLER://b:9093";
+    return add(id, {.name = id == 1 ? "a" : "b", .disks = {{.mount = "/logs"}}}, values);
   }
-
-  // `prepare` runs in the node's process before its broker starts.
-  void start(std::size_t index, const ConfigValues& values, const std::function<void(runtime::World&)>& prepare = {}) {
-    nodes[index]->start("node", [this, index, values, prepare](runtime::World& world) {
-      auto parsed = broker_config_from(values);
-      ASSERT_TRUE(parsed.has_value()) << parsed.error();
-      if (prepare) prepare(world);
-      const FormatOptions options{.cluster_id = cluster, .ignore_formatted = true};
-      const bool formatted = prepare != nullptr || format_node(world, parsed->config, options).has_value();
-      ASSERT_TRUE(formatted);
-      Broker broker{world, std::move(parsed->config)};
-      const auto started = broker.start();
-      ASSERT_TRUE(started.has_value()) << started.error().message;
-      brokers[index] = &broker;
-      bool stop = false;
-      runtime::WaitQueue stopped{world};
-      nodes[index]->set_stop_handler([&] {
-        stop = true;
-        stopped.wake_all();
-      });
-      while (!stop) (void)stopped.wait();
-      brokers[index] = nullptr;
-      broker.stop();
-    });
-  }
-  void start_alone(const std::function<void(runtime::World&)>& prepare = {}) {
-    start(0, values_of(0, "1@a:9093"), prepare);
-    ASSERT_TRUE(run_until([&] { return brokers[0] != nullptr; }));
+  void start_both() {
+    for (const std::int32_t id : {1, 2}) add_voter(id, "1@a:9093,2@b:9093");
+    start_all();
+    wait_until_started();
   }
   // Both controllers, of which one is lost then: nobody can lead.
   void start_and_lose_the_quorum() {
-    for (std::size_t index = 0; index < 2; ++index) start(index, values_of(index, "1@a:9093,2@b:9093"));
-    ASSERT_TRUE(run_until([&] { return brokers[0] != nullptr; }));
+    start_both();
     nodes[1]->crash();
     simulation.run_for(10s);
   }
 
-  bool run_until(const std::function<bool()>& holds, Duration limit = 60s) {
-    (void)simulation.run_while([&] { return !holds(); }, simulation.now() + limit);
-    return holds();
-  }
-  // On the client's machine, to its end.
-  void talk(const std::function<void(runtime::World&)>& talk) {
-    bool ended = false;
-    client->start("client", [&](runtime::World& world) {
-      talk(world);
-      ended = true;
-    });
-    EXPECT_TRUE(run_until([&] { return ended; }, 120s)) << "the conversation hangs";
-  }
   template <class Request>
-  static std::optional<typename Request::Response> ask(runtime::World& world, std::uint16_t port, const Request& request) {
-    client::ConnectionOptions options;
-    options.request_timeout = 60s;
-    const auto connection = client::Connection::open(world, {"a", port}, options);
-    if (!connection) return std::nullopt;
-    auto answer = (*connection)->call(request, runtime::deadline_in(world, 60s));
-    if (!answer) return std::nullopt;
-    return std::move(*answer);
+  static auto ask(runtime::World& world, std::uint16_t port, const Request& request) {
+    return BrokerCluster::ask(world, {"a", port}, request, 60s);
   }
   static protocol::CreateTopicsRequest topic_of(const std::string& name, Duration patience) {
     protocol::CreateTopicsRequest request;
@@ -124,22 +67,16 @@ struct ControlPlaneTest : testing::Test {
     request.timeout_ms = static_cast<std::int32_t>(to_ms(patience));
     return request;
   }
-
-  sim::Simulation simulation{{}};
-  std::vector<sim::Node*> nodes;
-  sim::Node* client = nullptr;
-  Broker* brokers[2] = {nullptr, nullptr};  // that serve
 };
 
 TEST_F(ControlPlaneTest, HeartbeatsAreAnsweredThoughTheControllersOwnBrokerHangsOnItsDisk) {
-  ConfigValues values = values_of(0, "1@a:9093");
-  values["log.dirs"] = "/logs/one,/logs/two";  // where there are several, a new partition has files at once
-  start(0, values);
-  ASSERT_TRUE(run_until([&] { return brokers[0] != nullptr; }));
+  add_voter(1).values["log.dirs"] = "/logs/one,/logs/two";  // where there are several, a new partition has files at once
+start(1);
+wait_until_started();
   talk([&](runtime::World& world) {
     protocol::BrokerRegistrationRequest registration;
     registration.broker_id = 5;
-    registration.cluster_id = cluster;
+    registration.cluster_id = cluster_id;
     registration.incarnation_id = Uuid{7, 7};
     registration.listeners.push_back({.name = "PLAINTEXT", .host = "other", .port = 9092, .security_protocol = 0});
     for (const auto& [name, levels] : raft::supported_features()) {
@@ -167,7 +104,7 @@ TEST_F(ControlPlaneTest, HeartbeatsAreAnsweredThoughTheControllersOwnBrokerHangs
 
 TEST_F(ControlPlaneTest, AStopWaitsForNoControllerThatItsClientsWaitFor) {
   start_and_lose_the_quorum();
-  client->start("client", [](runtime::World& world) { (void)ask(world, 9092, topic_of("orders", 600s)); });
+  meanwhile([](runtime::World& world) { (void)ask(world, 9092, topic_of("orders", 600s)); });
   simulation.run_for(1s);
   const Instant begin = simulation.now();
   nodes[0]->request_stop();
@@ -177,8 +114,8 @@ TEST_F(ControlPlaneTest, AStopWaitsForNoControllerThatItsClientsWaitFor) {
 
 // Only brokers beside another controller asked again; from this one the client got NOT_CONTROLLER.
 TEST_F(ControlPlaneTest, AClientDoesNotHearThatTheControllerBesideItsBrokerIsDeposed) {
-  for (std::size_t index = 0; index < 2; ++index) start(index, values_of(index, "1@a:9093,2@b:9093"));
-  const auto leads = [&] { return brokers[0] != nullptr && brokers[0]->standing()->is_active_controller; };
+start_both();
+  const auto leads = [&] { return member(1).started && process(1)->standing()->is_active_controller; };
   for (int tries = 0; tries < 20 && !run_until(leads, 5s); ++tries) nodes[1]->pause(4s);
   ASSERT_TRUE(leads());
   nodes[1]->pause(10s);  // nothing is committed, and nobody leads
@@ -225,7 +162,8 @@ TEST_F(ControlPlaneTest, WhatOnlyAControllerKnowsIsRefusedInTimeIfThereIsNone) {
 
 // A cluster of Kafka 3.5: its controllers are not registered, and its brokers tell of no directories.
 TEST_F(ControlPlaneTest, WhenTheMetadataVersionRisesControllersAndDirectoriesAreRegistered) {
-  start_alone([](runtime::World& world) {
+  add_voter(1).needs_format = false;
+member(1).before_start = [this](runtime::World& world) {
     protocol::FeatureLevelRecord level;
     level.name = raft::metadata_version_feature;
     level.feature_level = 11;
@@ -235,12 +173,14 @@ TEST_F(ControlPlaneTest, WhenTheMetadataVersionRisesControllersAndDirectoriesAre
         world, {.metadata_log_dir = "/meta", .bootstrap = {level}, .initial_voters = std::nullopt, .now_ms = 1}));
     for (const char* dir : {"/meta", "/logs/data"}) {
       const log::MetaProperties properties{
-          .cluster_id = cluster, .node_id = NodeId{1}, .directory_id = Uuid{800, std::string{dir}.size()}};
+          .cluster_id = cluster_id, .node_id = NodeId{1}, .directory_id = Uuid{800, std::string{dir}.size()}};
       const std::string path = std::string{dir} + "/" + std::string{log::meta_properties_name};
       ASSERT_TRUE(log::write_file_atomically(world, path, as_bytes(log::to_text(properties))));
     }
-  });
-  const auto image = [&] { return brokers[0]->image(); };
+};
+start(1);
+wait_until_started();
+  const auto image = [&] { return process(1)->image(); };
   simulation.run_for(5s);
   ASSERT_EQ(image()->feature(raft::metadata_version_feature), 11);
   ASSERT_EQ(image()->controllers.get(NodeId{1}), nullptr);

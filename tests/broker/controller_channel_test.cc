@@ -10,7 +10,7 @@
 #include "core/protocol/reader.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/quorum_node.h"
-#include "tests/raft/shell/controller_cluster.h"
+#include "tests/support/controller_cluster.h"
 
 namespace squall::broker {
 namespace {

@@ -37,7 +37,6 @@ struct Trial {
       cluster.node(target).restart();
     } else {
       cluster.node(target).crash();
-      cluster.member(target).port = 9094;
       cluster.member(target).values["listeners"] = "CONTROLLER://" + cluster.node(target).host() + ":9094";
       cluster.run_for(500ms);
       cluster.node(target).restart();
@@ -62,13 +61,6 @@ struct Trial {
     });
   }
 
-  void isolate(std::int32_t id) {
-    for (std::int32_t other = 1; other <= (target == 4 ? 4 : 3); ++other) {
-      if (other != id) cluster.simulation.network().partition(cluster.node(id), cluster.node(other));
-    }
-    cluster.simulation.network().partition(cluster.node(id), cluster.node(broker_id));
-  }
-
   void strike() {
     const auto up = [&](std::int32_t id) { return cluster.node(id).state() == sim::NodeState::running; };
     const std::int32_t leader = cluster.leader() == 0 ? 1 : cluster.leader();
@@ -86,8 +78,8 @@ struct Trial {
           if (up(id)) cluster.node(id).power_cut();
         }
         return;
-      case Trouble::isolate_leader: return isolate(leader);
-      case Trouble::isolate_target: return isolate(target);
+      case Trouble::isolate_leader: return cluster.isolate(cluster.node(leader));
+      case Trouble::isolate_target: return cluster.isolate(cluster.node(target));
       case Trouble::pause_leader:
         if (up(leader)) cluster.node(leader).pause(4s);
         return;
@@ -109,7 +101,8 @@ struct Trial {
       cluster.run_for(random.between(Duration{0ms}, Duration{1s}));
       strike();
       cluster.run_for(random.between(Duration{500ms}, Duration{5s}));
-      cluster.heal();
+      cluster.heal_network();
+cluster.restart_all();
     }
     cluster.run_until([&] { return done() && cluster.member(broker_id).started; }, "the change", 120s);
     cluster.expect_service();

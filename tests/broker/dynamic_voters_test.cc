@@ -186,7 +186,6 @@ TEST_F(DynamicVoters, AVoterThatMovedTellsTheLeaderWhereItListensNow) {
   const std::int32_t moved = follower();
   cluster.node(moved).crash();
   VoterCluster::Member& one = cluster.member(moved);
-  one.port = 9094;
   one.values["listeners"] = "CONTROLLER://" + one.node->host() + ":9094";
   cluster.restart_all();
   const auto knows = [&](std::int32_t id) {

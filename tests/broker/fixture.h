@@ -16,7 +16,7 @@
 #include "core/protocol/record_batch_builder.h"
 #include "core/protocol/writer.h"
 #include "core/runtime/wait_queue.h"
-#include "sim/world/simulation.h"
+#include "tests/support/broker_cluster.h"
 #include "tests/support/frame.h"
 
 namespace squall::broker {
@@ -94,60 +94,28 @@ inline std::vector<ApiHandler> served_apis(runtime::World& world, ListenerKind k
 }
 
 struct BrokerTest : testing::Test {
-  BrokerTest() {
-    sim::NodeOptions broker_options;
-    broker_options.name = "broker";
-    sim::NodeOptions client_options;
-    client_options.name = "client";
-    broker_node = &simulation.add_node(broker_options);
-    client_node = &simulation.add_node(client_options);
-  }
-
   void start(ConfigValues values = {}) {
     values.try_emplace("listeners", "PLAINTEXT://broker:9092");
     values.try_emplace("log.dirs", "/data");
     config = values;
-    broker_node->start("broker", [this](runtime::World& world) {
-      auto parsed = broker_config_from(config);
-      ASSERT_TRUE(parsed.has_value()) << parsed.error();
-      Broker broker{world, std::move(parsed->config)};
-      if (const auto started = broker.start(); !started) {
-        start_error = started.error();
-        return;
-      }
-      bool stop = false;
-      runtime::WaitQueue stopped{world};
-      broker_node->set_stop_handler([&] {
-        stop = true;
-        stopped.wake_all();
-      });
-      while (!stop) (void)stopped.wait();
-      broker.stop();
-    });
+    lone_cluster.start(1);
     simulation.run_for(1s);
   }
 
-  // Runs `talk` on the client's machine until it ends, or for a virtual minute.
-  void talk(std::function<void(Caller&)> talk) {
-    bool ended = false;
-    const auto process = [&](runtime::World& world) {
-      {
-        Caller caller{world, "broker"};
-        talk(caller);
-      }
-      ended = true;
-    };
-    client_node->start("client", process);
-    simulation.run_while([&] { return !ended; }, simulation.now() + 60s);
-    EXPECT_TRUE(ended) << "the conversation hangs";
+  // Runs `client` to its end, with a connection to the broker.
+  void talk(const std::function<void(Caller&)>& client) {
+    lone_cluster.talk([&](runtime::World& world) {
+      Caller caller{world, "broker"};
+      client(caller);
+    });
     simulation.run_for(10ms);
   }
 
-  sim::Simulation simulation{{}};
-  sim::Node* broker_node = nullptr;
-  sim::Node* client_node = nullptr;
-  ConfigValues config;
-  std::optional<StartError> start_error;
+  tests::BrokerCluster lone_cluster;
+  sim::Simulation& simulation = lone_cluster.simulation;
+  sim::Node* broker_node = lone_cluster.add(1, {.name = "broker"}, {}).node;
+  ConfigValues& config = lone_cluster.member(1).values;
+  std::optional<StartError>& start_error = lone_cluster.member(1).error;
 };
 
 inline ByteBuffer batch_of(std::size_t records, const protocol::BatchOptions& options = {}) {

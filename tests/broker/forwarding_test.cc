@@ -77,7 +77,7 @@ TEST(Forwarding, ARequestWhoseAnswerIsLostIsAskedAgain) {
   ReplicaCluster cluster;
   cluster.talk([&](runtime::World& world) {
     cluster.simulation.after(1ms, [&] { cluster.simulation.network().partition(cluster.node(0), cluster.controller()); });
-    cluster.simulation.after(3s, [&] { cluster.heal(); });
+    cluster.simulation.after(3s, [&] { cluster.heal_network(); });
     Caller caller{world, "b0"};
     const ErrorCode code = created(caller, "t");
     EXPECT_TRUE(code == ErrorCode::none || code == ErrorCode::topic_already_exists) << protocol::to_string(code);

@@ -84,7 +84,7 @@ ByteBuffer idempotent_batch(std::int32_t sequence, std::size_t records = 2) {
 // Topic "t" commits nothing for two seconds, until its crashed follower leaves the ISR. Topic "alone" has one replica.
 class StalledReplication : public ReplicaCluster {
  public:
-  explicit StalledReplication(ConfigValues values = {}) : ReplicaCluster{1, std::move(values)} {
+  explicit StalledReplication(const ConfigValues& values = {}) : ReplicaCluster{1, values} {
     create("t");
     create("alone", {}, {0});
     talk([](runtime::World& world) { EXPECT_EQ(append_probe(world, "t"), 0); });

@@ -1,100 +1,35 @@
 #include "tests/broker/replica_fixture.h"
 
-#include "broker/storage/format.h"
 #include "core/protocol/messages/create_topics.h"
 #include "core/protocol/messages/produce.h"
 
 namespace squall::broker {
 
-ReplicaCluster::ReplicaCluster(std::uint64_t seed, ConfigValues values)
-    : simulation{{.seed = seed}}, values_{std::move(values)} {
-  simulation.on_event([this](const sim::ProductEvent& event) { ++events[event.name]; });
-  for (std::int32_t id = 0; id <= broker_count; ++id) {
-    sim::NodeOptions options;
-    options.name = id < broker_count ? host(id) : "controller";
-    nodes.push_back(&simulation.add_node(options));
+ReplicaCluster::ReplicaCluster(std::uint64_t seed, const ConfigValues& values) : BrokerCluster{seed} {
+  cluster_id = replica_cluster_id;
+  const ConfigValues common{{"controller.quorum.voters", std::to_string(controller_id) + "@controller:9093"},
+   {"broker.heartbeat.interval.ms", "500"}, {"broker.session.timeout.ms", "3000"}};
+  for (std::int32_t id = 0; id < broker_count; ++id) {
+    ConfigValues own = common;
+    own["process.roles"] = "broker";
+    own["broker.rack"] = "rack" + std::to_string(id);
+    own["replica.lag.time.max.ms"] = "2000";
+    own["replica.fetch.backoff.ms"] = "200";
+    own["replica.socket.timeout.ms"] = "3000";
+    for (const auto& [name, value] : values) own[name] = value;
+    add(id, {.name = host(id)}, own);
   }
-  sim::NodeOptions options;
-  options.name = "client";
-  client = &simulation.add_node(options);
-  for (std::size_t index = 0; index < nodes.size(); ++index) {
-    nodes[index]->start("server", [this, index](runtime::World& world) { serve(index, world); });
+  ConfigValues own = common;
+  own["process.roles"] = "controller";
+  own["listeners"] = "CONTROLLER://controller:9093";
+  own["auto.leader.rebalance.enable"] = "false";
+  // The controller validates tiered topics against its own settings.
+  for (const auto& [name, value] : values) {
+    if (name.starts_with("remote.log.") || name.starts_with("rsm.config.")) own[name] = value;
   }
+  add(controller_id, {.name = "controller"}, own);
+  start_all();
   run_for(5s);
-}
-
-// What still runs uses what is destroyed before the simulation.
-ReplicaCluster::~ReplicaCluster() {
-  if (client->state() == sim::NodeState::running) client->crash();
-  for (sim::Node* node : nodes) {
-    if (node->state() == sim::NodeState::running) node->crash();
-  }
-}
-
-client::ClusterOptions ReplicaCluster::bootstrap() const {
-  client::ClusterOptions options;
-  for (std::int32_t id = 0; id < broker_count; ++id) options.bootstrap.push_back(endpoint(id));
-  return options;
-}
-
-ConfigValues ReplicaCluster::values_of(std::size_t index) const {
-  const auto id = static_cast<std::int32_t>(index);
-  ConfigValues values;
-  values["log.dirs"] = "/data";
-  values["controller.quorum.voters"] = std::to_string(controller_id) + "@controller:9093";
-  values["broker.heartbeat.interval.ms"] = "500";
-  values["broker.session.timeout.ms"] = "3000";
-  if (id == broker_count) {
-    values["process.roles"] = "controller";
-    values["node.id"] = std::to_string(controller_id);
-    values["listeners"] = "CONTROLLER://controller:9093";
-    values["auto.leader.rebalance.enable"] = "false";
-    // The controller validates tiered topics against its own settings.
-    for (const auto& [name, value] : values_) {
-      if (name.starts_with("remote.log.") || name.starts_with("rsm.config.")) values[name] = value;
-    }
-    return values;
-  }
-  values["process.roles"] = "broker";
-  values["node.id"] = std::to_string(id);
-  values["listeners"] = "PLAINTEXT://" + host(id) + ":9092";
-  values["broker.rack"] = "rack" + std::to_string(id);
-  values["replica.lag.time.max.ms"] = "2000";
-  values["replica.fetch.backoff.ms"] = "200";
-  values["replica.socket.timeout.ms"] = "3000";
-  for (const auto& [name, value] : values_) values[name] = value;
-  return values;
-}
-
-void ReplicaCluster::serve(std::size_t index, runtime::World& world) {
-  auto parsed = broker_config_from(values_of(index));
-  ASSERT_TRUE(parsed.has_value()) << parsed.error();
-  if (!formatted_[index]) {
-    const auto done =
-        format_node(world, parsed->config, {.cluster_id = std::string{replica_cluster_id}, .ignore_formatted = true});
-    ASSERT_TRUE(done.has_value()) << done.error().message;
-    formatted_[index] = true;
-  }
-  struct Process {
-    Process(runtime::World& world, BrokerConfig config, Broker*& place) : broker{world, std::move(config)}, told{place} {
-      told = &broker;
-    }
-    ~Process() { told = nullptr; }
-    Broker broker;
-    Broker*& told;
-  };
-  Broker* nobody = nullptr;
-  Process process{world, std::move(parsed->config), index == broker_count ? controller_process_ : nobody};
-  const auto started = process.broker.start();
-  ASSERT_TRUE(started.has_value()) << started.error().message;
-  bool stop = false;
-  runtime::WaitQueue stopped{world};
-  nodes[index]->set_stop_handler([&] {
-    stop = true;
-    stopped.wake_all();
-  });
-  while (!stop) (void)stopped.wait();
-  process.broker.stop();
 }
 
 const raft::PartitionImage& ReplicaCluster::partition(const std::string& topic) {
@@ -103,16 +38,6 @@ const raft::PartitionImage& ReplicaCluster::partition(const std::string& topic) 
   const auto found = seen_ == nullptr ? nullptr : seen_->find(topic);
   const raft::PartitionImage* partition = found == nullptr ? nullptr : found->partition(0);
   return partition == nullptr ? none : *partition;
-}
-
-void ReplicaCluster::talk(const std::function<void(runtime::World&)>& talk) {
-  bool ended = false;
-  client->start("client", [&](runtime::World& world) {
-    talk(world);
-    ended = true;
-  });
-  EXPECT_TRUE(run_until([&] { return ended; })) << "the conversation hangs";
-  run_for(10ms);
 }
 
 void ReplicaCluster::create(const std::string& topic, const ConfigValues& configs, const raft::Assignment& replicas) {
@@ -133,13 +58,6 @@ void ReplicaCluster::create(const std::string& topic, const ConfigValues& config
   run_for(1s);
 }
 
-void ReplicaCluster::cut_off(std::int32_t id) {
-  for (sim::Node* other : nodes) {
-    if (other != &node(id)) simulation.network().partition(node(id), *other);
-  }
-}
-
-void ReplicaCluster::heal() { simulation.network().heal_all(); }
 
 protocol::FetchRequest consumer_fetch(const std::string& topic, std::int64_t offset) {
   protocol::FetchRequest request;

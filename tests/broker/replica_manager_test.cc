@@ -158,7 +158,7 @@ TEST(Replicas, AcksOfOneDoNotWaitAndAreReplicatedAllTheSame) {
   std::vector<std::string> acknowledged;
   cluster.talk([&](runtime::World& world) { acknowledged = produce(cluster, world, "v", 5, client::Acks::leader); });
   EXPECT_THAT(acknowledged, SizeIs(5));
-  cluster.heal();
+  cluster.heal_network();
   cluster.run_for(5s);
   for (const auto& log : logs_of(cluster)) EXPECT_EQ(log, acknowledged);
 }
@@ -172,7 +172,7 @@ TEST(Replicas, AFollowerThatIsGoneLeavesTheIsrAndComesBackToIt) {
   EXPECT_THAT(acknowledged, SizeIs(3));
   EXPECT_TRUE(cluster.in_sync("t", 2));
   EXPECT_EQ(cluster.count(EventName::isr_shrunk), 1U);
-  cluster.heal();
+  cluster.heal_network();
   EXPECT_TRUE(cluster.run_until([&] { return cluster.in_sync("t", 3); }));
   cluster.run_for(1s);
   EXPECT_EQ(cluster.count(EventName::isr_expanded), 1U);
@@ -206,7 +206,7 @@ TEST(Replicas, AProduceThatWaitsIsAnsweredWhenTheLeadershipEnds) {
     const ByteBuffer batch = batch_of(1);
     auto request = produce_of("t", batch, -1);
     request.timeout_ms = 50'000;
-    cluster.simulation.after(8s, [&] { cluster.heal(); });
+    cluster.simulation.after(8s, [&] { cluster.heal_network(); });
     const auto answered = caller.ask<protocol::ProduceResponse>(request, 12);
     ASSERT_TRUE(answered.has_value());
     answer = answered->responses.at(0).partition_responses.at(0);
@@ -234,7 +234,7 @@ TEST(Replicas, AnOldLeaderCutsOffWhatTheNewOneNeverHad) {
     for (const std::string& value : produce(cluster, world, "after ", 3)) acknowledged.push_back(value);
   });
   EXPECT_THAT(acknowledged, SizeIs(6));
-  cluster.heal();
+  cluster.heal_network();
   EXPECT_TRUE(cluster.run_until([&] { return cluster.in_sync("t", 3); }));
   cluster.run_for(1s);
   EXPECT_GE(cluster.count(EventName::log_truncated), 1U);
@@ -549,7 +549,7 @@ void hurt(ReplicaCluster& cluster, Random& random) {
     default: cluster.node(victim).pause(4s); break;
   }
   cluster.run_for(std::chrono::milliseconds{500 + static_cast<std::int64_t>(random.below(6000))});
-  cluster.heal();
+  cluster.heal_network();
   if (cluster.node(victim).state() != sim::NodeState::running) cluster.node(victim).restart();
   EXPECT_TRUE(cluster.run_until([&] { return cluster.in_sync("t", broker_count); })) << raft::told(cluster.partition("t"));
   cluster.run_for(2s);
@@ -561,7 +561,7 @@ TEST_P(ReplicasUnderFaults, KeepWhatIsAcknowledged) {
   std::vector<std::string> acknowledged;
   bool stop = false;
   bool ended = false;
-  cluster.client->start("client", [&](runtime::World& world) {
+  cluster.meanwhile([&](runtime::World& world) {
     client::ProducerOptions options;
     options.linger = 0ms;
     options.request_timeout = 4s;

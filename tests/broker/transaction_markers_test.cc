@@ -185,7 +185,7 @@ TEST_F(TransactionMarkerDelivery, ANewCoordinatorCompletesAPreparedCommit) {
   commit_while_partition_is_offline();
   const std::int32_t first = coordinator();
   cluster.node(first).crash();
-  cluster.heal();
+  cluster.heal_network();
   cluster.run_for(15s);
   ASSERT_NE(coordinator(), first);
   EXPECT_EQ(state(), "CompleteCommit");

@@ -5,58 +5,25 @@
 #include <algorithm>
 
 #include "core/runtime/deadline.h"
-#include "core/runtime/events.h"
 #include "raft/metadata/metadata_image.h"
 
 namespace squall::broker {
-namespace {
 
-constexpr std::string_view cluster_id = "MkU3OEVBNTcwNTJENDM2Qg";
-constexpr std::string_view servers = "c1:9093,c2:9093,c3:9093";
-
-}  // namespace
-
-VoterCluster::VoterCluster(std::uint64_t seed) : simulation{sim::SimulationOptions{.seed = seed}} {
-  simulation.on_event([this](const sim::ProductEvent& event) {
-    if (event.name != runtime::EventName::quorum_role_changed || event.text("role") != "leader") return;
-    const std::int64_t epoch = event.number("epoch").value_or(-1);
-    const auto [known, first] = leaders_.try_emplace(epoch, event.node);
-    if (!first && known->second != event.node) wrongs.push_back(fmt::format("two leaders of epoch {}", epoch));
-  });
-  operator_node = &simulation.add_node({.name = "operator"});
-  operator_node->start("operator", [](runtime::World& world) { world.sleep_until(end_of_time); });
-}
-
-// What still runs uses what is destroyed before the simulation.
-VoterCluster::~VoterCluster() {
-  operator_node->crash();
-  for (auto& [id, member] : members_) {
-    if (member.node->state() == sim::NodeState::running) member.node->crash();
-  }
-}
-
-VoterCluster::Member& VoterCluster::add(std::int32_t id, const std::string& name, ConfigValues values) {
-  Member& member = members_[id];
-  member.id = id;
-  member.node = &simulation.add_node({.name = name});
-  member.values = std::move(values);
-  member.values["node.id"] = std::to_string(id);
-  member.values["controller.listener.names"] = "CONTROLLER";
-  member.values.try_emplace("controller.quorum.bootstrap.servers", std::string{servers});
-  member.values["log.dirs"] = "/data";
-  member.format.cluster_id = cluster_id;
-  return member;
+VoterCluster::Member& VoterCluster::add_member(std::int32_t id, const std::string& name, ConfigValues values) {
+  values["controller.listener.names"] = "CONTROLLER";
+  values["controller.quorum.bootstrap.servers"] = "c1:9093,c2:9093,c3:9093";
+  return add(id, {.name = name}, std::move(values));
 }
 
 VoterCluster::Member& VoterCluster::add_controller(std::int32_t id, FirstVoters first_voters) {
   const std::string name = fmt::format("c{}", id);
-  Member& made = add(id, name, {{"process.roles", "controller"}, {"listeners", fmt::format("CONTROLLER://{}:9093", name)}});
+  Member& made = add_member(id, name, {{"process.roles", "controller"}, {"listeners", fmt::format("CONTROLLER://{}:9093", name)}});
   made.format.first_voters = first_voters;
   return made;
 }
 
 VoterCluster::Member& VoterCluster::add_broker() {
-  return add(broker_id, "b", {{"process.roles", "broker"}, {"listeners", "PLAINTEXT://b:9092"}});
+  return add_member(broker_id, "b", {{"process.roles", "broker"}});
 }
 
 void VoterCluster::add_first_voters(std::int32_t count) {
@@ -67,45 +34,12 @@ void VoterCluster::add_first_voters(std::int32_t count) {
   for (std::int32_t id = 1; id <= count; ++id) add_controller(id, FirstVoters::named).format.initial_controllers = named;
 }
 
-void VoterCluster::start(std::int32_t id) {
-  member(id).node->start("node", [this, id](runtime::World& world) { serve(id, world); });
-}
-
-void VoterCluster::start_all() {
-  for (const auto& [id, one] : members_) start(id);
-}
-
-void VoterCluster::restart_all() {
-  for (auto& [id, one] : members_) {
-    if (one.node->state() != sim::NodeState::running) one.node->restart();
-  }
-}
-
-void VoterCluster::heal() {
-  simulation.network().heal_all();
-  restart_all();
-}
-
 void VoterCluster::wipe(std::int32_t id) {
   Member& one = member(id);
   one.node->wipe();
-  one.formatted = false;
+  one.needs_format = true;
   one.format.first_voters = FirstVoters::none;
   one.format.initial_controllers.clear();
-}
-
-void VoterCluster::serve(std::int32_t id, runtime::World& world) {
-  Member& one = member(id);
-  auto parsed = broker_config_from(one.values);
-  ASSERT_TRUE(parsed.has_value()) << parsed.error();
-  if (!one.formatted) {
-    one.format.ignore_formatted = true;
-    const auto done = format_node(world, parsed->config, one.format);
-    ASSERT_TRUE(done.has_value()) << done.error().message;
-    one.formatted = true;
-  }
-  one.refused.reset();
-  one.refused = serve_until_asked(*one.node, world, std::move(parsed->config), one, wrongs);
 }
 
 std::int32_t VoterCluster::leader() const {
@@ -149,7 +83,7 @@ protocol::AddRaftVoterRequest VoterCluster::add_request(std::int32_t id) {
   auto& listener = request.listeners.emplace_back();
   listener.name = "CONTROLLER";
   listener.host = node(id).host();
-  listener.port = member(id).port;
+  listener.port = controller_endpoint(id).port;
   return request;
 }
 
@@ -161,7 +95,7 @@ protocol::RemoveRaftVoterRequest VoterCluster::remove_request(const raft::Replic
   return request;
 }
 
-bool VoterCluster::create_topic(runtime::World& world) {
+bool VoterCluster::create_next_topic(runtime::World& world) {
   const std::string name = fmt::format("t{}", ++topics_);
   protocol::CreateTopicsRequest request;
   request.timeout_ms = 3000;
@@ -178,7 +112,7 @@ bool VoterCluster::create_topic(runtime::World& world) {
 void VoterCluster::keep_creating_topics() {
   meanwhile([this](runtime::World& world) {
     while (creating) {
-      (void)create_topic(world);
+      (void)create_next_topic(world);
       runtime::sleep_for(world, 100ms);
     }
   });
@@ -190,7 +124,7 @@ void VoterCluster::expect_service() {
   const Instant begun = simulation.now();
   talk([&](runtime::World& world) {
     while (!done && simulation.now() < begun + 60s) {
-      done = create_topic(world);
+      done = create_next_topic(world);
       if (!done) runtime::sleep_for(world, 100ms);
     }
   });
@@ -203,7 +137,7 @@ void VoterCluster::expect_service() {
     ASSERT_NE(image, nullptr);
     for (const std::string& name : promised) EXPECT_NE(image->find(name), nullptr) << "node " << id << " lost " << name;
   }
-  EXPECT_THAT(wrongs, testing::IsEmpty());
+  EXPECT_THAT(failures, testing::IsEmpty());
 }
 
 }  // namespace squall::broker

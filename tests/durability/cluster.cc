@@ -20,45 +20,16 @@ using namespace std::chrono_literals;
 constexpr std::int32_t dedicated_controller = 100;
 constexpr int failures_max = 3;
 
-class TestHost final : public broker::NodeHost {
- public:
-  TestHost(runtime::World& world, Cluster::Server& server, const broker::BrokerConfig& config)
-      : world_{world}, server_{server}, config_{config} {}
-
-  void wait_for_stop() override {
-    waiter_ = world_.current_fiber();
-    while (!stop_requested_) world_.park();
-    waiter_.reset();
-  }
-  void request_stop() override {
-    stop_requested_ = true;
-    server_.is_serving = false;
-    if (waiter_) world_.unpark(*waiter_);
-  }
-  void attach(broker::Broker& broker) override { server_.broker = &broker; }
-  void detach() override {
-    server_.broker = nullptr;
-    server_.is_serving = false;
-  }
-  void started() override { server_.is_serving = !stop_requested_; }
-  std::expected<void, broker::StartError> before_start() override {
-    if (server_.is_formatted) return {};
-    const auto done = broker::format_node(world_, config_, {.cluster_id = "AAAAAAAAAAAAAAAAAAAAew", .ignore_formatted = true});
+tests::BrokerHost::Result format_once(runtime::World& world, Cluster::Server& server, const broker::BrokerConfig& config) {
+    if (server.is_formatted) return {};
+    const auto done = broker::format_node(world, config, {.cluster_id = "AAAAAAAAAAAAAAAAAAAAew", .ignore_formatted = true});
     if (!done) return std::unexpected(done.error());
-    if (server_.is_replaced && config_.is_controller) {
-      if (const auto repaired = broker::repair_metadata(world_, config_); !repaired) return std::unexpected(repaired.error());
+    if (server.is_replaced && config.is_controller) {
+      if (const auto repaired = broker::repair_metadata(world, config); !repaired) return std::unexpected(repaired.error());
     }
-    server_.is_formatted = true;
+    server.is_formatted = true;
     return {};
   }
-
- private:
-  runtime::World& world_;
-  Cluster::Server& server_;
-  const broker::BrokerConfig& config_;
-  std::optional<runtime::FiberId> waiter_;
-  bool stop_requested_ = false;
-};
 
 }  // namespace
 
@@ -129,8 +100,8 @@ void Cluster::serve(std::int32_t id, runtime::World& world) {
   const auto parsed = broker::broker_config_from(settings_of(id));
   if (!parsed) fail(parsed.error());
   Server& server = servers_.at(id);
-  TestHost host{world, server, parsed->config};
-  server.node->set_stop_handler([&host] { host.request_stop(); });
+tests::BrokerHost host{server};
+host.prepare = [&] { return format_once(world, server, parsed->config); };
   const auto result = broker::run_node(world, parsed->config, host);
   if (result) return;
   server.error = result.error().message;
@@ -158,7 +129,8 @@ void Cluster::kill(std::int32_t id) {
 void Cluster::replace_victim_disk() {
   Server& server = servers_.at(victim);
   server.node->wipe();
-  server = {.node = server.node, .is_replaced = true};
+  server = {{.node = server.node}};
+server.is_replaced = true;
 }
 
 void Cluster::isolate_victim() {
@@ -197,17 +169,17 @@ void Cluster::run_client(const std::function<void(runtime::World&)>& function) {
 
 bool Cluster::victim_leads(std::string_view topic) const {
   const Server& server = servers_.at(victim);
-  return server.is_serving &&
-         std::ranges::any_of(server.broker->replicas(), [&](const auto& one) { return one.topic == topic && one.leads; });
+  return server.started &&
+         std::ranges::any_of(server.process->replicas(), [&](const auto& one) { return one.topic == topic && one.leads; });
 }
 
 bool Cluster::victim_refuses_to_start() const { return servers_.at(victim).failures >= failures_max; }
 
 bool Cluster::is_in_sync() const {
   for (const auto& [id, server] : servers_) {
-    if (!server.is_serving) return false;
-    const auto image = server.broker->image();
-    for (const auto& replica : server.broker->replicas()) {
+    if (!server.started) return false;
+    const auto image = server.process->image();
+    for (const auto& replica : server.process->replicas()) {
       const auto topic = image->find(replica.topic);
       const raft::PartitionImage* partition = topic == nullptr ? nullptr : topic->partition(replica.partition);
       if (partition == nullptr || partition->in_sync_replicas.size() < partition->replicas.size()) return false;
@@ -218,7 +190,7 @@ bool Cluster::is_in_sync() const {
 
 std::int32_t Cluster::active_controller() const {
   for (const auto& [id, server] : servers_) {
-    const auto standing = server.is_serving ? server.broker->standing() : std::nullopt;
+    const auto standing = server.started ? server.process->standing() : std::nullopt;
     if (standing && standing->is_active_controller) return id;
   }
   return 0;

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/run_node.h"
 #include "core/client/cluster.h"
 #include "sim/world/simulation.h"
+#include "tests/support/broker_host.h"
 
 namespace squall::durability {
 
@@ -23,10 +23,7 @@ enum class Topology : std::uint8_t { single_node, three_brokers, three_combined 
 
 class Cluster {
  public:
-  struct Server {
-    sim::Node* node = nullptr;
-    broker::Broker* broker = nullptr;  // null without a process
-    bool is_serving = false;
+  struct Server : tests::BrokerStatus {
     bool is_formatted = false;
     bool is_replaced = false;
     int failures = 0;  // a node that exits with an error is restarted twice

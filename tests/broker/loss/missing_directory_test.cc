@@ -14,7 +14,7 @@ class MissingDirectory : public LossCluster, public testing::WithParamInterface<
     start_brokers(GetParam(), "/a,/b");
     create("idle");
     create("orders");
-    produce(5);
+    produce("orders", 5);
     ASSERT_EQ(replica(1)->log().path(), "/b/orders-0");
   }
   void restart_with(const std::string& log_dirs, const std::string& offline = "") {
@@ -39,10 +39,10 @@ class MissingDirectory : public LossCluster, public testing::WithParamInterface<
                         .value()
                         .done());
       });
-      simulation_.run_for(3s);
+      simulation.run_for(3s);
     }
     wait_for_full_isr();
-    produce(3);
+    produce("orders", 3);
   }
 };
 
@@ -68,7 +68,7 @@ TEST_P(MissingDirectory, PeerRefillsTheReplicaAndTheOldCopyDoesNotReplaceIt) {
     SCOPED_TRACE(dirs);
     restart_with(dirs);
     wait_for_full_isr();
-    produce(1);
+    produce("orders", 1);
     expect_whole(1, ++records);
   }
   EXPECT_EQ(replica(1)->log().path(), "/a/orders-0");
@@ -77,7 +77,7 @@ TEST_P(MissingDirectory, PeerRefillsTheReplicaAndTheOldCopyDoesNotReplaceIt) {
 TEST_P(MissingDirectory, DirectoryThatKeptOnlyItsIdentityIsNamed) {
   stop(2);
   stop(1);
-  before_start_ = [](runtime::World& world) {
+  member(1).before_start = [](runtime::World& world) {
     ASSERT_TRUE(world.rename("/b", "/gone") && world.create_dir("/b") &&
                 world.rename("/gone/meta.properties", "/b/meta.properties"));
   };
@@ -96,7 +96,7 @@ TEST_P(MissingDirectory, WipedBrokerDoesNotLeadWithEmptyLogs) {
 
 TEST_P(MissingDirectory, LogThatAnOperatorMovedIsTrusted) {
   stop(2);
-  before_start_ = [](runtime::World& world) { ASSERT_TRUE(world.rename("/b/orders-0", "/a/orders-0")); };
+  member(1).before_start = [](runtime::World& world) { ASSERT_TRUE(world.rename("/b/orders-0", "/a/orders-0")); };
   restart_with("/a");
   EXPECT_TRUE(leads(1));
   expect_whole(1, 5);
@@ -115,7 +115,7 @@ TEST_P(MissingDirectory, OldLogOfAReassignedReplicaDoesNotLead) {
 
 TEST_P(MissingDirectory, MetadataConfirmsTheChoiceBetweenDivergedCopies) {
   stop(2);
-  produce(2);  // only /b has them
+  produce("orders", 2);  // only /b has them
   stop(1);
   restart(2);
   talk([&](runtime::World& world) {
@@ -124,7 +124,7 @@ TEST_P(MissingDirectory, MetadataConfirmsTheChoiceBetweenDivergedCopies) {
                     .value()
                     .done());
   });
-  produce(1);
+  produce("orders", 1);
   members_[1].values["log.dirs"] = "/a";
   restart(1);
   wait_for_full_isr();

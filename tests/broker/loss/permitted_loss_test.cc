@@ -14,7 +14,7 @@ TEST_P(PermittedLoss, UncleanElectionOfACompactedTopicNamesItsKeys) {
   start_brokers(GetParam());
   create("orders", {{"cleanup.policy", "compact"}, {"unclean.leader.election.enable", "true"}});
   stop(1);
-  produce(2);
+  produce("orders", 2);
   stop(2);
   EXPECT_EQ(events_["records-lost"], "");
   restart(1);
@@ -32,7 +32,7 @@ TEST_P(PermittedLoss, RestartOfTheWholeIsrIsReportedOnlyAfterAnUncleanShutdown) 
   node(1).power_cut();
   restart(1);
   wait_for_full_isr();
-  produce(2);
+  produce("orders", 2);
   EXPECT_EQ(events_["records-lost"], "");
   for (const int id : {1, 2}) node(id).power_cut();
   for (const int id : {1, 2}) node(id).restart();
@@ -49,27 +49,27 @@ class MigrationLoss : public LossCluster {
     create("orders");
     ConfigValues values{{"zookeeper.metadata.migration.enable", "true"},
                         {"controller.quorum.voters", "9@n9:9092"},
-                        {"zookeeper.connect", "zk:2181"}};
+                        {"zookeeper.connect", "z1:2181"}};
     for (const int id : {1, 2}) {
       stop(id);
       members_[id].values.insert(values.begin(), values.end());
       restart(id);
     }
     values["process.roles"] = "controller";
-    add(9, values);
+    start_node(9, values);
     wait([&] { return events_["controller-phase"].contains("mirrored"); }, "the migration");
     wait_for_full_isr();
   }
   void roll_back() {
     talk([](runtime::World& world) {
       zookeeper::SessionOptions options;
-      options.servers = {{.host = "zk", .port = 2181}};
+      options.servers = {{.host = "z1", .port = 2181}};
       zookeeper::Session session{world, options, nullptr};
       world.sleep_until(world.now() + 1s);
       for (const char* path : {"/migration", "/controller"}) EXPECT_TRUE(session.call(zookeeper::DeleteRequest{.path = path}));
       (void)session.close(world.now() + 1s);
     });
-    simulation_.run_for(5s);
+    simulation.run_for(5s);
   }
 };
 
@@ -86,7 +86,7 @@ TEST_F(MigrationLoss, FollowerStatesTheEpochOfItsRegistrationWithTheQuorum) {
 TEST_F(MigrationLoss, DrainedRollbackReportsNothing) {
   stop(9);
   roll_back();
-  produce(1);
+  produce("orders", 1);
   EXPECT_EQ(events_["records-lost"], "");
 }
 
@@ -101,19 +101,19 @@ TEST_F(MigrationLoss, RollbackAfterACrashOfTheControllerIsReportedOnce) {
 }
 
 TEST_F(MigrationLoss, ControllerThatCannotDrainWarnsAgainstARollback) {
-  simulation_.network().partition(node(9), *simulation_.find_node("zk"));
-  simulation_.run_for(1s);
+  simulation.network().partition(node(9), *simulation.find_node("z1"));
+  simulation.run_for(1s);
   node(2).crash();
-  simulation_.run_for(15s);
+  simulation.run_for(15s);
   stop(9);
   EXPECT_THAT(events_["records-lost"], HasSubstr("n9 __cluster_metadata-0 undrained-stop"));
 }
 
 TEST_F(LossCluster, WipedStaticVoterDoesNotElectAVoterThatLacksCommittedRecords) {
   const std::string voters = "7@n7:9092,8@n8:9092,9@n9:9092";
-  for (const int id : {7, 8, 9}) add(id, {{"process.roles", "controller"}, {"controller.quorum.voters", voters}});
-  add(1, {{"process.roles", "broker"}, {"controller.quorum.voters", voters}});
-  simulation_.run_for(10s);
+  for (const int id : {7, 8, 9}) start_node(id, {{"process.roles", "controller"}, {"controller.quorum.voters", voters}});
+  start_node(1, {{"process.roles", "broker"}, {"controller.quorum.voters", voters}});
+  simulation.run_for(10s);
   stop(7);
   create("orders", {}, 1);
   node(8).crash();
@@ -121,10 +121,10 @@ TEST_F(LossCluster, WipedStaticVoterDoesNotElectAVoterThatLacksCommittedRecords)
   members_[9].needs_format = true;
   events_.clear();
   for (const int id : {7, 9}) restart(id);
-  simulation_.run_for(20s);
+  simulation.run_for(20s);
   EXPECT_EQ(events_["controller-elected"], "");
   restart(8);
-  simulation_.run_for(10s);
+  simulation.run_for(10s);
   node(8).crash();
   create("later", {}, 1);  // this needs the wiped voter's vote
   EXPECT_NE(members_[9].process->image()->find("orders"), nullptr);
@@ -133,16 +133,16 @@ TEST_F(LossCluster, WipedStaticVoterDoesNotElectAVoterThatLacksCommittedRecords)
 
 TEST_F(LossCluster, SoleVoterWithARepairMarkerNamesTheRemedy) {
   const std::string marker = "/a/__cluster_metadata-0/repair-pending";
-  add(9, {{"process.roles", "controller"}, {"controller.quorum.voters", "9@n9:9092"}});
-  simulation_.run_for(2s);
+  start_node(9, {{"process.roles", "controller"}, {"controller.quorum.voters", "9@n9:9092"}});
+  simulation.run_for(2s);
   for (const bool is_marked : {true, false}) {
     stop(9);
     events_.clear();
-    before_start_ = [&](runtime::World& world) {
+    member(9).before_start = [&](runtime::World& world) {
       EXPECT_TRUE(is_marked ? log::write_file_atomically(world, marker, {}) : world.remove(marker));
     };
     node(9).restart();
-    simulation_.run_for(10s);
+    simulation.run_for(10s);
     EXPECT_EQ(events_["log-damaged"].contains("only voter, and does not lead while " + marker), is_marked);
     EXPECT_EQ(events_["controller-elected"].empty(), is_marked);
   }

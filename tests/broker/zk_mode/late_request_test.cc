@@ -40,7 +40,7 @@ TEST(ZookeeperMode, IsrOfAnIdlePartitionExpandsAfterAStaleFetch) {
 
   absent.restart();
   cluster.run_until([&] { return topic()->partitions[0].in_sync_replicas.size() == 3; }, "the ISR expands", 10s);
-  EXPECT_THAT(cluster.wrongs, testing::IsEmpty());
+  EXPECT_THAT(cluster.failures, testing::IsEmpty());
 }
 
 TEST(ZookeeperMode, ControlRequestOnAReplacedConnectionIsDropped) {

@@ -90,7 +90,7 @@ TEST(ReplicaRepair, ReplicaThatLostOnlyUncommittedRecordsLeadsRightAfterItRejoin
   cluster.run_until([&] { return cluster.isr_size() == 2; }, "the replica rejoins");
   next.crash();
   cluster.run_until([&] { return cluster.leader() == cluster.first; }, "the replica leads");
-  EXPECT_THAT(cluster.wrongs, testing::IsEmpty());
+  EXPECT_THAT(cluster.failures, testing::IsEmpty());
 }
 
 TEST(ReplicaRepair, ResponseOfAnEarlierLeaderEpochDoesNotCompleteARepair) {
@@ -133,7 +133,7 @@ TEST(ReplicaRepair, FollowerFetchesFromItsNewEndAfterTruncatingACorruptLog) {
   EXPECT_EQ(cluster.isr_size(), 3U) << "the idle replica is repaired without waiting for a scrub";
   cluster.produce("orders", 1);
   EXPECT_EQ(cluster.replica(cluster.first)->log().log_end_offset(), Offset{4});
-  EXPECT_THAT(cluster.wrongs, testing::IsEmpty());
+  EXPECT_THAT(cluster.failures, testing::IsEmpty());
 }
 
 TEST(ReplicaRepair, FollowerRepairsACorruptBatchThatBlocksTheReplicationOfALostEnd) {
@@ -158,7 +158,7 @@ TEST(ReplicaRepair, FollowerRepairsACorruptBatchThatBlocksTheReplicationOfALostE
   EXPECT_FALSE(log::damage_of(cluster.replica(cluster.first)->log()).has_value());
   EXPECT_EQ(cluster.isr_size(), 3U);
   EXPECT_EQ(cluster.replica(cluster.first)->log().log_end_offset(), Offset{6});
-  EXPECT_THAT(cluster.wrongs, testing::IsEmpty());
+  EXPECT_THAT(cluster.failures, testing::IsEmpty());
 }
 
 }  // namespace

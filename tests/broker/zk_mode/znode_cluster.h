@@ -5,62 +5,58 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <string>
 #include <vector>
 
-#include "broker/broker.h"
 #include "broker/zookeeper/node.h"
 #include "core/client/admin.h"
 #include "core/client/producer.h"
-#include "sim/world/simulation.h"
-#include "tests/broker/virtual_node.h"
+#include "tests/support/broker_cluster.h"
+#include "core/runtime/events.h"
 
 namespace squall::broker {
 
 using namespace std::chrono_literals;
 
-class ZnodeCluster {
+class ZnodeCluster : public tests::BrokerCluster {
  public:
   // Servers "z1", ... and brokers "b0", ...: started. The cluster's znodes stand below `chroot`.
-  ZnodeCluster(std::int32_t servers, std::int32_t brokers, ConfigValues config = {}, const std::string& chroot = {});
-  ~ZnodeCluster();
+  ZnodeCluster(std::int32_t servers, std::int32_t brokers, ConfigValues config = {}, const std::string& chroot = {}) {
+  simulation.on_event([this](const sim::ProductEvent& event) {
+    if (event.name == runtime::EventName::controller_phase) phases.emplace_back(event.text("phase").value_or(""));
+  });
+  config["zookeeper.connect"] = start_zookeeper(servers) + chroot;
+  config.try_emplace("zookeeper.session.timeout.ms", "6000");
+  for (std::int32_t id = 0; id < brokers; ++id) add(id, {.name = "b" + std::to_string(id)}, config);
+  start_all();
+}
+~ZnodeCluster() { crash_all(); }
 
-  sim::Node& node(const std::string& name) { return *simulation.find_node(name); }
-  [[nodiscard]] const Broker* process(std::int32_t id) const;
-  void run_until(const std::function<bool()>& holds, const char* what, Duration limit = 60s) {
-    broker::run_until(simulation, holds, what, limit);
+// The one that runs and says that it is the controller; -1: none.
+[[nodiscard]] std::int32_t controller() const {
+  for (const auto& [id, one] : members_) {
+    if (one.process == nullptr) continue;
+    const auto standing = one.process->standing();
+    if (standing && standing->is_active_controller) return id;
   }
-  // All brokers that run have begun to serve.
-  void wait_until_started();
-  // The one that runs and says that it is the controller; -1: none.
-  [[nodiscard]] std::int32_t controller() const;
-
-  // ---- the client's machine ----
-  void talk(const std::function<void(runtime::World&)>& talk) { talk_on(simulation, *client_, talk); }
-  [[nodiscard]] client::ClusterOptions bootstrap() const;
-  void create_topic(const std::string& name, std::int32_t partitions, std::int16_t replication,
-                    std::map<std::string, std::string> configs = {});
-  // Sends `count` records with acks=all, and waits for each.
-  void produce(const std::string& topic, int count);
-  // How many records the leaders of the topic have committed; all in-sync replicas must agree.
-  [[nodiscard]] std::int64_t committed(const std::string& topic) const;
+  return -1;
+}
+// How many records the leaders of the topic have committed.
+[[nodiscard]] std::int64_t committed(const std::string& topic) const {
+  std::map<std::int32_t, std::int64_t> by_partition;
+  for (const auto& [id, one] : members_) {
+    if (one.process == nullptr) continue;
+    for (const Broker::ReplicaStanding& replica : one.process->replicas()) {
+      if (replica.topic == topic && replica.leads) by_partition[replica.partition] = replica.high_watermark.value();
+    }
+  }
+  std::int64_t sum = 0;
+  for (const auto& [partition, end] : by_partition) sum += end;
+  return sum;
+}
 
   std::vector<std::string> phases;  // that controllers have told, in order
-  sim::Simulation simulation;
-  std::vector<std::string> wrongs;
-
- private:
-  struct Member : RunningNode {
-    ConfigValues values;
-  };
-  void serve_znodes(std::int32_t id, runtime::World& world);
-  void serve(std::int32_t id, runtime::World& world);
-
-  std::int32_t servers_;
-  std::map<std::int32_t, Member> members_;
-  sim::Node* client_ = nullptr;
 };
 
 }  // namespace squall::broker

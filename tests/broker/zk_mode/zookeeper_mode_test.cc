@@ -40,7 +40,7 @@ TEST(ZookeeperMode, ABrokerAloneServesAndKeepsWhatItHasOverARestart) {
   EXPECT_EQ(cluster.committed("orders"), 20);
   cluster.produce("orders", 5);
   EXPECT_EQ(cluster.committed("orders"), 25);
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 TEST(ZookeeperMode, BrokerStartsThoughItsSessionExpiresAtAnyMomentOfStartUp) {
@@ -54,7 +54,7 @@ TEST(ZookeeperMode, BrokerStartsThoughItsSessionExpiresAtAnyMomentOfStartUp) {
     broker.pause(40s);
     cluster.simulation.run_for(40s);
     cluster.wait_until_started();
-    EXPECT_THAT(cluster.wrongs, IsEmpty()) << delay.count();
+    EXPECT_THAT(cluster.failures, IsEmpty()) << delay.count();
   }
   EXPECT_GT(NamedPoint<"znode controller: a session expires before the broker registers">::point.times(), 0U);
 }
@@ -73,7 +73,7 @@ TEST(ZookeeperMode, BrokerOnLaggingZooKeeperServerGetsConfigOfNewTopic) {
           << topic << " on broker " << id;
     }
   }
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 TEST(ZookeeperMode, BrokerOnLaggingZooKeeperServerGetsConfigOfRecreatedTopic) {
@@ -97,7 +97,7 @@ TEST(ZookeeperMode, BrokerOnLaggingZooKeeperServerGetsConfigOfRecreatedTopic) {
           << names[0] << " on broker " << id;
     }
   }
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 protocol::ErrorCode send_create_partitions(ZnodeCluster& cluster, std::int32_t broker, std::int32_t count, bool validate_only) {
@@ -141,7 +141,7 @@ TEST(ZookeeperMode, CreatePartitionsCountsPartitionsThatNeverHadALeader) {
     EXPECT_EQ(send_create_partitions(cluster, live, 4, validate_only), protocol::ErrorCode::none);
   }
   EXPECT_EQ(announced()->partitions.size(), 4U);
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 // With a partial count, brokers would choose different coordinators for one transactional id.
@@ -162,7 +162,7 @@ TEST(ZookeeperMode, TransactionStateTopicIncludesPartitionsThatNeverHadALeader) 
   ASSERT_EQ(announced()->partitions.size(), 3U);
   EXPECT_EQ(announced()->partition(0)->leader, NodeId{0});
   EXPECT_NE(announced()->partition(2)->leader, NodeId{0});
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 TEST(ZookeeperMode, CreatePartitionsIgnoresStaleMetadataOfTheBroker) {
@@ -177,7 +177,7 @@ TEST(ZookeeperMode, CreatePartitionsIgnoresStaleMetadataOfTheBroker) {
   ASSERT_EQ(cluster.process(stale)->image()->find("orders")->partitions.size(), 1U);
   EXPECT_EQ(send_create_partitions(cluster, stale, 3, true), protocol::ErrorCode::invalid_partitions);
   EXPECT_EQ(send_create_partitions(cluster, stale, 4, true), protocol::ErrorCode::none);
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 TEST(ZookeeperMode, AnotherBrokerTakesOverFromAControllerThatDies) {
@@ -206,7 +206,7 @@ TEST(ZookeeperMode, AnotherBrokerTakesOverFromAControllerThatDies) {
     return true;
   };
   cluster.run_until(all_in_sync, "three replicas in sync");
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 TEST(ZookeeperMode, ABrokerThatIsBackTakesNothingThatWasMeantForItsLastLife) {
@@ -231,7 +231,7 @@ TEST(ZookeeperMode, ABrokerThatIsBackTakesNothingThatWasMeantForItsLastLife) {
     EXPECT_EQ(answer->error_code, protocol::to_wire(protocol::ErrorCode::stale_broker_epoch));
   });
   cluster.wait_until_started();
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 // Neither topics nor the epoch: or the controller that there is would be refused from then on.
@@ -276,7 +276,7 @@ TEST(ZookeeperMode, OfARequestThatNoControllerCanMeanNothingIsTakenOver) {
   refused(stop);
   cluster.create_topic("bills", 2, 1);
   cluster.produce("orders", 3);
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 TEST(ZookeeperMode, TopicsAreDeletedEverywhere) {
@@ -296,7 +296,7 @@ TEST(ZookeeperMode, TopicsAreDeletedEverywhere) {
   cluster.create_topic("orders", 1, 2);
   cluster.produce("orders", 3);
   EXPECT_EQ(cluster.committed("orders"), 3);
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 TEST(ZookeeperMode, APartitionMovesThoughItsControllerDies) {
@@ -329,7 +329,7 @@ TEST(ZookeeperMode, APartitionMovesThoughItsControllerDies) {
   cluster.run_until([&] { return cluster.controller() >= 0 && holders() == others; }, "the end of the move");
   cluster.produce("orders", 20);
   EXPECT_EQ(cluster.committed("orders"), 40);
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 TEST(ZookeeperMode, ABrokerThatWasAwayRemovesTheLogsOfADeletedTopic) {
@@ -349,7 +349,7 @@ TEST(ZookeeperMode, ABrokerThatWasAwayRemovesTheLogsOfADeletedTopic) {
   });
   cluster.node("b1").restart();
   cluster.run_until([&] { return removed; }, "the end of the last log");
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 TEST(ZookeeperMode, ABrokerThatWasAwayRemovesTheLogsThatHaveMovedMeanwhile) {
@@ -371,7 +371,7 @@ TEST(ZookeeperMode, ABrokerThatWasAwayRemovesTheLogsThatHaveMovedMeanwhile) {
   });
   cluster.node("b2").restart();
   cluster.run_until([&] { return removed; }, "the end of the log that b2 has no part in");
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 // A broker that registered between them would wait for notes in /config/changes, and hear of none.
@@ -417,7 +417,7 @@ TEST(ZookeeperMode, EveryBrokerHearsOfTheNewConfigurationOfATopic) {
     cluster.run_until([&] { return cluster.process(id)->image()->config_of(raft::ConfigResource::topic, "orders") == wanted; },
                       "the new configuration");
   }
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 TEST(ZookeeperMode, AConfigurationIsAnsweredInTimeThoughTheEnsembleIsGoneOnceItIsWritten) {
@@ -461,7 +461,7 @@ TEST(ZookeeperMode, OthersLeadWhatStoodInADirectoryThatFailed) {
   EXPECT_EQ(cluster.committed("orders"), 40);
   EXPECT_EQ(std::ranges::count_if(cluster.process(0)->replicas(), stands_in_one), 0);
   EXPECT_EQ(cluster.process(0)->replicas().size(), 2U) << "the broker goes on with its other directory";
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 TEST(ZookeeperMode, ReplicaIsOfflineIfItsDirectoryFailsDuringRecovery) {
@@ -514,7 +514,7 @@ TEST(ZookeeperMode, DelayedIsrExpansionDoesNotAddAFollowerThatHasRestarted) {
 
   network.heal_all();
   cluster.run_until(is_in_isr, "the follower joins the ISR once it has fetched again");
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 TEST(ZookeeperMode, AClusterKeepsToItsChroot) {
@@ -537,7 +537,7 @@ TEST(ZookeeperMode, AClusterKeepsToItsChroot) {
   cluster.run_until([&] { return cluster.controller() >= 0; }, "another controller");
   cluster.produce("orders", 5);
   EXPECT_EQ(cluster.committed("orders"), 10);
-  EXPECT_THAT(cluster.wrongs, IsEmpty());
+  EXPECT_THAT(cluster.failures, IsEmpty());
 }
 
 TEST(ZookeeperMode, AClusterIdThatCannotBeReadIsToldWithItsRemedy) {
@@ -551,8 +551,8 @@ TEST(ZookeeperMode, AClusterIdThatCannotBeReadIsToldWithItsRemedy) {
     static_cast<void>(session.close(runtime::deadline_in(world, 10s)));
   });
   cluster.node("b0").restart();
-  cluster.run_until([&] { return !cluster.wrongs.empty(); }, "the end of the broker");
-  EXPECT_THAT(cluster.wrongs, ElementsAre(AllOf(HasSubstr("/cluster/id"), HasSubstr("meta.properties"))));
+  cluster.run_until([&] { return !cluster.failures.empty(); }, "the end of the broker");
+  EXPECT_THAT(cluster.failures, ElementsAre(AllOf(HasSubstr("/cluster/id"), HasSubstr("meta.properties"))));
 }
 
 TEST(ControlSender, EndsAtOnceThoughItsBrokerCannotBeReached) {

@@ -9,7 +9,7 @@
 #include "core/base/random.h"
 #include "core/protocol/messages/broker_heartbeat.h"
 #include "core/protocol/messages/broker_registration.h"
-#include "tests/raft/shell/controller_cluster.h"
+#include "tests/support/controller_cluster.h"
 
 namespace squall::raft {
 namespace {
@@ -90,10 +90,8 @@ TEST_P(ControllerNodeRandomTest, WhatWasAnsweredIsNeverLost) {
     simulation.run_for(std::chrono::milliseconds{200 + random.below(2'000)});
     fault();
   }
-  simulation.network().heal_all();
-  for (std::size_t index = 0; index < 3; ++index) {
-    if (nodes[index]->state() != sim::NodeState::running) nodes[index]->restart();
-  }
+heal_network();
+restart_all();
   simulation.run_for(10s);
   const std::size_t active = wait_for_active();
   ASSERT_LT(active, 3U) << "healed controllers elect one of them" << describe();

@@ -13,7 +13,7 @@
 #include "raft/quorum/quorum.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/quorum_node.h"
-#include "tests/raft/shell/controller_cluster.h"
+#include "tests/support/controller_cluster.h"
 
 namespace squall::raft {
 namespace {

@@ -5,140 +5,17 @@
 #include <algorithm>
 
 #include "core/protocol/framing.h"
-#include "core/protocol/messages/headers.h"
 #include "core/protocol/record_batch_builder.h"
-#include "core/protocol/request.h"
 #include "core/runtime/deadline.h"
-#include "core/runtime/events.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/metadata_log.h"
-#include "raft/shell/wire.h"
-#include "tests/support/frame.h"
+#include "tests/support/quorum_server.h"
 
 namespace squall::raft {
 namespace {
 
 constexpr std::uint16_t quorum_port = 9093;
-
-// One connection of a node.
-class QuorumSession {
- public:
-  QuorumSession(QuorumNode& quorum, std::unique_ptr<runtime::Connection> io) : quorum_{quorum}, io_{std::move(io)} {}
-
-  void serve() {
-    ByteBuffer frame;
-    while (tests::read_frame(*io_, frame)) {
-      protocol::Reader reader{frame};
-      header_ = {};
-      if (!protocol::decode_request_header(reader, header_) || !handle(reader)) return;
-    }
-  }
-
- private:
-  bool handle(protocol::Reader& reader) {
-    switch (header_.request_api_key) {
-      case protocol::ApiVersionsRequest::api_key: return api_versions();
-      case protocol::VoteRequest::api_key: return with<protocol::VoteRequest, protocol::VoteResponse, VoteResponse>(reader);
-      case protocol::BeginQuorumEpochRequest::api_key:
-        return with<protocol::BeginQuorumEpochRequest, protocol::BeginQuorumEpochResponse, BeginQuorumEpochResponse>(reader);
-      case protocol::EndQuorumEpochRequest::api_key:
-        return with<protocol::EndQuorumEpochRequest, protocol::EndQuorumEpochResponse, EndQuorumEpochResponse>(reader);
-      case protocol::UpdateRaftVoterRequest::api_key:
-        return with<protocol::UpdateRaftVoterRequest, protocol::UpdateRaftVoterResponse, UpdateVoterResponse>(reader);
-      case protocol::FetchRequest::api_key: return fetch(reader);
-      case protocol::FetchSnapshotRequest::api_key: return fetch_snapshot(reader);
-      default: return false;
-    }
-  }
-
-  template <class Response>
-  bool send(const Response& response, std::int16_t version, bool flexible_header) {
-    ByteBuffer out;
-    {
-      protocol::Writer writer{out};
-      writer.integer(std::int32_t{0});
-      writer.integer(header_.correlation_id);
-      if (flexible_header) writer.unsigned_varint(0);
-      if (!encode(writer, version, response)) return false;
-    }
-    store_be(out.data(), static_cast<std::int32_t>(out.size() - 4));
-    return runtime::write_all(*io_, out).has_value();
-  }
-  template <class Response>
-  bool send(const Response& response) {
-    return send(response, version(), version() >= Response::flexible_min);
-  }
-  [[nodiscard]] std::int16_t version() const { return header_.request_api_version; }
-  [[nodiscard]] WireContext context() const {
-    return {.cluster_id = test_cluster_id,
-            .version = version(),
-            .local = quorum_.core().config().local.id,
-            .listener = "CONTROLLER"};
-  }
-
-  bool api_versions() {
-    protocol::ApiVersionsResponse response;
-    for (const auto& [key, low, high] :
-         {std::tuple{18, 0, 4}, {1, 4, 18}, {52, 0, 2}, {53, 0, 1}, {54, 0, 1}, {59, 0, 1}, {82, 0, 0}}) {
-      response.api_keys.push_back({.api_key_ = static_cast<std::int16_t>(key),
-                                   .min_version = static_cast<std::int16_t>(low),
-                                   .max_version = static_cast<std::int16_t>(high)});
-    }
-    return send(response, version(), false);
-  }
-
-  template <class Message, class Response, class Answer>
-  bool with(protocol::Reader& reader) {
-    Message message;
-    if (!decode(reader, version(), message)) return false;
-    const auto request = read(message, context());
-    if (!request) return send(refusal<Response>(request.error()));
-    const auto answer = quorum_.ask(*request);
-    return answer && send(write(std::get<Answer>(answer->body), context()));
-  }
-
-  bool fetch(protocol::Reader& reader) {
-    protocol::FetchRequest message;
-    if (!decode(reader, version(), message)) return false;
-    const auto request = read(message, context());
-    if (!request) return send(refusal<protocol::FetchResponse>(request.error()));
-    const auto answer = quorum_.ask(*request, bytes_wanted(message));
-    if (!answer) return false;
-    auto response = write(std::get<FetchResponse>(answer->body), context(), 0);
-    const auto records = bytes_of(answer->bytes);
-    if (!records) return false;
-    response.responses.at(0).partitions.at(0).records = protocol::Records::of(*records);
-    return send(response);
-  }
-
-  bool fetch_snapshot(protocol::Reader& reader) {
-    protocol::FetchSnapshotRequest message;
-    if (!decode(reader, version(), message)) return false;
-    const auto request = read(message, context());
-    if (!request) return send(refusal<protocol::FetchSnapshotResponse>(request.error()));
-    const auto answer = quorum_.ask(*request, bytes_wanted(message));
-    if (!answer) return false;
-    auto response = write(std::get<FetchSnapshotResponse>(answer->body), context(), 0);
-    const auto piece = bytes_of(answer->bytes);
-    if (!piece) return false;
-    response.topics.at(0).partitions.at(0).unaligned_records = protocol::Records::of(*piece);
-    return send(response);
-  }
-
-  // Nothing if the log was cut in the meantime.
-  static std::optional<ByteBuffer> bytes_of(const log::FileRange& range) {
-    ByteBuffer bytes(range.bytes);
-    if (range.bytes == 0) return bytes;
-    const auto got = runtime::pread_full(*range.file, bytes, range.position);
-    if (!got || *got != bytes.size()) return std::nullopt;
-    return bytes;
-  }
-
-  QuorumNode& quorum_;
-  std::unique_ptr<runtime::Connection> io_;
-  protocol::RequestHeader header_;
-};
 
 ByteBuffer batch_of(const std::vector<std::string>& names) {
   protocol::RecordBatchBuilder builder;
@@ -159,32 +36,16 @@ ByteBuffer batch_of(const std::vector<std::string>& names) {
 
 }  // namespace
 
-void serve_quorum(runtime::World& world, QuorumNode& quorum, std::uint16_t at_port) {
-  auto listener = world.listen({.host = "", .port = at_port});
-  while (listener) {
-    auto accepted = (*listener)->accept();
-    if (!accepted) return;
-    world.spawn("quorum session",
-                [&quorum, io = std::move(*accepted)]() mutable { QuorumSession{quorum, std::move(io)}.serve(); });
-  }
-}
-
-QuorumCluster::QuorumCluster(std::uint64_t seed, std::size_t nodes) : simulation{sim::SimulationOptions{.seed = seed}} {
+QuorumCluster::QuorumCluster(std::uint64_t seed, std::size_t size) : SimulatedCluster{seed} {
   std::vector<Voter> all;
-  for (std::size_t index = 0; index < nodes; ++index) {
+  for (std::size_t index = 0; index < size; ++index) {
     const std::string name = "node" + std::to_string(index);
     all.push_back({.key = {.id = NodeId{static_cast<std::int32_t>(index)}},
                    .endpoints = {{.name = "CONTROLLER", .host = name, .port = quorum_port}},
                    .kraft_versions = {.min = 0, .max = 1}});
-    members.push_back({.node = &simulation.add_node({.name = name})});
+    members.push_back({.node = &add_server({.name = name})});
   }
   voters = VoterSet{std::move(all)};
-  simulation.on_event([this](const sim::ProductEvent& event) {
-    if (event.name != runtime::EventName::quorum_role_changed || event.text("role") != "leader") return;
-    const auto epoch = static_cast<std::int32_t>(event.number("epoch").value_or(-1));
-    const auto [known, first] = leaders.try_emplace(epoch, event.node);
-    if (!first && known->second != event.node) wrongs.push_back(fmt::format("two leaders of epoch {}", epoch));
-  });
 }
 
 void QuorumCluster::start(std::size_t index) {
@@ -195,14 +56,9 @@ void QuorumCluster::start_all() {
   for (std::size_t index = 0; index < members.size(); ++index) start(index);
 }
 
-void QuorumCluster::restart_all() {
-  for (Member& member : members) {
-    if (member.node->state() != sim::NodeState::running) {
-      member.node->restart();
-    } else if (member.node->paused()) {
-      member.node->resume();
-    }
-  }
+void QuorumCluster::resume_all() {
+for (sim::Node* node : nodes) node->resume();
+restart_all();
 }
 
 void QuorumCluster::run_node(runtime::World& world, std::size_t index) {
@@ -244,7 +100,8 @@ void QuorumCluster::run_node(runtime::World& world, std::size_t index) {
     world.unpark(main);
   });
   quorum.start();
-  world.spawn("serve", [&world, &quorum] { serve_quorum(world, quorum, quorum_port); });
+  world.spawn("serve", [&world, &quorum] { const auto listener = world.listen({.host = "", .port = quorum_port});
+if (listener) serve_quorum(world, **listener, test_cluster_id, quorum); });
   world.spawn("follow", [this, &world, &quorum, index] { follow(world, quorum, index); });
   world.spawn("propose", [this, &world, &quorum] { propose(world, quorum); });
   while (!asked_to_stop) world.park();
@@ -262,7 +119,7 @@ void QuorumCluster::follow(runtime::World&, QuorumNode& quorum, std::size_t inde
       const auto batches = quorum.log().read_records(member.read, quorum.committed(), 1 << 20);
       if (quorum.failed()) return;
       if (!batches || batches->empty()) {
-        wrongs.push_back(fmt::format("node {} cannot read what is committed at {}", index, member.read));
+        failures.push_back(fmt::format("node {} cannot read what is committed at {}", index, member.read));
         return;
       }
       for (const CommittedBatch& batch : *batches) note(batch, index);
@@ -280,7 +137,7 @@ void QuorumCluster::note(const CommittedBatch& batch, std::size_t index) {
   const Offset end = end_of_committed();
   const auto [known, first] = committed.try_emplace(batch.base, read);
   if (first ? batch.base != end : known->second != read) {
-    wrongs.push_back(fmt::format("node {} has another committed batch at {} than others", index, batch.base));
+    failures.push_back(fmt::format("node {} has another committed batch at {} than others", index, batch.base));
   }
 }
 
@@ -322,12 +179,6 @@ std::size_t QuorumCluster::leader() const {
   return best;
 }
 
-void QuorumCluster::run_until(const std::function<bool()>& holds, const char* what, Duration limit) {
-  const Instant end = simulation.now() + limit;
-  (void)simulation.run_while([&] { return !holds(); }, end);
-  EXPECT_TRUE(holds()) << what << " does not come about";
-}
-
 void QuorumCluster::run_until_led() {
   run_until([&] { return leader() != no_leader; }, "a leader");
 }
@@ -347,7 +198,7 @@ void QuorumCluster::expect_recovery() {
 }
 
 void QuorumCluster::expect_promises_kept() const {
-  EXPECT_TRUE(wrongs.empty()) << wrongs.size() << " wrongs, the first: " << wrongs.front();
+  EXPECT_TRUE(failures.empty()) << failures.size() << " failures, the first: " << failures.front();
   for (const auto& [offset, name] : promised) {
     auto batch = committed.upper_bound(offset);
     ASSERT_NE(batch, committed.begin()) << name;

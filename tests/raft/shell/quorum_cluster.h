@@ -14,25 +14,23 @@
 #include "core/log/log_manager.h"
 #include "raft/shell/metadata_log.h"
 #include "raft/shell/quorum_node.h"
-#include "sim/world/simulation.h"
+#include "tests/support/simulated_cluster.h"
 
 namespace squall::raft {
 
 using namespace std::chrono_literals;
 
-class QuorumCluster {
+class QuorumCluster : public tests::SimulatedCluster {
  public:
   static constexpr std::size_t no_leader = SIZE_MAX;
 
-  explicit QuorumCluster(std::uint64_t seed, std::size_t nodes = 3);
+  explicit QuorumCluster(std::uint64_t seed, std::size_t size = 3);
+~QuorumCluster() { crash_all(); }
 
   void start(std::size_t index);
   void start_all();
-  // Brings back what is down.
-  void restart_all();
-  void run_for(Duration duration) { simulation.run_for(duration); }
-  // Until it holds, or fails the test after `limit`.
-  void run_until(const std::function<bool()>& holds, const char* what, Duration limit = 60s);
+  // Ends pauses, and restarts the nodes that are down.
+  void resume_all();
   // The node that leads the highest epoch among those that run.
   [[nodiscard]] std::size_t leader() const;
   void run_until_led();
@@ -53,17 +51,14 @@ class QuorumCluster {
     bool operator==(const Batch&) const = default;
   };
 
-  std::map<std::int32_t, std::int64_t> leaders;          // of each epoch
   std::map<Offset, Batch> committed;                     // as state machines read it
   std::vector<std::pair<Offset, std::string>> promised;  // said to be committed
-  std::vector<std::string> wrongs;
   std::vector<Member> members;
   VoterSet voters;
   bool proposing = true;
   std::int32_t segment_bytes = 1 << 20;
   std::uint64_t proposals = 0;
   std::function<void(QuorumNodeOptions&)> adjust;
-  sim::Simulation simulation;  // last: its fibers use the others to their end
 
  private:
   void run_node(runtime::World& world, std::size_t index);
@@ -73,8 +68,6 @@ class QuorumCluster {
   [[nodiscard]] Offset end_of_committed() const;
 };
 
-// Accepts connections on the port, and serves the quorum's requests on each, until cancelled.
-void serve_quorum(runtime::World& world, QuorumNode& quorum, std::uint16_t port);
 
 inline constexpr std::string_view test_cluster_id = "MkU3OEVBNTcwNTJENDM2Qg";
 

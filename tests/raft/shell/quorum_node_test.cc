@@ -24,7 +24,7 @@ class QuorumNodes : public testing::TestWithParam<std::uint64_t> {
   }
   void end() {
     cluster.simulation.network().heal_all();
-    cluster.restart_all();
+    cluster.resume_all();
     cluster.expect_recovery();
     cluster.expect_promises_kept();
   }
@@ -80,7 +80,7 @@ TEST_P(QuorumNodes, SurviveAPowerCutOfAll) {
   for (int round = 0; round < 3; ++round) {
     for (std::size_t index = 0; index < 3; ++index) node(index).power_cut();
     cluster.run_for(100ms);
-    cluster.restart_all();
+    cluster.resume_all();
     cluster.run_until_led();
     cluster.run_for(2s);
   }
@@ -172,7 +172,7 @@ TEST(QuorumNode, AloneItLeadsAndCommits) {
   cluster.run_until([&] { return cluster.promised.size() > 20; }, "that records are committed", 5s);
   cluster.members[0].node->power_cut();
   cluster.run_for(10ms);
-  cluster.restart_all();
+  cluster.resume_all();
   cluster.expect_recovery();
   cluster.expect_promises_kept();
 }
@@ -210,7 +210,7 @@ TEST(QuorumNode, AFailedSyncEndsTheNodeAndIsToldOnce) {
   EXPECT_EQ(told, 1);
   cluster.members[victim].node->power_cut();
   cluster.run_for(100ms);
-  cluster.restart_all();
+  cluster.resume_all();
   cluster.expect_recovery();
   cluster.expect_promises_kept();
 }
@@ -329,7 +329,7 @@ TEST(QuorumNode, ANodeWhoseDiskIsNewBeginsWithASnapshotInPieces) {
     EXPECT_EQ(index.start(), offset);
     cluster.members[late].node->power_cut();
     cluster.run_for(100ms);
-    cluster.restart_all();
+    cluster.resume_all();
     cluster.expect_recovery();
     cluster.expect_promises_kept();
   }

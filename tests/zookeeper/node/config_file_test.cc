@@ -35,11 +35,11 @@ TEST(ConfigFile, SaysWhatZooKeepersDoes) {
 }
 
 TEST(ConfigFile, NamesTheLineThatIsWrong) {
-  const std::vector<std::pair<std::string_view, std::string_view>> wrongs{
+  const std::vector<std::pair<std::string_view, std::string_view>> failures{
       {"tickTime", "0"},     {"tickTime", "2s"},          {"clientPort", "65536"},        {"server.0", "a:1:2"},
       {"server.x", "a:1:2"}, {"server.3", "a:1"},         {"server.3", "a:1:2:observer"}, {"server.1", "a:1:2"},
       {"dataDir", "data"},   {"maxSessionTimeout", "-2"}, {"minSessionTimeout", "999999"}};
-  for (const auto& wrong : wrongs) {
+  for (const auto& wrong : failures) {
     const auto parsed = parse({{"dataDir", "/data"}, {"server.1", "here:2888:3888"}, wrong});
     ASSERT_FALSE(parsed) << wrong.first << '=' << wrong.second;
     EXPECT_EQ(parsed.error().line, 3U);

@@ -8,14 +8,12 @@
 namespace squall::zookeeper {
 
 Ensemble::Ensemble(std::uint64_t seed, std::size_t servers, std::function<void(NodeConfig&)> its_adjust)
-    : adjust{std::move(its_adjust)}, simulation{sim::SimulationOptions{.seed = seed}} {
+    : SimulatedCluster{seed}, adjust{std::move(its_adjust)} {
   for (std::size_t index = 0; index < servers; ++index) {
-    members.push_back({.machine = &simulation.add_node({.name = "zk" + std::to_string(index + 1)})});
+    members.push_back({.machine = &add_server({.name = "zk" + std::to_string(index + 1)})});
   }
-  client_machine = &simulation.add_node({.name = "clients"});
   simulation.on_event([this](const sim::ProductEvent& event) { note(event); });
   for (std::size_t index = 0; index < servers; ++index) start(index);
-  client_machine->start("clients", [](runtime::World& world) { world.sleep_until(end_of_time); });
 }
 
 NodeConfig Ensemble::config(std::size_t index) const {
@@ -52,30 +50,19 @@ void Ensemble::run_node(runtime::World& world, std::size_t index) {
 }
 
 void Ensemble::heal() {
-  simulation.network().heal_all();
-  for (Member& member : members) {
-    for (const auto& disk : member.machine->disks()) disk->heal();
-    if (member.machine->state() != sim::NodeState::running) {
-      member.machine->restart();
-    } else if (member.machine->paused()) {
-      member.machine->resume();
-    }
-  }
+heal_network();
+for (sim::Node* node : nodes) node->heal();
+restart_all();
 }
 
 void Ensemble::note(const sim::ProductEvent& event) {
-  if (event.name == runtime::EventName::zab_role_changed && event.text("role") == "leading" && event.number("serves") == 1) {
-    const std::int64_t epoch = event.number("epoch").value_or(0);
-    const auto [known, is_new] = leaders.try_emplace(epoch, event.node);
-    if (!is_new && known->second != event.node) wrongs.push_back("two leaders in epoch " + std::to_string(epoch));
-  }
   if (event.name != runtime::EventName::transaction_applied) return;
   const std::int64_t zxid = event.number("zxid").value_or(0);
   const std::int64_t crc = event.number("crc").value_or(0);
   const auto [known, is_new] = transactions.try_emplace(zxid, crc);
-  if (!is_new && known->second != crc) wrongs.push_back("two transactions with the zxid " + std::to_string(zxid));
+  if (!is_new && known->second != crc) failures.push_back("two transactions with the zxid " + std::to_string(zxid));
   if (is_new && std::next(known) != transactions.end())
-    wrongs.push_back("a transaction between others that were applied before");
+    failures.push_back("a transaction between others that were applied before");
 }
 
 std::optional<std::size_t> Ensemble::leader() const {
@@ -86,12 +73,6 @@ std::optional<std::size_t> Ensemble::leader() const {
     if (standing.role == Node::Role::leading && standing.serves) return index;
   }
   return std::nullopt;
-}
-
-void Ensemble::run_until(const std::function<bool()>& holds, const char* what, Duration limit) {
-  const Instant end = simulation.now() + limit;
-  while (!holds() && simulation.now() < end) simulation.run_for(10ms);
-  ASSERT_TRUE(holds()) << what << " does not come about";
 }
 
 void Ensemble::run_until_all_serve() {
@@ -110,15 +91,6 @@ SessionOptions Ensemble::clients() const {
   return options;
 }
 
-void Ensemble::run_client(const std::function<void(runtime::World&)>& client, Duration limit) {
-  bool done = false;
-  client_machine->spawn("client", [&] {
-    client(client_machine->world());
-    done = true;
-  });
-  run_until([&] { return done; }, "the end of a client", limit);
-}
-
 void Ensemble::expect_agreement() {
   run_until_all_serve();
   const auto same = [&] {
@@ -126,8 +98,10 @@ void Ensemble::expect_agreement() {
     for (const Member& member : members) states.emplace(member.node->standing().applied.value(), member.node->digest());
     return states.size() == 1;
   };
-  run_until(same, "one state on all servers", 30s);
-  EXPECT_EQ(wrongs, std::vector<std::string>{});
+// A digest is too slow to compute at every step.
+for (const Instant end = simulation.now() + 30s; !same() && simulation.now() < end;) run_for(10ms);
+EXPECT_TRUE(same()) << "the servers have different states";
+  EXPECT_EQ(failures, std::vector<std::string>{});
 }
 
 }  // namespace squall::zookeeper

@@ -13,15 +13,16 @@
 
 #include "broker/zookeeper/client/session.h"
 #include "broker/zookeeper/node.h"
-#include "sim/world/simulation.h"
+#include "tests/support/simulated_cluster.h"
 
 namespace squall::zookeeper {
 
 using namespace std::chrono_literals;
 
-class Ensemble {
+class Ensemble : public tests::SimulatedCluster {
  public:
   explicit Ensemble(std::uint64_t seed, std::size_t servers = 3, std::function<void(NodeConfig&)> adjust = {});
+~Ensemble() { crash_all(); }
 
   struct Member {
     sim::Node* machine = nullptr;
@@ -33,23 +34,14 @@ class Ensemble {
   // All run that do not.
   void heal();
   [[nodiscard]] std::optional<std::size_t> leader() const;
-  void run_for(Duration duration) { simulation.run_for(duration); }
-  // Until it holds, or fails the test after `limit`.
-  void run_until(const std::function<bool()>& holds, const char* what, Duration limit = 120s);
   void run_until_all_serve();
-  // Runs `client` in a fiber of the clients' machine, until it ends.
-  void run_client(const std::function<void(runtime::World&)>& client, Duration limit = 120s);
   [[nodiscard]] SessionOptions clients() const;
   // All servers show the same state.
   void expect_agreement();
 
-  std::vector<std::string> wrongs;
-  std::map<std::int64_t, std::size_t> leaders;        // by epoch
   std::map<std::int64_t, std::int64_t> transactions;  // what each is, by zxid
   std::vector<Member> members;
-  sim::Node* client_machine = nullptr;
   std::function<void(NodeConfig&)> adjust;
-  sim::Simulation simulation;  // last: its fibers use the others to their end
 
  private:
   void run_node(runtime::World& world, std::size_t index);

@@ -20,7 +20,7 @@ ByteBuffer bytes(std::string_view text) { return {text.begin(), text.end()}; }
 TEST(Node, AloneItKeepsWhatItHasAcknowledgedOverAPowerCut) {
   Ensemble ensemble{1, 1};
   ensemble.run_until_all_serve();
-  ensemble.run_client([&](runtime::World& world) {
+  ensemble.talk([&](runtime::World& world) {
     Session session{world, ensemble.clients()};
     ASSERT_TRUE(session.wait_until_connected(runtime::deadline_in(world, 30s)));
     ASSERT_TRUE(session.call(CreateRequest{.path = "/a", .data = bytes("kept")}));
@@ -40,7 +40,7 @@ TEST(Node, AloneItKeepsWhatItHasAcknowledgedOverAPowerCut) {
 TEST(Node, ExistsNeedsReadAndGetAclNeedsReadOrAdmin) {
   Ensemble ensemble{1, 1};
   ensemble.run_until_all_serve();
-  ensemble.run_client([&](runtime::World& world) {
+  ensemble.talk([&](runtime::World& world) {
     Session session{world, ensemble.clients()};
     ASSERT_TRUE(session.wait_until_connected(runtime::deadline_in(world, 30s)));
     ASSERT_TRUE(session.call(CreateRequest{.path = "/read", .acl = {Acl{.permissions = 1}}}));
@@ -63,13 +63,13 @@ TEST(Node, AnEphemeralZnodeGoesWithItsSessionAndNotBefore) {
   Ensemble ensemble{2};
   ensemble.run_until_all_serve();
   Instant silent_since;
-  ensemble.run_client([&](runtime::World& world) {
+  ensemble.talk([&](runtime::World& world) {
     Session session{world, ensemble.clients()};
     ASSERT_TRUE(session.wait_until_connected(runtime::deadline_in(world, 30s)));
     ASSERT_TRUE(session.call(CreateRequest{.path = "/e", .mode = CreateMode::ephemeral}));
     silent_since = world.now();
   });
-  ensemble.run_client([&](runtime::World& world) {
+  ensemble.talk([&](runtime::World& world) {
     Session session{world, ensemble.clients()};
     ASSERT_TRUE(session.wait_until_connected(runtime::deadline_in(world, 30s)));
     while (session.call(ExistsRequest{.path = "/e"})) runtime::sleep_for(world, 50ms);
@@ -82,7 +82,7 @@ TEST(Node, AFollowerThatWasAwayForLongGetsASnapshot) {
   Ensemble ensemble{3, 3, [](NodeConfig& config) { config.snap_count = 20; }};
   ensemble.run_until_all_serve();
   ensemble.members[0].machine->crash();
-  ensemble.run_client([&](runtime::World& world) {
+  ensemble.talk([&](runtime::World& world) {
     Session session{world, ensemble.clients()};
     ASSERT_TRUE(session.wait_until_connected(runtime::deadline_in(world, 30s)));
     // More than a leader keeps in memory.
@@ -103,7 +103,7 @@ void expect_that_others_go_on(std::uint64_t seed, const std::function<void(sim::
   ensemble.run_until_all_serve();
   const std::size_t leader = *ensemble.leader();
   break_disk(ensemble.members[leader].machine->disk());
-  ensemble.run_client([&](runtime::World& world) {
+  ensemble.talk([&](runtime::World& world) {
     Session session{world, ensemble.clients()};
     ASSERT_TRUE(session.wait_until_connected(runtime::deadline_in(world, 30s)));
     int made = 0;
@@ -176,7 +176,7 @@ class Caller {
 TEST(Node, ASessionThatHasMovedIsNotSpokenForByItsOldServer) {
   Ensemble ensemble{9};
   ensemble.run_until_all_serve();
-  ensemble.run_client([&](runtime::World& world) {
+  ensemble.talk([&](runtime::World& world) {
     Caller before{world, *ensemble.members[0].machine};
     const auto made = before.greet();
     ASSERT_TRUE(made);
@@ -211,7 +211,7 @@ TEST(Node, ALeaderThatHasBeenReplacedTellsNobodyThatASessionIsOver) {
     return standing.serves && standing.epoch > epoch;
   };
   ensemble.run_until(serves_another, "another leader");
-  ensemble.run_client([&](runtime::World& world) {
+  ensemble.talk([&](runtime::World& world) {
     const auto made = Caller{world, *ensemble.members[other].machine}.greet();
     ASSERT_TRUE(made);
     replaced.resume();
@@ -226,7 +226,7 @@ TEST(Node, ALeaderThatHasBeenReplacedTellsNobodyThatASessionIsOver) {
 TEST(Node, WhoReadsItsAnswersLateIsHeardAgain) {
   Ensemble ensemble{8, 1};
   ensemble.run_until_all_serve();
-  ensemble.run_client([&](runtime::World& world) {
+  ensemble.talk([&](runtime::World& world) {
     Session session{world, ensemble.clients()};
     ASSERT_TRUE(session.wait_until_connected(runtime::deadline_in(world, 30s)));
     ASSERT_TRUE(session.call(CreateRequest{.path = "/big", .data = ByteBuffer(1'000'000)}));
@@ -245,7 +245,7 @@ TEST(Node, WhoReadsItsAnswersLateIsHeardAgain) {
 TEST(Node, WhoSaysNothingToAPortIsSentAway) {
   Ensemble ensemble{7};
   ensemble.run_until_all_serve();
-  ensemble.run_client([&](runtime::World& world) {
+  ensemble.talk([&](runtime::World& world) {
     for (const std::uint16_t port : {std::uint16_t{2181}, std::uint16_t{2888}, std::uint16_t{3888}}) {
       const auto connection = world.connect({.host = ensemble.members[0].machine->host(), .port = port}, end_of_time);
       ASSERT_TRUE(connection);
@@ -317,8 +317,8 @@ TEST(Node, AnEnsembleKeepsItsPromisesWhateverHappens) {
     std::vector<Writer> writers{{"/a"}, {"/b"}, {"/c"}};
     std::size_t running = writers.size();
     for (Writer& writer : writers) {
-      ensemble.client_machine->spawn("writer", [&] {
-        writer.run(ensemble.client_machine->world(), ensemble.clients(), ends);
+      ensemble.meanwhile([&](runtime::World& world) {
+        writer.run(world, ensemble.clients(), ends);
         --running;
       });
     }
@@ -332,7 +332,7 @@ TEST(Node, AnEnsembleKeepsItsPromisesWhateverHappens) {
     ends = true;
     ensemble.run_until([&] { return running == 0; }, "the end of the writers");
     ensemble.expect_agreement();
-    ensemble.run_client([&](runtime::World& world) {
+    ensemble.talk([&](runtime::World& world) {
       Session session{world, ensemble.clients()};
       ASSERT_TRUE(session.wait_until_connected(runtime::deadline_in(world, 30s)));
       const auto there = session.call(GetChildrenRequest{.path = "/"});

@@ -1,163 +1,21 @@
-#include "tests/raft/shell/controller_cluster.h"
+#include "tests/support/controller_cluster.h"
 
-#include <algorithm>
-#include <type_traits>
 #include <utility>
 
-#include "core/client/versions.h"
 #include "core/log/log_manager.h"
-#include "core/protocol/api.h"
-#include "core/protocol/messages/allocate_producer_ids.h"
-#include "core/protocol/messages/api_versions.h"
 #include "core/protocol/messages/broker_heartbeat.h"
 #include "core/protocol/messages/broker_registration.h"
-#include "core/protocol/messages/envelope.h"
-#include "core/protocol/request.h"
-#include "core/protocol/writer.h"
 #include "core/runtime/condition.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/metadata_log.h"
-#include "raft/shell/quorum_node.h"
-#include "raft/shell/wire.h"
-#include "tests/support/frame.h"
+#include "tests/support/quorum_server.h"
 
 namespace squall::raft {
 namespace {
 
 constexpr std::uint16_t port = 9093;
 constexpr std::string_view listener_name = "CONTROLLER";
-
-// One connection to a controller.
-class Session {
- public:
-  Session(QuorumNode& quorum, ControllerNode& controller, std::unique_ptr<runtime::Connection> io)
-      : quorum_{quorum}, controller_{controller}, io_{std::move(io)} {}
-
-  void serve(runtime::World& world) {
-    ByteBuffer frame;
-    while (tests::read_frame(*io_, frame)) {
-      protocol::Reader reader{frame};
-      header_ = {};
-      if (!protocol::decode_request_header(reader, header_) || !handle(world, reader)) return;
-    }
-  }
-
- private:
-  bool handle(runtime::World& world, protocol::Reader& reader) {
-    switch (header_.request_api_key) {
-      case protocol::ApiVersionsRequest::api_key: return api_versions();
-      case protocol::VoteRequest::api_key: return ask<protocol::VoteRequest, VoteResponse>(reader);
-      case protocol::BeginQuorumEpochRequest::api_key:
-        return ask<protocol::BeginQuorumEpochRequest, BeginQuorumEpochResponse>(reader);
-      case protocol::EndQuorumEpochRequest::api_key:
-        return ask<protocol::EndQuorumEpochRequest, EndQuorumEpochResponse>(reader);
-      case protocol::FetchRequest::api_key: return ask<protocol::FetchRequest, FetchResponse>(reader);
-      case protocol::FetchSnapshotRequest::api_key: return ask<protocol::FetchSnapshotRequest, FetchSnapshotResponse>(reader);
-      case protocol::BrokerRegistrationRequest::api_key: return submit<protocol::BrokerRegistrationRequest>(world, reader);
-      case protocol::BrokerHeartbeatRequest::api_key: return submit<protocol::BrokerHeartbeatRequest>(world, reader);
-      case protocol::AllocateProducerIdsRequest::api_key: return submit<protocol::AllocateProducerIdsRequest>(world, reader);
-      case protocol::EnvelopeRequest::api_key: return envelope(reader);
-      default: return false;
-    }
-  }
-  [[nodiscard]] WireContext context() const {
-    return {.cluster_id = test_cluster,
-            .version = header_.request_api_version,
-            .local = quorum_.core().config().local.id,
-            .listener = listener_name};
-  }
-  template <class Response>
-  bool answer(const Response& response, std::int16_t version) {
-    ByteBuffer out;
-    {
-      protocol::Writer writer{out};
-      writer.integer(std::int32_t{0});
-      writer.integer(header_.correlation_id);
-      const bool versions = header_.request_api_key == protocol::ApiVersionsRequest::api_key;
-      if (!versions && version >= Response::flexible_min) writer.unsigned_varint(0);
-      if (!encode(writer, version, response)) return false;
-    }
-    store_be(out.data(), static_cast<std::int32_t>(out.size() - 4));
-    return runtime::write_all(*io_, out).has_value();
-  }
-  template <class Request, class Answer>
-  bool ask(protocol::Reader& reader) {
-    Request request;
-    if (!decode(reader, header_.request_api_version, request)) return false;
-    auto question = read(request, context());
-    using Response = typename Request::Response;
-    if (!question) return answer(refusal<Response>(question.error()), header_.request_api_version);
-    auto answered = quorum_.ask(std::move(*question));
-    if (!answered) return false;
-    const Answer& body = std::get<Answer>(answered->body);
-    if constexpr (std::is_same_v<Answer, FetchResponse> || std::is_same_v<Answer, FetchSnapshotResponse>) {
-      ByteBuffer bytes(answered->bytes.bytes);
-      if (!bytes.empty() && !runtime::pread_full(*answered->bytes.file, bytes, answered->bytes.position)) return false;
-      auto response = write(body, context(), bytes.size());
-      put_records(response, bytes);
-      return answer(response, header_.request_api_version);
-    } else {
-      return answer(write(body, context()), header_.request_api_version);
-    }
-  }
-  static void put_records(protocol::FetchResponse& response, ByteView bytes) {
-    for (auto& topic : response.responses) {
-      for (auto& partition : topic.partitions) partition.records = protocol::Records::of(bytes);
-    }
-  }
-  static void put_records(protocol::FetchSnapshotResponse& response, ByteView bytes) {
-    for (auto& topic : response.topics) {
-      for (auto& partition : topic.partitions) partition.unaligned_records = protocol::Records::of(bytes);
-    }
-  }
-  template <class Request>
-  bool submit(runtime::World& world, protocol::Reader& reader) {
-    Request request;
-    if (!decode(reader, header_.request_api_version, request)) return false;
-    auto answered = controller_.submit(request, world.now() + 5s);
-    typename Request::Response response;
-    if (answered) response = *answered;
-    if (!answered) response.error_code = protocol::to_wire(answered.error());
-    return answer(response, header_.request_api_version);
-  }
-  // Says the request back.
-  bool envelope(protocol::Reader& reader) {
-    protocol::EnvelopeRequest request;
-    if (!decode(reader, header_.request_api_version, request)) return false;
-    protocol::EnvelopeResponse response;
-    if (controller_.is_active()) response.response_data = request.request_data;
-    if (!controller_.is_active()) response.error_code = protocol::to_wire(ErrorCode::not_controller);
-    return answer(response, header_.request_api_version);
-  }
-  bool api_versions() {
-    protocol::ApiVersionsResponse response;
-    for (const protocol::ApiInfo& api : protocol::all_apis()) {
-      if (!api.on_controller && api.key != protocol::ApiKey::fetch) continue;
-      auto& out = response.api_keys.emplace_back();
-      out.api_key_ = static_cast<std::int16_t>(api.key);
-      out.min_version = api.served().min;
-      out.max_version = api.served().max;
-    }
-    return answer(response, std::min<std::int16_t>(header_.request_api_version, protocol::ApiVersionsResponse::version_max));
-  }
-
-  QuorumNode& quorum_;
-  ControllerNode& controller_;
-  std::unique_ptr<runtime::Connection> io_;
-  protocol::RequestHeader header_;
-};
-
-// Serves until the listener is closed.
-void accept_all(runtime::World& world, runtime::Listener& listener, QuorumNode& quorum, ControllerNode& controller) {
-  while (true) {
-    auto accepted = listener.accept();
-    if (!accepted) return;
-    world.spawn("session", [&world, &quorum, &controller, io = std::move(*accepted)]() mutable {
-      Session{quorum, controller, std::move(io)}.serve(world);
-    });
-  }
-}
 
 }  // namespace
 
@@ -215,7 +73,7 @@ void ControllerCluster::process(runtime::World& world, std::size_t index) {
   MetadataLoader loader{world, quorum, loader_options};
   auto listener = world.listen({nodes[index]->host(), port});
   if (!listener) return failures.push_back("no listener");
-  world.spawn("accept", [&] { accept_all(world, **listener, quorum, controller); });
+  world.spawn("accept", [&] { serve_quorum(world, **listener, test_cluster, quorum, &controller); });
   quorum.start();
   controller.start();
   loader.start();
@@ -243,7 +101,7 @@ void ControllerCluster::start(std::size_t count, Settings its_settings) {
   settings = its_settings;
   live.resize(count);
   for (std::size_t index = 0; index < count; ++index) {
-    nodes.push_back(&simulation.add_node({.name = "controller" + std::to_string(index + 1)}));
+    add_server({.name = "controller" + std::to_string(index + 1)});
   }
   for (std::size_t index = 0; index < count; ++index) {
     nodes[index]->start("controller", [this, index](runtime::World& world) { process(world, index); });

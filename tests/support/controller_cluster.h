@@ -14,14 +14,14 @@
 #include "raft/shell/controller_node.h"
 #include "raft/shell/metadata_loader.h"
 #include "raft/shell/quorum_node.h"
-#include "sim/world/simulation.h"
+#include "tests/support/simulated_cluster.h"
 #include "tests/raft/controller/fixture.h"
 
 namespace squall::raft {
 
 using namespace std::chrono_literals;
 
-class ControllerCluster : public testing::Test {
+class ControllerCluster : public testing::Test, public tests::SimulatedCluster {
  protected:
   // What a node's process has, while it runs.
   struct Running {
@@ -39,7 +39,8 @@ class ControllerCluster : public testing::Test {
     bool migrates = false;          // from ZooKeeper mode
   };
 
-  explicit ControllerCluster(std::uint64_t seed = 11) : simulation{sim::SimulationOptions{.seed = seed}} {}
+  explicit ControllerCluster(std::uint64_t seed = 11) : SimulatedCluster{seed} {}
+~ControllerCluster() override { crash_all(); }
 
   // Starts `count` controllers with the ids 1, 2, ...
   void start(std::size_t count, Settings its_settings);
@@ -47,8 +48,7 @@ class ControllerCluster : public testing::Test {
   // Runs `body` in a fiber of node `index`, to its end.
   void run(std::size_t index, const std::function<void(Running&)>& body);
   bool run_until(const std::function<bool()>& holds, Duration limit = 30s) {
-    (void)simulation.run_while([&] { return !holds(); }, simulation.now() + limit);
-    return holds();
+return SimulatedCluster::run_until(holds, limit);
   }
   // The node whose controller is active, once there is one; `nodes.size()` if none comes.
   std::size_t wait_for_active(Duration limit = 30s);
@@ -63,14 +63,11 @@ class ControllerCluster : public testing::Test {
 
   TestSchema schema;
   Settings settings;
-  std::vector<std::string> failures;
   std::map<std::size_t, std::vector<MetadataDelta>> deltas;  // that the loaders told, by node
   std::vector<std::shared_ptr<Running>> live;                // by node
   // Told, if set, when a node's process has started, and of each image that a loader publishes.
   std::function<void(std::size_t index, const std::shared_ptr<Running>&)> on_start;
   std::function<void(std::size_t index, const std::shared_ptr<const MetadataImage>&)> on_image;
-  sim::Simulation simulation;
-  std::vector<sim::Node*> nodes;
 
  private:
   void process(runtime::World& world, std::size_t index);

@@ -71,8 +71,8 @@ struct ControlPlaneTest : testing::Test, tests::BrokerCluster {
 
 TEST_F(ControlPlaneTest, HeartbeatsAreAnsweredThoughTheControllersOwnBrokerHangsOnItsDisk) {
   add_voter(1).values["log.dirs"] = "/logs/one,/logs/two";  // where there are several, a new partition has files at once
-start(1);
-wait_until_started();
+  start(1);
+  wait_until_started();
   talk([&](runtime::World& world) {
     protocol::BrokerRegistrationRequest registration;
     registration.broker_id = 5;
@@ -114,7 +114,7 @@ TEST_F(ControlPlaneTest, AStopWaitsForNoControllerThatItsClientsWaitFor) {
 
 // Only brokers beside another controller asked again; from this one the client got NOT_CONTROLLER.
 TEST_F(ControlPlaneTest, AClientDoesNotHearThatTheControllerBesideItsBrokerIsDeposed) {
-start_both();
+  start_both();
   const auto leads = [&] { return member(1).started && process(1)->standing()->is_active_controller; };
   for (int tries = 0; tries < 20 && !run_until(leads, 5s); ++tries) nodes[1]->pause(4s);
   ASSERT_TRUE(leads());
@@ -163,7 +163,7 @@ TEST_F(ControlPlaneTest, WhatOnlyAControllerKnowsIsRefusedInTimeIfThereIsNone) {
 // A cluster of Kafka 3.5: its controllers are not registered, and its brokers tell of no directories.
 TEST_F(ControlPlaneTest, WhenTheMetadataVersionRisesControllersAndDirectoriesAreRegistered) {
   add_voter(1).needs_format = false;
-member(1).before_start = [this](runtime::World& world) {
+  member(1).before_start = [this](runtime::World& world) {
     protocol::FeatureLevelRecord level;
     level.name = raft::metadata_version_feature;
     level.feature_level = 11;
@@ -177,9 +177,9 @@ member(1).before_start = [this](runtime::World& world) {
       const std::string path = std::string{dir} + "/" + std::string{log::meta_properties_name};
       ASSERT_TRUE(log::write_file_atomically(world, path, as_bytes(log::to_text(properties))));
     }
-};
-start(1);
-wait_until_started();
+  };
+  start(1);
+  wait_until_started();
   const auto image = [&] { return process(1)->image(); };
   simulation.run_for(5s);
   ASSERT_EQ(image()->feature(raft::metadata_version_feature), 11);

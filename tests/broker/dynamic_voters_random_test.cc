@@ -102,7 +102,7 @@ struct Trial {
       strike();
       cluster.run_for(random.between(Duration{500ms}, Duration{5s}));
       cluster.heal_network();
-cluster.restart_all();
+      cluster.restart_all();
     }
     cluster.run_until([&] { return done() && cluster.member(broker_id).started; }, "the change", 120s);
     cluster.expect_service();

@@ -8,7 +8,8 @@ namespace squall::broker {
 ReplicaCluster::ReplicaCluster(std::uint64_t seed, const ConfigValues& values) : BrokerCluster{seed} {
   cluster_id = replica_cluster_id;
   const ConfigValues common{{"controller.quorum.voters", std::to_string(controller_id) + "@controller:9093"},
-   {"broker.heartbeat.interval.ms", "500"}, {"broker.session.timeout.ms", "3000"}};
+                            {"broker.heartbeat.interval.ms", "500"},
+                            {"broker.session.timeout.ms", "3000"}};
   for (std::int32_t id = 0; id < broker_count; ++id) {
     ConfigValues own = common;
     own["process.roles"] = "broker";
@@ -57,7 +58,6 @@ void ReplicaCluster::create(const std::string& topic, const ConfigValues& config
   });
   run_for(1s);
 }
-
 
 protocol::FetchRequest consumer_fetch(const std::string& topic, std::int64_t offset) {
   protocol::FetchRequest request;

@@ -17,14 +17,13 @@ VoterCluster::Member& VoterCluster::add_member(std::int32_t id, const std::strin
 
 VoterCluster::Member& VoterCluster::add_controller(std::int32_t id, FirstVoters first_voters) {
   const std::string name = fmt::format("c{}", id);
-  Member& made = add_member(id, name, {{"process.roles", "controller"}, {"listeners", fmt::format("CONTROLLER://{}:9093", name)}});
+  Member& made =
+      add_member(id, name, {{"process.roles", "controller"}, {"listeners", fmt::format("CONTROLLER://{}:9093", name)}});
   made.format.first_voters = first_voters;
   return made;
 }
 
-VoterCluster::Member& VoterCluster::add_broker() {
-  return add_member(broker_id, "b", {{"process.roles", "broker"}});
-}
+VoterCluster::Member& VoterCluster::add_broker() { return add_member(broker_id, "b", {{"process.roles", "broker"}}); }
 
 void VoterCluster::add_first_voters(std::int32_t count) {
   std::string named;

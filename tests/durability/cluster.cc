@@ -21,15 +21,15 @@ constexpr std::int32_t dedicated_controller = 100;
 constexpr int failures_max = 3;
 
 tests::BrokerHost::Result format_once(runtime::World& world, Cluster::Server& server, const broker::BrokerConfig& config) {
-    if (server.is_formatted) return {};
-    const auto done = broker::format_node(world, config, {.cluster_id = "AAAAAAAAAAAAAAAAAAAAew", .ignore_formatted = true});
-    if (!done) return std::unexpected(done.error());
-    if (server.is_replaced && config.is_controller) {
-      if (const auto repaired = broker::repair_metadata(world, config); !repaired) return std::unexpected(repaired.error());
-    }
-    server.is_formatted = true;
-    return {};
+  if (server.is_formatted) return {};
+  const auto done = broker::format_node(world, config, {.cluster_id = "AAAAAAAAAAAAAAAAAAAAew", .ignore_formatted = true});
+  if (!done) return std::unexpected(done.error());
+  if (server.is_replaced && config.is_controller) {
+    if (const auto repaired = broker::repair_metadata(world, config); !repaired) return std::unexpected(repaired.error());
   }
+  server.is_formatted = true;
+  return {};
+}
 
 }  // namespace
 
@@ -100,8 +100,8 @@ void Cluster::serve(std::int32_t id, runtime::World& world) {
   const auto parsed = broker::broker_config_from(settings_of(id));
   if (!parsed) fail(parsed.error());
   Server& server = servers_.at(id);
-tests::BrokerHost host{server};
-host.prepare = [&] { return format_once(world, server, parsed->config); };
+  tests::BrokerHost host{server};
+  host.prepare = [&] { return format_once(world, server, parsed->config); };
   const auto result = broker::run_node(world, parsed->config, host);
   if (result) return;
   server.error = result.error().message;
@@ -130,7 +130,7 @@ void Cluster::replace_victim_disk() {
   Server& server = servers_.at(victim);
   server.node->wipe();
   server = {{.node = server.node}};
-server.is_replaced = true;
+  server.is_replaced = true;
 }
 
 void Cluster::isolate_victim() {

@@ -88,7 +88,8 @@ void BrokerCluster::create_topic(const std::string& name, std::int32_t partition
                                  const std::map<std::string, std::string>& configs) {
   talk([&](runtime::World& world) {
     client::Admin admin{world, bootstrap()};
-    const client::NewTopic topic{.name = name, .partitions = partitions, .replication_factor = replicas, .configs = {configs.begin(), configs.end()}};
+    const client::NewTopic topic{
+        .name = name, .partitions = partitions, .replication_factor = replicas, .configs = {configs.begin(), configs.end()}};
     const auto created = admin.create_topics({&topic, 1}, world.now() + 30s);
     ASSERT_TRUE(created) << created.error().to_string();
     EXPECT_TRUE(created->at(0).done()) << created->at(0).message;

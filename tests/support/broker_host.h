@@ -25,8 +25,8 @@ class BrokerHost final : public broker::NodeHost {
 
   void wait_for_stop() override {
     waiter_ = world_.current_fiber();
-while (!is_stopping_) world_.park();
-waiter_.reset();
+    while (!is_stopping_) world_.park();
+    waiter_.reset();
   }
   void request_stop() override {
     is_stopping_ = true;
@@ -47,7 +47,7 @@ waiter_.reset();
  private:
   BrokerStatus& status_;
   runtime::World& world_;
-std::optional<runtime::FiberId> waiter_;
+  std::optional<runtime::FiberId> waiter_;
   bool is_stopping_ = false;
 };
 

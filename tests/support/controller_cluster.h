@@ -14,8 +14,8 @@
 #include "raft/shell/controller_node.h"
 #include "raft/shell/metadata_loader.h"
 #include "raft/shell/quorum_node.h"
-#include "tests/support/simulated_cluster.h"
 #include "tests/raft/controller/fixture.h"
+#include "tests/support/simulated_cluster.h"
 
 namespace squall::raft {
 
@@ -40,16 +40,14 @@ class ControllerCluster : public testing::Test, public tests::SimulatedCluster {
   };
 
   explicit ControllerCluster(std::uint64_t seed = 11) : SimulatedCluster{seed} {}
-~ControllerCluster() override { crash_all(); }
+  ~ControllerCluster() override { crash_all(); }
 
   // Starts `count` controllers with the ids 1, 2, ...
   void start(std::size_t count, Settings its_settings);
   void start(std::size_t count) { start(count, Settings{}); }
   // Runs `body` in a fiber of node `index`, to its end.
   void run(std::size_t index, const std::function<void(Running&)>& body);
-  bool run_until(const std::function<bool()>& holds, Duration limit = 30s) {
-return SimulatedCluster::run_until(holds, limit);
-  }
+  bool run_until(const std::function<bool()>& holds, Duration limit = 30s) { return SimulatedCluster::run_until(holds, limit); }
   // The node whose controller is active, once there is one; `nodes.size()` if none comes.
   std::size_t wait_for_active(Duration limit = 30s);
   [[nodiscard]] bool is_running(std::size_t index) const { return live[index] != nullptr; }

@@ -23,7 +23,8 @@ namespace {
 // One connection to a controller.
 class QuorumSession {
  public:
-  QuorumSession(std::string_view cluster_id, QuorumNode& quorum, ControllerNode* controller, std::unique_ptr<runtime::Connection> io)
+  QuorumSession(std::string_view cluster_id, QuorumNode& quorum, ControllerNode* controller,
+                std::unique_ptr<runtime::Connection> io)
       : cluster_id_{cluster_id}, quorum_{quorum}, controller_{controller}, io_{std::move(io)} {}
 
   void serve(runtime::World& world) {
@@ -46,12 +47,12 @@ class QuorumSession {
         return ask<protocol::EndQuorumEpochRequest, EndQuorumEpochResponse>(reader);
       case protocol::FetchRequest::api_key: return ask<protocol::FetchRequest, FetchResponse>(reader);
       case protocol::FetchSnapshotRequest::api_key: return ask<protocol::FetchSnapshotRequest, FetchSnapshotResponse>(reader);
-case protocol::UpdateRaftVoterRequest::api_key: return ask<protocol::UpdateRaftVoterRequest, UpdateVoterResponse>(reader);
-default: return controller_ != nullptr && handle_broker_request(world, reader);
-}
-}
-bool handle_broker_request(runtime::World& world, protocol::Reader& reader) {
-switch (header_.request_api_key) {
+      case protocol::UpdateRaftVoterRequest::api_key: return ask<protocol::UpdateRaftVoterRequest, UpdateVoterResponse>(reader);
+      default: return controller_ != nullptr && handle_broker_request(world, reader);
+    }
+  }
+  bool handle_broker_request(runtime::World& world, protocol::Reader& reader) {
+    switch (header_.request_api_key) {
       case protocol::BrokerRegistrationRequest::api_key: return submit<protocol::BrokerRegistrationRequest>(world, reader);
       case protocol::BrokerHeartbeatRequest::api_key: return submit<protocol::BrokerHeartbeatRequest>(world, reader);
       case protocol::AllocateProducerIdsRequest::api_key: return submit<protocol::AllocateProducerIdsRequest>(world, reader);
@@ -87,17 +88,18 @@ switch (header_.request_api_key) {
     using Response = typename Request::Response;
     if (!question) return answer(refusal<Response>(question.error()), header_.request_api_version);
     if constexpr (std::is_same_v<Answer, FetchResponse> || std::is_same_v<Answer, FetchSnapshotResponse>) {
-const auto answered = quorum_.ask(std::move(*question), bytes_wanted(request));
-if (!answered) return false;
+      const auto answered = quorum_.ask(std::move(*question), bytes_wanted(request));
+      if (!answered) return false;
       ByteBuffer bytes(answered->bytes.bytes);
       // The read is short if the log has been truncated.
-if (!bytes.empty() && runtime::pread_full(*answered->bytes.file, bytes, answered->bytes.position) != bytes.size()) return false;
+      if (!bytes.empty() && runtime::pread_full(*answered->bytes.file, bytes, answered->bytes.position) != bytes.size())
+        return false;
       auto response = write(std::get<Answer>(answered->body), context(), bytes.size());
       put_records(response, bytes);
       return answer(response, header_.request_api_version);
     } else {
       const auto answered = quorum_.ask(std::move(*question));
-return answered && answer(write(std::get<Answer>(answered->body), context()), header_.request_api_version);
+      return answered && answer(write(std::get<Answer>(answered->body), context()), header_.request_api_version);
     }
   }
   static void put_records(protocol::FetchResponse& response, ByteView bytes) {
@@ -141,7 +143,7 @@ return answered && answer(write(std::get<Answer>(answered->body), context()), he
     return answer(response, std::min<std::int16_t>(header_.request_api_version, protocol::ApiVersionsResponse::version_max));
   }
 
-std::string_view cluster_id_;
+  std::string_view cluster_id_;
   QuorumNode& quorum_;
   ControllerNode* controller_;
   std::unique_ptr<runtime::Connection> io_;
@@ -150,7 +152,8 @@ std::string_view cluster_id_;
 
 }  // namespace
 
-void serve_quorum(runtime::World& world, runtime::Listener& listener, std::string_view cluster_id, QuorumNode& quorum, ControllerNode* controller) {
+void serve_quorum(runtime::World& world, runtime::Listener& listener, std::string_view cluster_id, QuorumNode& quorum,
+                  ControllerNode* controller) {
   while (true) {
     auto accepted = listener.accept();
     if (!accepted) return;

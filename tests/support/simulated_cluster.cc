@@ -18,7 +18,8 @@ void SimulatedCluster::observe(const sim::ProductEvent& event) {
   using runtime::EventName;
   ++event_counts_[event.name];
   const bool leads_raft = event.name == EventName::quorum_role_changed && event.text("role") == "leader";
-  const bool leads_zab = event.name == EventName::zab_role_changed && event.text("role") == "leading" && event.number("serves") == 1;
+  const bool leads_zab =
+      event.name == EventName::zab_role_changed && event.text("role") == "leading" && event.number("serves") == 1;
   if (!leads_raft && !leads_zab) return;
   const std::int64_t epoch = event.number("epoch").value_or(-1);
   const auto known = leaders.try_emplace({event.name, epoch}, event.node).first;

@@ -55,6 +55,7 @@ class Driver {
 
   void apply(const Operation& operation) {
     if (!apply_admin_operation(run_, model_, pair_, operation)) dispatch(operation);
+    pair_.check_invariants();
     pair_.report_changes();
   }
 

@@ -145,6 +145,7 @@ raft::Records ControllerPair::round_trip(const raft::Records& records, const raf
     }
   }
   run_.expect_equal(decoded.size(), records.size(), "record-encoding", "decoded records");
+  run_.expect(decoded == records, "record-encoding", "a record changes when it is encoded and decoded");
   return decoded;
 }
 
@@ -233,6 +234,16 @@ void ControllerPair::compare_listed_reassignments() {
     }
   }
   run_.expect(expected.empty(), "response", "{} reassignments are not listed", expected.size());
+}
+
+void ControllerPair::check_invariants() {
+  expect_no_problem(run_, "image-invariant", raft::wrong_with(image()));
+  for (const auto& entry : model_.metadata.partitions) {
+    const Partition& partition = entry.second;
+    if (partition.leader != nobody) continue;
+    const bool all_serve = std::ranges::all_of(partition.replicas, [&](Id id) { return model_.can_serve(partition, id); });
+    run_.expect(!all_serve, "partition-state", "{} has all its replicas, but no leader: {}", entry.first, partition);
+  }
 }
 
 void ControllerPair::report_changes() {

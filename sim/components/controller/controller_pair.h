@@ -40,6 +40,8 @@ class ControllerPair {
   // For a configuration or feature change, which may write several records for a partition.
   void compare_with_higher_epochs();
   void compare_listed_reassignments();
+  // The image is well formed, and a partition whose replicas can all serve has a leader. Call it between operations.
+  void check_invariants();
   // Adds the brokers and partitions that changed since the last call to the operation's result.
   void report_changes();
 

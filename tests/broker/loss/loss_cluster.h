@@ -41,9 +41,9 @@ class LossCluster : public testing::Test, public tests::BrokerCluster {
   }
   // Brokers 1 and 2. In KRaft mode, node 9 is the controller.
   void start_brokers(bool uses_zookeeper, const std::string& log_dirs = "/a") {
-ConfigValues values;
-if (uses_zookeeper) {
-values = {{"zookeeper.connect", start_zookeeper(1)}, {"zookeeper.session.timeout.ms", "12000"}};
+    ConfigValues values;
+    if (uses_zookeeper) {
+      values = {{"zookeeper.connect", start_zookeeper(1)}, {"zookeeper.session.timeout.ms", "12000"}};
     } else {
       start_node(9, {{"process.roles", "controller"}, {"controller.quorum.voters", "9@n9:9092"}});
       values = {{"process.roles", "broker"}, {"controller.quorum.voters", "9@n9:9092"}, {"metadata.log.dir", "/m"}};
@@ -88,7 +88,7 @@ values = {{"zookeeper.connect", start_zookeeper(1)}, {"zookeeper.session.timeout
     EXPECT_FALSE(log::damage_of(replica(id)->log()).has_value());
   }
 
-  std::map<std::string, std::string> events_;          // by name, one per line
+  std::map<std::string, std::string> events_;  // by name, one per line
 };
 
 }  // namespace squall::broker

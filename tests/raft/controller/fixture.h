@@ -85,10 +85,7 @@ class Cluster {
   void take(const Records& records) {
     if (records.empty()) return;
     const Offset base = controller.image()->end_offset;
-    for (const auto& record : records) {
-      log.push_back(record);
-      by_version.push_back(record_version(record, MetadataVersion::of(*controller.image())));
-    }
+    log.insert(log.end(), records.begin(), records.end());
     ASSERT_TRUE(controller.replay(records, base));
     if (!hold_commits) controller.committed(controller.image()->end_offset);
   }
@@ -191,7 +188,6 @@ class Cluster {
   Controller controller;
   Instant now{std::chrono::seconds{100}};
   Records log;
-  std::vector<std::int16_t> by_version;
   bool hold_commits = false;
 };
 

@@ -90,8 +90,8 @@ TEST_P(ControllerNodeRandomTest, WhatWasAnsweredIsNeverLost) {
     simulation.run_for(std::chrono::milliseconds{200 + random.below(2'000)});
     fault();
   }
-heal_network();
-restart_all();
+  heal_network();
+  restart_all();
   simulation.run_for(10s);
   const std::size_t active = wait_for_active();
   ASSERT_LT(active, 3U) << "healed controllers elect one of them" << describe();

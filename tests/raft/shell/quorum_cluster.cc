@@ -57,8 +57,8 @@ void QuorumCluster::start_all() {
 }
 
 void QuorumCluster::resume_all() {
-for (sim::Node* node : nodes) node->resume();
-restart_all();
+  for (sim::Node* node : nodes) node->resume();
+  restart_all();
 }
 
 void QuorumCluster::run_node(runtime::World& world, std::size_t index) {
@@ -100,8 +100,10 @@ void QuorumCluster::run_node(runtime::World& world, std::size_t index) {
     world.unpark(main);
   });
   quorum.start();
-  world.spawn("serve", [&world, &quorum] { const auto listener = world.listen({.host = "", .port = quorum_port});
-if (listener) serve_quorum(world, **listener, test_cluster_id, quorum); });
+  world.spawn("serve", [&world, &quorum] {
+    const auto listener = world.listen({.host = "", .port = quorum_port});
+    if (listener) serve_quorum(world, **listener, test_cluster_id, quorum);
+  });
   world.spawn("follow", [this, &world, &quorum, index] { follow(world, quorum, index); });
   world.spawn("propose", [this, &world, &quorum] { propose(world, quorum); });
   while (!asked_to_stop) world.park();

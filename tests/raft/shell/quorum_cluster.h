@@ -25,7 +25,7 @@ class QuorumCluster : public tests::SimulatedCluster {
   static constexpr std::size_t no_leader = SIZE_MAX;
 
   explicit QuorumCluster(std::uint64_t seed, std::size_t size = 3);
-~QuorumCluster() { crash_all(); }
+  ~QuorumCluster() { crash_all(); }
 
   void start(std::size_t index);
   void start_all();
@@ -67,7 +67,6 @@ class QuorumCluster : public tests::SimulatedCluster {
   void note(const CommittedBatch& batch, std::size_t index);
   [[nodiscard]] Offset end_of_committed() const;
 };
-
 
 inline constexpr std::string_view test_cluster_id = "MkU3OEVBNTcwNTJENDM2Qg";
 

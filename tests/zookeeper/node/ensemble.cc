@@ -50,9 +50,9 @@ void Ensemble::run_node(runtime::World& world, std::size_t index) {
 }
 
 void Ensemble::heal() {
-heal_network();
-for (sim::Node* node : nodes) node->heal();
-restart_all();
+  heal_network();
+  for (sim::Node* node : nodes) node->heal();
+  restart_all();
 }
 
 void Ensemble::note(const sim::ProductEvent& event) {
@@ -98,9 +98,9 @@ void Ensemble::expect_agreement() {
     for (const Member& member : members) states.emplace(member.node->standing().applied.value(), member.node->digest());
     return states.size() == 1;
   };
-// A digest is too slow to compute at every step.
-for (const Instant end = simulation.now() + 30s; !same() && simulation.now() < end;) run_for(10ms);
-EXPECT_TRUE(same()) << "the servers have different states";
+  // A digest is too slow to compute at every step.
+  for (const Instant end = simulation.now() + 30s; !same() && simulation.now() < end;) run_for(10ms);
+  EXPECT_TRUE(same()) << "the servers have different states";
   EXPECT_EQ(failures, std::vector<std::string>{});
 }
 

@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 class Ensemble : public tests::SimulatedCluster {
  public:
   explicit Ensemble(std::uint64_t seed, std::size_t servers = 3, std::function<void(NodeConfig&)> adjust = {});
-~Ensemble() { crash_all(); }
+  ~Ensemble() { crash_all(); }
 
   struct Member {
     sim::Node* machine = nullptr;

@@ -133,7 +133,7 @@ TEST(Kip595Fetch, ACutBelowTheHighWatermarkEndsTheNode) {
   EXPECT_EQ(node.pass(std::chrono::hours{1}), "") << "nothing more is done";
 }
 
-TEST(StaticVoters, ALeaderThatOthersElectedIsNotFollowed) {
+TEST(StaticVoterSet, ALeaderThatOthersElectedIsNotFollowed) {
   struct Case {
     std::vector<NodeId> electorate;
     std::int32_t epoch;
@@ -154,7 +154,7 @@ TEST(StaticVoters, ALeaderThatOthersElectedIsNotFollowed) {
 }
 
 // A controller that was away while the voters moved into the log, and then changed, hears of all of it at once.
-TEST(StaticVoters, AreNotComparedOnceTheLogSaysWhoVotes) {
+TEST(StaticVoterSet, AreNotComparedOnceTheLogSaysWhoVotes) {
   Script node = follower({.kraft_version = static_voters_version});
   FetchResponse response = records(node, {batch(1, 4, 3)}, 1);
   response.changes.push_back({Offset{1}, dynamic_voters_version});

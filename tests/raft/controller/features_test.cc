@@ -131,7 +131,7 @@ TEST(Activation, AbortsTheTransactionOfAPredecessor) {
   EXPECT_EQ(cluster.controller.image()->topics.size(), before->topics.size());
 }
 
-TEST(Transactions, HoldWhatIsTooMuchForOneBatch) {
+TEST(MetadataTransactions, HoldWhatIsTooMuchForOneBatch) {
   Cluster cluster;
   cluster.start_brokers(1);
   protocol::DeleteTopicsRequest request;

@@ -35,7 +35,7 @@ protocol::PartitionRecord partition_of(Uuid topic, std::int32_t index) {
   return record;
 }
 
-TEST(Replay, RefusesWhatContradictsTheImage) {
+TEST(ImageReplay, RefusesWhatContradictsTheImage) {
   const Uuid id{1, 1};
   protocol::TopicRecord topic;
   topic.name = "t";
@@ -62,7 +62,7 @@ TEST(Replay, RefusesWhatContradictsTheImage) {
   EXPECT_NE(replayed(empty, {topic, partition_of(id, 0), partition_of(id, 1), change, remove}), nullptr);
 }
 
-TEST(Replay, LeavesTheOldImageAsItWas) {
+TEST(ImageReplay, LeavesTheOldImageAsItWas) {
   const Uuid id{1, 1};
   protocol::TopicRecord topic;
   topic.name = "t";
@@ -78,7 +78,7 @@ TEST(Replay, LeavesTheOldImageAsItWas) {
   EXPECT_TRUE(difference(*before, *after).has_value());
 }
 
-TEST(Replay, KeepsCredentialsQuotasAndAccessControl) {
+TEST(ImageReplay, KeepsCredentialsQuotasAndAccessControl) {
   protocol::UserScramCredentialRecord user;
   user.name = "alice";
   user.mechanism = 1;
@@ -117,7 +117,7 @@ TEST(Replay, KeepsCredentialsQuotasAndAccessControl) {
   EXPECT_TRUE(gone->delegation_tokens.empty());
 }
 
-TEST(Replay, AnAbortedTransactionNeverWas) {
+TEST(ImageReplay, AnAbortedTransactionNeverWas) {
   protocol::TopicRecord topic;
   topic.name = "t";
   topic.topic_id = Uuid{1, 1};
@@ -131,7 +131,7 @@ TEST(Replay, AnAbortedTransactionNeverWas) {
   EXPECT_EQ(ended->before_transaction, nullptr);
 }
 
-TEST(Replay, ClearingAllEligibleReplicasTouchesOnlyTopicsThatHaveAny) {
+TEST(ImageReplay, ClearingAllEligibleReplicasTouchesOnlyTopicsThatHaveAny) {
   Records records;
   for (const std::uint64_t id : {1U, 2U}) {
     protocol::TopicRecord topic;
@@ -147,7 +147,7 @@ TEST(Replay, ClearingAllEligibleReplicasTouchesOnlyTopicsThatHaveAny) {
 }
 
 // A snapshot of what is decided ends where the transaction begins, whatever came before it in the same batch.
-TEST(Replay, WhatWasBeforeATransactionEndsWhereItBegins) {
+TEST(ImageReplay, WhatWasBeforeATransactionEndsWhereItBegins) {
   protocol::TopicRecord topic;
   topic.name = "t";
   topic.topic_id = Uuid{1, 1};
@@ -157,7 +157,7 @@ TEST(Replay, WhatWasBeforeATransactionEndsWhereItBegins) {
   EXPECT_EQ(open->before_transaction->end_offset, Offset{1});
 }
 
-TEST(Replay, KeepsCordonedDirectoriesAndUnregistersControllers) {
+TEST(ImageReplay, KeepsCordonedDirectoriesAndUnregistersControllers) {
   protocol::RegisterBrokerRecord broker;
   broker.broker_id = 1;
   protocol::BrokerRegistrationChangeRecord unfence;

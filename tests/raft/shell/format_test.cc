@@ -11,7 +11,7 @@ namespace {
 
 using testing::HasSubstr;
 
-class FormatTest : public MetadataLogFixture {
+class MetadataFormatTest : public MetadataLogFixture {
  protected:
   MetadataLogResult<void> format(std::optional<VoterSet> voters) {
     MetadataLogResult<void> done;
@@ -31,7 +31,7 @@ class FormatTest : public MetadataLogFixture {
   Records records_{level_record("metadata.version", 25), level_record("group.version", 1)};
 };
 
-TEST_F(FormatTest, TheBootstrapRecordsAreReadBack) {
+TEST_F(MetadataFormatTest, TheBootstrapRecordsAreReadBack) {
   EXPECT_EQ(read().value(), std::nullopt) << "not formatted";
   ASSERT_TRUE(format(std::nullopt).has_value());
   EXPECT_EQ(read().value(), records_);
@@ -39,7 +39,7 @@ TEST_F(FormatTest, TheBootstrapRecordsAreReadBack) {
 }
 
 // The worked example of docs/reference/formats/metadata-checkpoint.md, made by hand.
-TEST_F(FormatTest, TheFileIsByteForByteThatOfTheDocumentation) {
+TEST_F(MetadataFormatTest, TheFileIsByteForByteThatOfTheDocumentation) {
   const std::string_view hex =
       "0000000000000000000000470000000002c7ac780400200000000000000 18bcfe56800 0000018bcfe56800 ffffffffffffffffffffffffffff"
       "000000012a0000000800000003160000000001 8bcfe56800 0000"
@@ -58,7 +58,7 @@ TEST_F(FormatTest, TheFileIsByteForByteThatOfTheDocumentation) {
   EXPECT_EQ(bytes, expected);
 }
 
-TEST_F(FormatTest, TheInitialVotersAreThoseOfTheFirstStart) {
+TEST_F(MetadataFormatTest, TheInitialVotersAreThoseOfTheFirstStart) {
   static_voters_ = {};
   ASSERT_TRUE(format(voters_of({1, 2, 3})).has_value());
   with_log([&](MetadataLog& log) {
@@ -71,7 +71,7 @@ TEST_F(FormatTest, TheInitialVotersAreThoseOfTheFirstStart) {
   EXPECT_EQ(error_, std::nullopt);
 }
 
-TEST_F(FormatTest, WhatWasFormattedOrUsedIsNotFormattedAgain) {
+TEST_F(MetadataFormatTest, WhatWasFormattedOrUsedIsNotFormattedAgain) {
   ASSERT_TRUE(format(voters_of({1})).has_value());
   EXPECT_THAT(format(voters_of({2})).error(), HasSubstr("/m: already formatted; delete the directory"));
   disk_.erase("/m/bootstrap.checkpoint");
@@ -81,7 +81,7 @@ TEST_F(FormatTest, WhatWasFormattedOrUsedIsNotFormattedAgain) {
   EXPECT_THAT(format(voters_of({2})).error(), HasSubstr("contains a metadata log"));
 }
 
-TEST_F(FormatTest, BootstrapRecordsBeginWithTheMetadataVersion) {
+TEST_F(MetadataFormatTest, BootstrapRecordsBeginWithTheMetadataVersion) {
   records_ = {level_record("group.version", 1)};
   EXPECT_THAT(format(std::nullopt).error(), HasSubstr("metadata.version"));
   disk_.put("/m/bootstrap.checkpoint", snapshot_bytes(0, 1));
@@ -91,7 +91,7 @@ TEST_F(FormatTest, BootstrapRecordsBeginWithTheMetadataVersion) {
               HasSubstr("/m/bootstrap.checkpoint: it is truncated inside the batch at byte 0; restore the file"));
 }
 
-TEST_F(FormatTest, APowerCutLeavesADirectoryThatIsFormattedOrCanBe) {
+TEST_F(MetadataFormatTest, APowerCutLeavesADirectoryThatIsFormattedOrCanBe) {
   bool ended = false;
   for (std::uint64_t cut = 1; !ended; ++cut) {
     disk_ = {};

@@ -20,9 +20,9 @@ class Told final : public SessionListener {
   std::vector<std::string> said;
 };
 
-class SessionTest : public testing::Test {
+class ZooKeeperSessionTest : public testing::Test {
  protected:
-  SessionTest() {
+  ZooKeeperSessionTest() {
     for (const std::string name : {"zookeeper-1", "zookeeper-2", "zookeeper-3"}) {
       options.servers.push_back({.host = name, .port = 2181});
       servers.push_back(&simulation.add_node({.name = name}));
@@ -55,7 +55,7 @@ class SessionTest : public testing::Test {
   std::vector<sim::Node*> servers;
 };
 
-TEST_F(SessionTest, IsGreetedAndCallsAreAnswered) {
+TEST_F(ZooKeeperSessionTest, IsGreetedAndCallsAreAnswered) {
   ensemble.answer = [&](const RequestFrame& request) { return reply(ensemble, request, CreateResponse{.path = "/a1"}); };
   run([&](runtime::World& world, Session& session) {
     ASSERT_TRUE(session.wait_until_connected(world.now() + 5s));
@@ -69,7 +69,7 @@ TEST_F(SessionTest, IsGreetedAndCallsAreAnswered) {
   EXPECT_EQ(told.said, std::vector<std::string>{"connected"});
 }
 
-TEST_F(SessionTest, RefusalsAreValues) {
+TEST_F(ZooKeeperSessionTest, RefusalsAreValues) {
   ensemble.answer = [&](const RequestFrame& request) { return refusal(ensemble, request, ErrorCode::bad_version); };
   run([&](runtime::World& world, Session& session) {
     ASSERT_TRUE(session.wait_until_connected(world.now() + 5s));
@@ -81,7 +81,7 @@ TEST_F(SessionTest, RefusalsAreValues) {
   });
 }
 
-TEST_F(SessionTest, RequestsAreUnderWayTogetherAndAnsweredInOrder) {
+TEST_F(ZooKeeperSessionTest, RequestsAreUnderWayTogetherAndAnsweredInOrder) {
   options.in_flight_max = 3;
   ByteBuffer held;
   ensemble.answer = [&](const RequestFrame& request) {  // three at once
@@ -104,7 +104,7 @@ TEST_F(SessionTest, RequestsAreUnderWayTogetherAndAnsweredInOrder) {
   });
 }
 
-TEST_F(SessionTest, PingsKeepItsServer) {
+TEST_F(ZooKeeperSessionTest, PingsKeepItsServer) {
   run([&](runtime::World& world, Session& session) {
     ASSERT_TRUE(session.wait_until_connected(world.now() + 5s));
     runtime::sleep_for(world, 60s);
@@ -113,7 +113,7 @@ TEST_F(SessionTest, PingsKeepItsServer) {
   });
 }
 
-TEST_F(SessionTest, GoesOnWithAnotherServerWhenOneIsSilent) {
+TEST_F(ZooKeeperSessionTest, GoesOnWithAnotherServerWhenOneIsSilent) {
   run([&](runtime::World& world, Session& session) {
     ASSERT_TRUE(session.wait_until_connected(world.now() + 5s));
     (void)session.call(SyncRequest{.path = "/"});
@@ -136,7 +136,7 @@ TEST_F(SessionTest, GoesOnWithAnotherServerWhenOneIsSilent) {
   EXPECT_EQ(told.said, (std::vector<std::string>{"connected", "connecting", "connected"}));
 }
 
-TEST_F(SessionTest, WatchesAreSetAgainUntilTheyHaveTold) {
+TEST_F(ZooKeeperSessionTest, WatchesAreSetAgainUntilTheyHaveTold) {
   ensemble.answer = [&](const RequestFrame& request) {
     if (request.header.op == OpCode::exists) return refusal(ensemble, request, ErrorCode::no_node);
     if (request.header.op == OpCode::get_children) return reply(ensemble, request, GetChildrenResponse{});
@@ -168,7 +168,7 @@ TEST_F(SessionTest, WatchesAreSetAgainUntilTheyHaveTold) {
   EXPECT_EQ(told.said, (std::vector<std::string>{"connected", "watch /told", "connecting", "connected"}));
 }
 
-TEST_F(SessionTest, WithAChrootOnlyServersKnowWholePaths) {
+TEST_F(ZooKeeperSessionTest, WithAChrootOnlyServersKnowWholePaths) {
   options.chroot = "/kafka/a";
   ensemble.answer = [&](const RequestFrame& request) {
     if (request.header.op == OpCode::create)
@@ -201,7 +201,7 @@ TEST_F(SessionTest, WithAChrootOnlyServersKnowWholePaths) {
   EXPECT_EQ(told.said, (std::vector<std::string>{"connected", "watch /b"}));
 }
 
-TEST_F(SessionTest, AnExpiredOneIsOver) {
+TEST_F(ZooKeeperSessionTest, AnExpiredOneIsOver) {
   run([&](runtime::World& world, Session& session) {
     ASSERT_TRUE(session.wait_until_connected(world.now() + 5s));
     ensemble.timeout_ms = 0;
@@ -215,7 +215,7 @@ TEST_F(SessionTest, AnExpiredOneIsOver) {
   EXPECT_EQ(told.said, (std::vector<std::string>{"connected", "connecting", "expired"}));
 }
 
-TEST_F(SessionTest, AnAnswerToNobodyBreaksTheConnection) {
+TEST_F(ZooKeeperSessionTest, AnAnswerToNobodyBreaksTheConnection) {
   ensemble.answer = [&](const RequestFrame& request) {
     RequestFrame other = request;
     other.header.xid = Xid{1000};
@@ -227,7 +227,7 @@ TEST_F(SessionTest, AnAnswerToNobodyBreaksTheConnection) {
   });
 }
 
-TEST_F(SessionTest, ClosingTellsTheServer) {
+TEST_F(ZooKeeperSessionTest, ClosingTellsTheServer) {
   run([&](runtime::World& world, Session& session) {
     ASSERT_TRUE(session.wait_until_connected(world.now() + 5s));
     session.close(world.now() + 5s);
@@ -237,7 +237,7 @@ TEST_F(SessionTest, ClosingTellsTheServer) {
   EXPECT_EQ(told.said, (std::vector<std::string>{"connected", "closed"}));
 }
 
-TEST_F(SessionTest, ClosingWithoutAServerEndsAtTheDeadline) {
+TEST_F(ZooKeeperSessionTest, ClosingWithoutAServerEndsAtTheDeadline) {
   for (sim::Node* server : servers) server->crash();
   run([&](runtime::World& world, Session& session) {
     const Instant begun = world.now();

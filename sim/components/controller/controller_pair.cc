@@ -238,6 +238,9 @@ void ControllerPair::compare_listed_reassignments() {
 
 void ControllerPair::check_invariants() {
   expect_no_problem(run_, "image-invariant", raft::wrong_with(image()));
+  // Without ELR, the last known leader is not a candidate, so a partition with an empty ISR may need an unclean election.
+  if (std::exchange(had_elr_, model_.metadata.elr) && !had_elr_) has_disabled_elr_ = true;
+  if (has_disabled_elr_) return;
   for (const auto& entry : model_.metadata.partitions) {
     const Partition& partition = entry.second;
     if (partition.leader != nobody) continue;

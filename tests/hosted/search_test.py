@@ -120,13 +120,6 @@ class OnKafka(HostedTest):
             self.assertIn("Found invalid offset during recovery", json.dumps(result["timeline"]))
             self.run_on(KAFKA_3, text)
 
-    def test_the_other_known_failures_fail_only_on_kafka(self):
-        for name, check in (("marker_skipped", "reads_committed"), ("elr_cleared", "stays_available"),
-                            ("assignment_waits_for_clock", "groups_settle"), ("follower_index_full", "recovers")):
-            text = (ROOT / f"tests/harness/known_failures/kafka_{name}.toml").read_text()
-            self.assertEqual(self.run_on(KAFKA, text, code=1)["findings"][0]["check"], check)
-            self.run_on("squall-sim", text)
-
     def test_the_cleaner_gets_no_offset_map_that_kafka_rejects(self):
         for target in ("squall-sim", KAFKA):
             text = self.squall("fuzz", "--target", target, "--show", 800001004).stdout

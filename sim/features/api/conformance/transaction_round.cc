@@ -39,8 +39,11 @@ class TransactionRound {
     const auto is_in_time = [&](int percent) { return to_ms(api_.cluster.now() - start) < expiry_ms * percent / 100; };
     api_.hold_violations();
     for (Writer& writer : writers_) restart(writer, timeout_ms_);
-    for (std::int32_t left = api_.between(10, 30); left > 0 && api_.is_active() && is_in_time(40); --left)
-      step(writers_[api_.random.below(2)], api_.between(0, 1));
+    for (std::int32_t left = api_.between(10, 30); left > 0 && api_.is_active() && is_in_time(40); --left) {
+      // Compilers evaluate arguments in different orders, so each sample has its own statement.
+      const std::int32_t partition = api_.between(0, 1);
+      step(writers_[api_.random.below(2)], partition);
+    }
     if (api_.random.chance(1, 4)) time_out(writers_.front());
     const bool was_complete = api_.is_active();
     // Under the old protocol, a delayed marker may end a later transaction.

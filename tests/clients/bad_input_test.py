@@ -9,48 +9,9 @@ import unittest
 import zlib
 
 from harness import SEED, BrokerTest, connect, consume, frame, produce, read_frame, request, text
+from wire_batches import GZIP, batch, record, zigzag
 
 KEPT = [b"kept %d" % i for i in range(100)]
-
-
-def crc32c_table():
-    table = []
-    for value in range(256):
-        for _ in range(8):
-            value = value >> 1 ^ 0x82F63B78 if value & 1 else value >> 1
-        table.append(value)
-    return table
-
-
-TABLE = crc32c_table()
-
-
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = crc >> 8 ^ TABLE[(crc ^ byte) & 0xFF]
-    return crc ^ 0xFFFFFFFF
-
-
-def batch(records, attributes=0, count=1):
-    """A record batch v2 around the (possibly compressed) bytes of its records."""
-    body = struct.pack(">hiqqqhii", attributes, count - 1, 1_700_000_000_000, 1_700_000_000_000, -1, -1, -1, count) + records
-    tail = struct.pack(">ibI", 0, 2, crc32c(body)) + body
-    return struct.pack(">qi", 0, len(tail)) + tail
-
-
-def varint(value):
-    value = value << 1 ^ value >> 63
-    out = b""
-    while value > 0x7F:
-        out += bytes([value & 0x7F | 0x80])
-        value >>= 7
-    return out + bytes([value])
-
-
-def record(value):
-    body = b"\0" + varint(0) + varint(0) + varint(-1) + varint(len(value)) + value + varint(0)
-    return varint(len(body)) + body
 
 
 def produce_request(topic, records, version=3, correlation=1):
@@ -68,7 +29,7 @@ VALID = [
     request(18, 0, 1), request(18, 3, 1, b"\x05test\x021\0", flexible=True), request(3, 1, 1, struct.pack(">i", 1) + text("kept")),
     request(3, 1, 1, struct.pack(">i", -1)), request(2, 1, 1, struct.pack(">ii", -1, 1) + text("kept") + struct.pack(">iiq", 1, 0, -1)),
     request(1, 4, 1, struct.pack(">iiiibi", -1, 100, 0, 1 << 20, 0, 1) + text("kept") + struct.pack(">iiqi", 1, 0, 0, 1 << 20)),
-    produce_request("mutants", batch(record(b"value"))), request(60, 0, 1, b"\0\0", flexible=True),
+    produce_request("mutants", batch([record(0, b"value")])), request(60, 0, 1, b"\0\0", flexible=True),
     request(22, 0, 1, struct.pack(">hi", -1, 60_000)),
 ]
 
@@ -162,7 +123,7 @@ class BadInput(BrokerTest):
                 self.assertTrue(answer == b"" or struct.pack(">h", 35) in answer, answer)
 
     def test_a_batch_with_a_wrong_crc_is_refused(self):
-        broken = bytearray(batch(record(b"value")))
+        broken = bytearray(batch([record(0, b"value")]))
         broken[-1] ^= 1
         self.ask(request(3, 4, 1, struct.pack(">i", 1) + text("broken") + b"\1"))
         self.assertEqual(produce_error(self.ask(produce_request("broken", bytes(broken)))), 2)
@@ -171,22 +132,23 @@ class BadInput(BrokerTest):
     def test_a_decompression_bomb_does_not_grow_the_broker(self):
         packer = zlib.compressobj(9, zlib.DEFLATED, 31)
         length = 512 << 20
-        inner = b"\0" + varint(0) + varint(0) + varint(-1) + varint(length)
-        bomb = packer.compress(varint(len(inner) + length + 1) + inner)
+        inner = b"\0" + zigzag(0) + zigzag(0) + zigzag(-1) + zigzag(length)
+        bomb = packer.compress(zigzag(len(inner) + length + 1) + inner)
         zeros = bytes(1 << 20)
         for _ in range(length >> 20):
             bomb += packer.compress(zeros)
-        bomb += packer.compress(varint(0)) + packer.flush()
+        bomb += packer.compress(zigzag(0)) + packer.flush()
         self.assertLess(len(bomb), 1 << 20)
         self.ask(request(3, 4, 1, struct.pack(">i", 1) + text("bombs") + b"\1"))
-        answer = self.ask(produce_request("bombs", batch(bomb, attributes=1)))
+        answer = self.ask(produce_request("bombs", batch([bomb], payload=bomb, attributes=GZIP)))
         self.assertIn(produce_error(answer), (0, 2, 10, 42, 87), "not a code that a client understands")
 
     def test_records_that_are_not_what_the_batch_says_are_refused(self):
         self.ask(request(3, 4, 1, struct.pack(">i", 1) + text("liars") + b"\1"))
-        for name, bad in (("count", batch(record(b"v"), count=3)), ("garbage", batch(b"\xff" * 40)), ("not gzip", batch(b"plain", attributes=1)),
-                          ("unknown codec", batch(record(b"v"), attributes=7)), ("cut", batch(record(b"value"))[:-3]),
-                          ("cut header", batch(record(b"value"))[:30])):
+        for name, bad in (("count", batch([record(0, b"v")], count=3, last_delta=2)), ("garbage", batch([b"\xff" * 40])),
+                          ("not gzip", batch(payload=b"plain", attributes=GZIP)),
+                          ("unknown codec", batch([record(0, b"v")], attributes=7)), ("cut", batch([record(0, b"value")])[:-3]),
+                          ("cut header", batch([record(0, b"value")])[:30])):
             with self.subTest(name):
                 code = produce_error(self.ask(produce_request("liars", bad)))
                 self.assertNotEqual(code, 0)

@@ -4,8 +4,6 @@ group's coordinator is killed."""
 
 import pathlib
 import signal
-import socket
-import struct
 import subprocess
 import sys
 import threading
@@ -13,7 +11,8 @@ import time
 import unittest
 
 from cluster_harness import HOST, Cluster, until
-from harness import BrokerTest, frame, kcat, read_frame, request, text
+from harness import BrokerTest, kcat
+from wire_codec import call
 
 sys.path = [path for path in sys.path if "pyenv" not in path]
 from kafka import KafkaProducer  # noqa: E402
@@ -71,12 +70,10 @@ class Brokers:
         for node in self.cluster.brokers:
             if not node.alive:
                 continue
-            with socket.create_connection((HOST, node.broker_port), timeout=20) as stream:
-                stream.sendall(frame(request(10, 0, 7, text(GROUP))))
-                _, error, node_id = struct.unpack(">ihi", read_frame(stream)[:10])
-            if error or not self.cluster.node(node_id).alive:
+            found = call(node.port, "FindCoordinator", 0, key=GROUP)
+            if found["error_code"] or not self.cluster.node(found["node_id"]).alive:
                 return None
-        return self.cluster.node(node_id)
+        return self.cluster.node(found["node_id"])
 
 
 class Groups(BrokerTest):

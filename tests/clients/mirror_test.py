@@ -11,16 +11,10 @@ from cluster_harness import Cluster
 from harness import Broker, BrokerTest, consume, copy_while_frozen
 from ports import free_port
 from wire_batches import TRANSACTIONAL, batch, record
-from wire_codec import Client, squall_messages
+from wire_codec import call
 
-MESSAGES = squall_messages()
 LINK_RESOURCE = 64
 POLICY_VIOLATION = 44
-
-
-def call(port, api, version, /, **values):
-    with contextlib.closing(Client(port, MESSAGES)) as client:
-        return client.call(api, version, **values)
 
 
 def produce(port, topic, values, producer=(-1, -1, -1), attributes=0):

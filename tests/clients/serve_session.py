@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import BUILD
+from harness import BUILD, frame, request
 
 SQUALL = BUILD / "tools" / "squall"
 CLUSTER = 'title = "served"\n[cluster]\nbrokers = 3\ncontrollers = 1\nconfig = { offsets.topic.num.partitions = 2, ' \
@@ -18,12 +18,8 @@ CLUSTER = 'title = "served"\n[cluster]\nbrokers = 3\ncontrollers = 1\nconfig = {
 ORDERS = '[[topic]]\nname = "orders"\npartitions = 1\nreplication = 3\nconfig = { min.insync.replicas = 2 }\n'
 
 
-def framed(body):
-    return struct.pack(">i", len(body)) + body
-
-
 def api_versions(client_id):
-    return framed(struct.pack(">hhih", 18, 0, 7, len(client_id)) + client_id)
+    return frame(request(18, 0, 7, client=client_id))
 
 
 def is_answered(connection, seconds):

@@ -11,7 +11,8 @@ import unittest
 
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
-from serve_session import CLUSTER, ORDERS, ServeCase, api_versions, framed, is_answered
+from harness import frame
+from serve_session import CLUSTER, ORDERS, ServeCase, api_versions, is_answered
 from wire_batches import batch
 from wire_codec import Client, squall_messages
 
@@ -210,7 +211,7 @@ class ServeTest(ServeCase):
         self.start(CLUSTER + fault('partition = { from = "client(flood)", to = "broker.1", for = "1h" }') + "[expect]\nfaults_min = 0\n")
         connection = self.connect(1)
         connection.settimeout(0.5)
-        request = framed(api_versions(b"flood")[4:] + bytes(1 << 18))
+        request = frame(api_versions(b"flood")[4:] + bytes(1 << 18))
         with self.assertRaises(TimeoutError):
             for _ in range(400):
                 connection.sendall(request)
@@ -218,9 +219,9 @@ class ServeTest(ServeCase):
 
     def test_bad_requests_close_only_their_own_connection(self):
         self.start(CLUSTER)
-        unknown_api = framed(struct.pack(">hhih", 999, 0, 7, -1))
-        cut_header = framed(struct.pack(">hhih", 3, 9, 7, 500))
-        for bad in (b"GET / HTTP/1.1\r\n\r\n", b"\x16\x03\x01\x02\x00", b"\xff" * 8, framed(b""), unknown_api, cut_header):
+        unknown_api = frame(struct.pack(">hhih", 999, 0, 7, -1))
+        cut_header = frame(struct.pack(">hhih", 3, 9, 7, 500))
+        for bad in (b"GET / HTTP/1.1\r\n\r\n", b"\x16\x03\x01\x02\x00", b"\xff" * 8, frame(b""), unknown_api, cut_header):
             with contextlib.suppress(ConnectionResetError):
                 self.assertEqual(self.connect(1, bad).recv(100), b"", bad)
         self.connect(1, api_versions(b"half")[:9]).close()

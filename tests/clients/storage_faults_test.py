@@ -12,6 +12,7 @@ import urllib.request
 
 from cluster_harness import Cluster, active, until
 from harness import PROGRAM, BrokerTest, consume, free_port, produce
+from wire_batches import crc32c
 
 VALUES = [b"amount=%05d " % i + b"x" * 600 for i in range(5000)]  # three segments of the smallest size
 CORRUPT_METADATA = 5
@@ -36,12 +37,8 @@ def flip(path, position):
 
 
 def flushed_offset_file(offset, epoch):
-    slot, crc = struct.pack(">qqi", 1, offset, epoch), 0xFFFFFFFF
-    for byte in slot:
-        crc ^= byte
-        for _ in range(8):
-            crc = (crc >> 1) ^ (0x82F63B78 * (crc & 1))
-    return struct.pack(">I", crc ^ 0xFFFFFFFF) + slot
+    slot = struct.pack(">qqi", 1, offset, epoch)
+    return struct.pack(">I", crc32c(slot)) + slot
 
 
 def accept_loss(node, *options):

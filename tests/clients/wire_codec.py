@@ -4,7 +4,9 @@ The schemas come from core/protocol/schemas, or from Kafka's own jar, which make
 A missing field has its default value. A UUID is 16 bytes.
 """
 
+import contextlib
 import dataclasses
+import functools
 import io
 import json
 import pathlib
@@ -59,6 +61,7 @@ def span(bounds):
     return range(bounds[0], bounds[1] + 1) if bounds else range(0)
 
 
+@functools.cache
 def squall_messages():
     """{"MetadataRequest": Message, ...} from core/protocol/schemas."""
     def fields(owner):
@@ -200,3 +203,9 @@ class Client:
         decoded = Codec(response, version).decode(response.fields, source)
         assert not source.read(), f"bytes after the response to {api} v{version}"
         return decoded
+
+
+def call(port, api, version, /, **values):
+    """Sends one request on a connection of its own."""
+    with contextlib.closing(Client(port, squall_messages())) as client:
+        return client.call(api, version, **values)

@@ -14,7 +14,7 @@ import unittest
 from cluster_clients import idempotent, kcat, kcat_consumer
 from cluster_harness import HOST, Cluster, kafka_frames, until
 from harness import PROGRAM, Broker, free_port, idempotent_program, needs
-from wire_codec import Client, squall_messages
+from wire_codec import call
 from zookeeper_servers import JAR, OurServer, RealServer
 
 needs(PROGRAM, PROGRAM.is_file(), "it is not built")
@@ -31,29 +31,12 @@ SESSION_MS = 4000
 
 
 def reassign(node, topic, partition, replicas):
-    """What a broker answers to AlterPartitionReassignments v0: an error and its message, and the same for each partition."""
-    writer = kafka_frames.Writer().number("i", 20_000).varint(2).text(topic).varint(2).number("i", partition).varint(len(replicas) + 1)
-    for replica in replicas:
-        writer.number("i", replica)
-    reader = kafka_frames.ask((node.host, node.broker_port), 45, 0, bytes(writer.varint(0).varint(0).varint(0).bytes), 30)
-    reader.number("i")
-
-    def outcome():
-        return reader.number("h"), reader.text()
-
-    def of_partition():
-        reader.number("i")
-        found = outcome()
-        reader.tags()
-        return found
-
-    def of_topic():
-        reader.text()
-        found = reader.array(of_partition)
-        reader.tags()
-        return found
-
-    return outcome(), reader.array(of_topic)
+    """Returns the partition's error code and message. `replicas=None` cancels its reassignment."""
+    topics = [{"name": topic, "partitions": [{"partition_index": partition, "replicas": replicas}]}]
+    response = call(node.port, "AlterPartitionReassignments", 0, topics=topics)
+    assert (response["error_code"], response["error_message"]) == (0, None), response
+    (result,) = response["responses"][0]["partitions"]
+    return result["error_code"], result["error_message"]
 
 
 class ZnodeCluster(Cluster):
@@ -122,7 +105,7 @@ class ZooKeeperMode(unittest.TestCase):
 
     def move(self, cluster, topic, partition, replicas):
         """Returns when every broker says that the partition has these replicas, and they are in sync, and no znode says that it moves."""
-        self.assertEqual(reassign(cluster.nodes[0], topic, partition, replicas), ((0, None), [[(0, None)]]))
+        self.assertEqual(reassign(cluster.nodes[0], topic, partition, replicas), (0, None))
 
         def is_there():
             for node in cluster.nodes:
@@ -144,20 +127,17 @@ class ZooKeeperMode(unittest.TestCase):
         self.assertIn("version=0", (cluster.nodes[0].data / "meta.properties").read_text(), "Kafka accepts no other in this mode")
         controller = self.controller(cluster)
         other, target = (node for node in cluster.nodes if node is not controller)
-        client = Client(other.broker_port, squall_messages())
-        self.addCleanup(client.close)
         assignment = {"partition_index": 0, "broker_ids": [controller.id]}
-        client.call("CreateTopics", 7, topics=[{"name": "orders", "num_partitions": -1, "replication_factor": -1, "assignments": [assignment]}])
+        call(other.port, "CreateTopics", 7, topics=[{"name": "orders", "num_partitions": -1, "replication_factor": -1, "assignments": [assignment]}])
         cluster.wait_whole(topic="orders", partitions=1)
         target.pause()  # it stays registered, but copies nothing
 
         def alter(replicas):
-            response = client.call("AlterPartitionReassignments", 0, topics=[{"name": "orders", "partitions": [{"replicas": replicas}]}])
-            return response["responses"][0]["partitions"][0]["error_code"]
+            return reassign(other, "orders", 0, replicas)[0]
 
         def listed():
             return [(topic["name"], one["adding_replicas"], one["removing_replicas"])
-                    for topic in client.call("ListPartitionReassignments", 0, topics=None)["topics"] for one in topic["partitions"]]
+                    for topic in call(other.port, "ListPartitionReassignments", 0, topics=None)["topics"] for one in topic["partitions"]]
         self.assertEqual((alter([target.id]), listed()), (0, [("orders", [target.id], [controller.id])]))
         self.assertEqual((alter(None), listed()), (0, []))
         self.assertEqual(alter(None), 85, "NO_REASSIGNMENT_IN_PROGRESS")

@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 import apache_kafka  # noqa: F401  (extends the module path)
-from kafka_frames import Writer, ask
+from wire_codec import call
 
 TOPIC, BROKER, GROUP = 2, 4, 32
 
@@ -15,50 +15,27 @@ class Setting(NamedTuple):
     type: int
 
 
-def _send(node, api, version, writer):
-    reader = ask(("127.0.0.1", node.port), api, version, bytes(writer.varint(0).bytes), seconds=60)
-    reader.number("i")  # throttle time
-    return reader
+def _configs(settings):
+    return [{"name": key, "value": value} for key, value in settings.items()]
 
 
 def create_topic(node, name, settings, validate_only=False):
     """Returns the error code and message."""
-    writer = Writer().varint(2).text(name).number("i", 1).number("h", 1).varint(1).varint(len(settings) + 1)
-    for key, value in settings.items():
-        writer.text(key).text(value).varint(0)
-    reader = _send(node, 19, 5, writer.varint(0).number("i", 30_000).number("?", validate_only))
-    reader.varint()
-    reader.text()
-    return reader.number("h"), reader.text()
+    topic = {"name": name, "num_partitions": 1, "replication_factor": 1, "configs": _configs(settings)}
+    (result,) = call(node.port, "CreateTopics", 5, topics=[topic], timeout_ms=30_000, validate_only=validate_only)["topics"]
+    return result["error_code"], result["error_message"]
 
 
 def alter(node, resource, name, settings):
     """Sets the settings with IncrementalAlterConfigs. Returns the error code and message."""
-    writer = Writer().varint(2).number("b", resource).text(name).varint(len(settings) + 1)
-    for key, value in settings.items():
-        writer.text(key).number("b", 0).text(value).varint(0)
-    reader = _send(node, 44, 1, writer.varint(0).number("?", False))
-    reader.varint()
-    return reader.number("h"), reader.text()
+    wanted = {"resource_type": resource, "resource_name": name, "configs": _configs(settings)}
+    (result,) = call(node.port, "IncrementalAlterConfigs", 1, resources=[wanted])["responses"]
+    return result["error_code"], result["error_message"]
 
 
 def describe(node, resource, name):
     """Returns all settings of a resource, by key."""
-    writer = Writer().varint(2).number("b", resource).text(name).varint(0).varint(0)
-    reader = _send(node, 32, 4, writer.number("?", False).number("?", False))
-    reader.varint()
-    code, message = reader.number("h"), reader.text()
-    assert code == 0, (code, message)
-    reader.number("b")
-    reader.text()
-
-    def entry():
-        key, value, read_only, source = reader.text(), reader.text(), reader.number("?"), reader.number("b")
-        reader.number("?")  # sensitive
-        reader.varint()  # no synonyms
-        kind = reader.number("b")
-        reader.text()
-        reader.tags()
-        return key, Setting(value, read_only, source, kind)
-
-    return dict(reader.array(entry))
+    wanted = {"resource_type": resource, "resource_name": name, "configuration_keys": None}
+    (result,) = call(node.port, "DescribeConfigs", 4, resources=[wanted])["results"]
+    assert result["error_code"] == 0, result
+    return {one["name"]: Setting(one["value"], one["read_only"], one["config_source"], one["config_type"]) for one in result["configs"]}

@@ -7,14 +7,15 @@ import shutil
 import socket
 import subprocess
 import tempfile
-import time
 import unittest
 
-from cluster_harness import HOST, Cluster, Node, kafka_frames, random_id, until
+from cluster_harness import HOST, STEADY, Cluster, Node, kafka_frames, random_id, until
 from harness import copy_while_frozen, free_port
 
 BAD_USAGE, STORAGE_FAILED, CORRUPT_METADATA, NOT_ADMITTED = 2, 4, 5, 6
 BROKER, CONTROLLER = 3, 103
+# Longer than `stop` waits, so a node that stops cleanly has waited for neither.
+LONG_WAITS = {"initial.broker.registration.timeout.ms": 600_000, "squall.shutdown.grace.ms": 600_000}
 
 
 def metadata_dir(node):
@@ -112,8 +113,7 @@ class BadNodes(unittest.TestCase):
     def setUpClass(cls):
         cls.directory = pathlib.Path(tempfile.mkdtemp(prefix="squall-bad-nodes-"))
         cls.addClassCleanup(shutil.rmtree, cls.directory, ignore_errors=True)
-        cls.cluster = Cluster(cls.directory, **{"metadata_log_max_record_bytes_between_snapshots": 500,
-                                                "initial_broker_registration_timeout_ms": 2500})
+        cls.cluster = Cluster(cls.directory, metadata_log_max_record_bytes_between_snapshots=500, **STEADY)
         cls.addClassCleanup(cls.cluster.kill)
         cls.cluster.start()
         for name in ("a", "b", "c", "d"):
@@ -188,6 +188,7 @@ class BadNodes(unittest.TestCase):
 
     def test_a_second_node_of_one_id_is_not_admitted(self):
         second = self.stranger(1)
+        second.properties["initial.broker.registration.timeout.ms"] = 5000
         second.start()
         self.assertEqual(second.wait(30), NOT_ADMITTED, second.output()[-2000:])
         self.assertIn("event=registration-refused", second.output())
@@ -229,16 +230,15 @@ class BadNodes(unittest.TestCase):
     def test_a_broker_without_a_quorum_says_so_and_stops_when_it_is_told_to(self):
         port = free_port()
         lonely = self.stranger(9, voters=f"101@{HOST}:{port}")
-        lonely.properties["initial.broker.registration.timeout.ms"] = 60_000
+        lonely.properties |= LONG_WAITS
         lonely.start()
         self.assertTrue(until(lambda: lonely.output().count("event=controller-missing") >= 2, 20), lonely.output())
         self.assertRegex(lonely.output(), rf"level=warn event=controller-missing for_ms=\d+ epoch=\d+ voters=101@{HOST}:{port} starting=1")
-        begun = time.monotonic()
         self.assertEqual(lonely.stop(), 0, lonely.output())
-        self.assertLess(time.monotonic() - begun, 2)
 
     def test_a_broker_that_never_finds_its_quorum_ends(self):
         lonely = self.stranger(9, voters=f"101@{HOST}:{free_port()}")
+        lonely.properties["initial.broker.registration.timeout.ms"] = 1000
         lonely.start()
         self.assertEqual(lonely.wait(20), NOT_ADMITTED, lonely.output())
         self.assertRegex(lonely.output(), r"squall-broker: node 9 could not register .*no active controller was found")
@@ -249,11 +249,10 @@ class BadNodes(unittest.TestCase):
             for other in controllers:
                 other.pause()
             try:
+                node.properties |= LONG_WAITS
                 node.start()
                 self.assertTrue(until(lambda: "event=controller-missing" in node.output(), 20), node.output())
-                begun = time.monotonic()
                 self.assertEqual(node.stop(), 0, node.output())
-                self.assertLess(time.monotonic() - begun, 5)
             finally:
                 for other in controllers:
                     other.resume()

@@ -29,11 +29,25 @@ FAST = {
     "log.segment.bytes": 1 << 20,
 }
 PAUSE_S = 2.6
+# For tests that wait for no failure detection. With these, a busy machine moves no leader and shrinks no ISR.
+STEADY = {
+    "broker.session.timeout.ms": 20_000, "controller.quorum.fetch.timeout.ms": 5000, "controller.quorum.request.timeout.ms": 5000,
+    "replica.lag.time.max.ms": 30_000, "replica.socket.timeout.ms": 30_000, "request.timeout.ms": 30_000,
+}
 COMBINED = ("broker", "controller")
 
 
 def random_id():
     return subprocess.run([str(PROGRAM), "random-uuid"], capture_output=True, text=True, check=True, timeout=10).stdout.strip()
+
+
+def wait_for(what, observe, seconds=60):
+    """Returns the first true result of `observe`."""
+    deadline = time.monotonic() + seconds
+    while not (result := observe()):
+        assert time.monotonic() < deadline, f"timed out waiting for {what}"
+        time.sleep(0.05)
+    return result
 
 
 def quorum_voters(nodes):

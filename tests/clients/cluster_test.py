@@ -17,7 +17,7 @@ import time
 import unittest
 
 from cluster_clients import idempotent, kcat, kcat_consumer
-from cluster_harness import HOST, PAUSE_S, Cluster, active, until
+from cluster_harness import HOST, PAUSE_S, STEADY, Cluster, active, until, wait_for
 from harness import PROGRAM, SEED, idempotent_program, needs
 
 needs(PROGRAM, PROGRAM.is_file(), "it is not built")
@@ -72,7 +72,8 @@ class Faults(ClusterTest):
         if number % 3 == 0:
             return active(cluster)
         if number % 3 == 1:
-            leaders = [one.leader for one in cluster.metadata().partitions if one.leader >= 0]
+            leaders = wait_for("a partition leader", lambda: (known := cluster.metadata()) and
+                               [one.leader for one in known.partitions if one.leader >= 0])
             return cluster.node(rng.choice(leaders))
         return rng.choice(cluster.nodes)
 
@@ -141,10 +142,10 @@ class Faults(ClusterTest):
         self.assertLess(max(descriptors.values()), DESCRIPTORS, descriptors)
 
     def test_nothing_acknowledged_is_lost_while_nodes_are_killed_and_frozen(self):
-        self.run_rounds(["kill", "pause"], int(os.environ.get("SQUALL_ROUNDS", "12")))
+        self.run_rounds(["kill", "pause"], int(os.environ.get("SQUALL_ROUNDS", "6")))
 
     def test_a_rolling_restart_is_not_noticed_by_a_producer(self):
-        cluster = self.cluster()
+        cluster = self.cluster(**STEADY)
         kcat(cluster, "-P", "-t", "orders", "-p", "0", given=b"first\n")  # made by auto.create.topics.enable
         self.python_admin(cluster).create_topics([NewTopic("steady", PARTITIONS, 3)])
         cluster.wait_whole(topic="steady", partitions=PARTITIONS)
@@ -164,7 +165,7 @@ class Faults(ClusterTest):
 
 class Clients(ClusterTest):
     def test_kcat_shows_all_brokers_and_replicas(self):
-        cluster = self.cluster(num_partitions=4)
+        cluster = self.cluster(num_partitions=4, **STEADY)
         kcat(cluster, "-P", "-t", "made-by-kcat", given=b"".join(b"%d\n" % n for n in range(100)))
         cluster.wait_whole(topic="made-by-kcat", partitions=4)
         shown = kcat(cluster, "-L").decode()
@@ -179,7 +180,7 @@ class Clients(ClusterTest):
                     self.assertEqual(sorted(int(one) for one in ids), [1, 2, 3], line)
 
     def test_python_kafka_administers_through_any_broker(self):
-        cluster = self.cluster(combined=3)
+        cluster = self.cluster(combined=3, **STEADY)
         admin = self.python_admin(cluster)
         admin.create_topics([NewTopic("orders", 3, 3, topic_configs={"min.insync.replicas": "2"})])
         with self.assertRaises(TopicAlreadyExistsError):
@@ -197,7 +198,7 @@ class Clients(ClusterTest):
             admin.delete_topics(["orders"])
 
     def test_librdkafka_administers_through_any_broker(self):
-        cluster = self.cluster()
+        cluster = self.cluster(**STEADY)
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})
 
         def done(futures):

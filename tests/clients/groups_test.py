@@ -10,7 +10,7 @@ import threading
 import time
 import unittest
 
-from cluster_harness import HOST, Cluster, until
+from cluster_harness import HOST, Cluster, until, wait_for
 from harness import BrokerTest, kcat
 from wire_codec import call
 
@@ -216,7 +216,7 @@ class Groups(BrokerTest):
         for _ in range(3):
             self.assertTrue(until(lambda: sum(self.committed().values()) > 0, 20, 0.1), "nothing is committed")
             before = self.committed()
-            coordinator = broker.coordinator()
+            coordinator = wait_for("a coordinator", broker.coordinator)
             coordinator.kill()
             self.assertTrue(until(broker.coordinator, 30, 0.05), f"no new coordinator\n{broker.output()}")
             self.administer(broker)

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster_harness import Cluster, until
+from cluster_harness import STEADY, Cluster, until
 from harness import BUILD, needs_download
 
 FETCHED = BUILD / "java"
@@ -21,7 +21,7 @@ class Java(unittest.TestCase):
     def setUpClass(cls):
         cls.directory = pathlib.Path(tempfile.mkdtemp(prefix="squall-java-"))
         cls.addClassCleanup(shutil.rmtree, cls.directory, ignore_errors=True)
-        cls.cluster = Cluster(cls.directory, combined=3)
+        cls.cluster = Cluster(cls.directory, combined=3, **STEADY)
         cls.addClassCleanup(cls.cluster.kill)
         cls.cluster.start()
 
@@ -60,7 +60,7 @@ class Java(unittest.TestCase):
         self.assertNotIn("throttled", described)
 
     def test_tools_execute_the_doctors_plan(self):
-        cluster = Cluster(self.directory / "uneven", combined=3)
+        cluster = Cluster(self.directory / "uneven", combined=3, **STEADY)
         self.addCleanup(cluster.kill)
         cluster.start()
         plan = cluster.directory / "plan.json"

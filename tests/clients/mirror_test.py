@@ -7,7 +7,7 @@ import shutil
 import time
 import unittest
 
-from cluster_harness import Cluster
+from cluster_harness import STEADY, Cluster
 from harness import Broker, BrokerTest, consume, copy_while_frozen
 from ports import free_port
 from wire_batches import TRANSACTIONAL, batch, record
@@ -69,7 +69,7 @@ class MirrorTest(BrokerTest):
 
     def start_destination(self, nodes, topics, **properties):
         self.cluster = Cluster(self.directory / "destination", combined=nodes, default_replication_factor=nodes, min_insync_replicas=1,
-                               **properties)
+                               **STEADY, **properties)
         self.cluster.address = self.cluster.bootstrap
         self.addCleanup(self.cluster.kill)
         self.cluster.start()
@@ -123,7 +123,7 @@ class MirrorTest(BrokerTest):
         self.assertEqual(create(source, "orders"), 0)
         self.write(source, "orders", [b"deleted", b"first"], (7, 0, 0))
         self.assertEqual(delete_records(source, "orders", 1), 0)
-        self.start_destination(3, "orders")
+        self.start_destination(3, "orders", broker_session_timeout_ms=6000)  # killed nodes wait this long to register again
         self.assert_mirrored("orders", 1)
 
         self.source.stop()

@@ -10,7 +10,7 @@ import subprocess
 import unittest
 import urllib.request
 
-from cluster_harness import Cluster, active, until
+from cluster_harness import STEADY, Cluster, active, until
 from harness import PROGRAM, BrokerTest, consume, free_port, produce
 from wire_batches import crc32c
 
@@ -230,7 +230,7 @@ class OneNode(BrokerTest):
 
 class ThreeReplicas(BrokerTest):
     def filled(self, **config):
-        cluster = Cluster(self.directory, controllers=1, broker_session_timeout_ms=4000, replica_lag_time_max_ms=10000, **config)
+        cluster = Cluster(self.directory, controllers=1, **STEADY, **config)
         self.addCleanup(cluster.kill)
         self.cluster = cluster.start()
         self.kcat("-P", "-X", "acks=all", "-X", "batch.num.messages=100", given=b"".join(value + b"\n" for value in VALUES))
@@ -303,7 +303,7 @@ class ThreeReplicas(BrokerTest):
 
     def test_a_leader_whose_followers_have_compacted_the_corrupt_batch_is_replaced(self):
         cluster = Cluster(self.directory, controllers=1, log_cleanup_policy="compact", log_cleaner_backoff_ms=20, log_roll_ms=1000,
-                          log_cleaner_min_cleanable_ratio=0.01, **{**SCRUB_SOON, "squall_log_scrub_interval_ms": 6000})
+                          log_cleaner_min_cleanable_ratio=0.01, **STEADY, **{**SCRUB_SOON, "squall_log_scrub_interval_ms": 6000})
         self.addCleanup(cluster.kill)
         self.cluster = cluster.start()
 
@@ -394,10 +394,12 @@ class ThreeVoters(BrokerTest):
         self.assertFalse((damaged.data / "__cluster_metadata-0" / "repair-pending").exists())
 
     def test_a_leader_replaces_its_corrupt_log_with_a_snapshot(self):
-        cluster = Cluster(self.directory, controllers=3, brokers=1)
+        cluster = Cluster(self.directory, controllers=3, brokers=1, **STEADY)
         self.addCleanup(cluster.kill)
         leader = active(cluster.start())
         broker = cluster.brokers[0]
+        # It fetches a corrupt snapshot once per timeout, and the leader checks the file after 16 fetches.
+        broker.properties["controller.quorum.fetch.timeout.ms"] = 600
         self.assertEqual(broker.stop(), 0)
         self.assertEqual(self.repair(broker).returncode, 0)
         flip(segments(leader, "__cluster_metadata-0")[0], 70)

@@ -12,7 +12,7 @@ import time
 import unittest
 
 from cluster_clients import idempotent, kcat, kcat_consumer
-from cluster_harness import HOST, Cluster, kafka_frames, until
+from cluster_harness import HOST, Cluster, kafka_frames, until, wait_for
 from harness import PROGRAM, Broker, free_port, idempotent_program, needs
 from wire_codec import call
 from zookeeper_servers import JAR, OurServer, RealServer
@@ -45,7 +45,7 @@ class ZnodeCluster(Cluster):
     start_seconds = 60
 
     def __init__(self, directory, servers, chroot="", brokers=3):
-        super().__init__(directory, controllers=0, brokers=brokers)
+        super().__init__(directory, controllers=0, brokers=brokers, request_timeout_ms=30_000)
         self.connect = ",".join(server.address for server in servers) + chroot
         self.config = {key: value for key, value in self.config.items() if not key.startswith("controller.")}
         self.config["zookeeper.session.timeout.ms"] = SESSION_MS
@@ -69,8 +69,9 @@ class ZooKeeperMode(unittest.TestCase):
             server.wait_until_serving()
         return servers
 
-    def start(self, servers, chroot=""):
+    def start(self, servers, chroot="", session_ms=SESSION_MS):
         cluster = ZnodeCluster(self.directory, servers, chroot)
+        cluster.config["zookeeper.session.timeout.ms"] = session_ms
         self.addCleanup(cluster.kill)
         cluster.start()
         self.znodes = KazooClient(hosts=cluster.connect)
@@ -89,7 +90,7 @@ class ZooKeeperMode(unittest.TestCase):
         brokers = []
         for name in ("first", "second"):
             (self.directory / name).mkdir()
-            broker = Broker(self.directory / name, zookeeper_connect=server.address, zookeeper_session_timeout_ms=2000,
+            broker = Broker(self.directory / name, zookeeper_connect=server.address, zookeeper_session_timeout_ms=SESSION_MS,
                             initial_broker_registration_timeout_ms=1)
             del broker.properties["process.roles"], broker.properties["node.id"]
             self.addCleanup(broker.kill)
@@ -123,7 +124,7 @@ class ZooKeeperMode(unittest.TestCase):
         self.assertTrue(until(lambda: is_there() and is_finished(), 30), cluster.last_words())
 
     def test_a_reassignment_is_listed_and_cancelled_through_any_broker(self):
-        cluster = self.start(self.serve(OurServer))
+        cluster = self.start(self.serve(OurServer), session_ms=20_000)
         self.assertIn("version=0", (cluster.nodes[0].data / "meta.properties").read_text(), "Kafka accepts no other in this mode")
         controller = self.controller(cluster)
         other, target = (node for node in cluster.nodes if node is not controller)
@@ -159,7 +160,7 @@ class ZooKeeperMode(unittest.TestCase):
         self.move(cluster, "orders", 0, replicas[1:])
         self.move(cluster, "orders", 0, replicas)
         for fault in faults:
-            lost = self.controller(cluster)
+            lost = wait_for("a controller", lambda: self.controller(cluster))
             before = producer.listen().acknowledged
             begun = time.monotonic()
             lost.kill() if fault == "kill" else lost.pause()

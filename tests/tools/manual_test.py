@@ -20,11 +20,13 @@ import pathlib
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import unittest
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
+from ports import free_base_port
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SQUALL, BROKER = (pathlib.Path(path).resolve() for path in sys.argv[1:3])
@@ -45,15 +47,10 @@ def require(condition, message):
 
 def with_free_ports(text):
     """Replaces the ports of the three-node cluster (from 19092, controllers 100 higher) and the single node (9092 to 9095)."""
-    for _ in range(100):
-        with contextlib.suppress(OSError, OverflowError), contextlib.ExitStack() as probes:
-            base = probes.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
-            for offset in (1, 2, 3, 100, 101, 102):
-                probes.enter_context(socket.create_server(("127.0.0.1", base + offset)))
-            offsets = {"19092": 0, "9092": 3, "9093": 100, "9094": 101, "9095": 102}
-            ports = {port: str(base + offset) for port, offset in offsets.items()}
-            return "".join(ports.get(word, word) for word in re.split(r"(\w+)", text))
-    raise AssertionError("no free range of ports")
+    base = free_base_port((0, 1, 2, 3, 100, 101, 102))
+    offsets = {"19092": 0, "9092": 3, "9093": 100, "9094": 101, "9095": 102}
+    ports = {port: str(base + offset) for port, offset in offsets.items()}
+    return "".join(ports.get(word, word) for word in re.split(r"(\w+)", text))
 
 
 def create_checkout(directory):

@@ -12,6 +12,8 @@ import tempfile
 import time
 import unittest
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
+from ports import free_port
 from sweep_test import QUIET
 
 PROGRAM = os.path.abspath(sys.argv.pop(1))
@@ -41,16 +43,6 @@ PartitionName=all Nodes={host} Default=YES State=UP
 """
 
 
-def free_ports(count):
-    sockets = [socket.socket() for _ in range(count)]
-    for one in sockets:
-        one.bind(("127.0.0.1", 0))
-    ports = [one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return ports
-
-
 class SlurmTest(unittest.TestCase):
     def setUp(self):
         temporary = tempfile.TemporaryDirectory(prefix="squall-slurm-")
@@ -64,7 +56,7 @@ class SlurmTest(unittest.TestCase):
         (munge / "key").chmod(0o400)
         user = pwd.getpwuid(os.geteuid()).pw_name
         host = socket.gethostname().split(".")[0]
-        (self.folder / "slurm.conf").write_text(CONFIGURATION.format(host=host, user=user, folder=self.folder, ports=free_ports(2)))
+        (self.folder / "slurm.conf").write_text(CONFIGURATION.format(host=host, user=user, folder=self.folder, ports=[free_port(), free_port()]))
         self.environment = {**os.environ, "SLURM_CONF": str(self.folder / "slurm.conf"), "SQUALL": PROGRAM, "PARTS": "3"}
         self.start("munged", "--foreground", "--force", f"--key-file={munge}/key", f"--socket={munge}/socket", f"--pid-file={munge}/pid",
                    f"--log-file={munge}/log", f"--seed-file={munge}/seed")

@@ -27,7 +27,7 @@ class Reports(unittest.TestCase):
                     self.assertEqual(new["impact"]["records_acked"], old["impact"]["records_acked"])
 
     def test_bundles_of_server_programs_fail_the_same_check(self):
-        paths = sorted(FIXTURES.parent.rglob("server_bundle.json"))
+        paths = sorted(FIXTURES.rglob("server_bundle.json"))
         self.assertTrue(paths)
         for path in paths:
             old = json.loads(path.read_text())
@@ -36,6 +36,18 @@ class Reports(unittest.TestCase):
             self.assertEqual((code, new["id"], new["findings"][0]["check"]), (1, old["id"], old["programs"]["check"]))
             self.assertEqual(new["server_programs"]["programs"], ["squall"])
             self.assertLessEqual(set(old["servers"]["platform"]), set(new["server_programs"]["platform"]))
+
+    def test_a_corpus_is_read_whole(self):
+        for release in RELEASES[2:]:
+            directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+            stored = (release / "corpus.jsonl").read_text().splitlines()
+            shutil.copy(release / "corpus.jsonl", directory)
+            # This search ends after one new seed, and writes the stored runs again.
+            code, _ = run_json(directory, "fuzz", "--budget", "1h", "--seeds", "20", "--jobs", "1", "--no-components",
+                               "--corpus", "corpus.jsonl", "--save-corpus", "corpus.jsonl")
+            self.assertEqual(code, 0)
+            self.assertGreater(len(stored), 1)
+            self.assertEqual((directory / "corpus.jsonl").read_text().splitlines()[1:], stored)
 
     def test_bundles_in_a_results_database_replay(self):
         for release in RELEASES[1:]:

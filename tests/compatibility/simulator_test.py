@@ -43,6 +43,7 @@ CHANGES["da94dfc6"] = {
     "dense/three_nodes@1#3d686361": {"end": 2816},
     "dense/zookeeper_mode@1#d69d0073": {"end": 441, "faults": -49},
 }
+CHANGES["6e7312b2"] = {}
 
 
 def changes_since(release, run_id):

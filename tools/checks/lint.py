@@ -11,6 +11,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from lint_changes import unchanged_files
 from lint_cpp import clang_tidy, translation_units
 from lint_files import files_to_lint, language
 
@@ -48,6 +49,7 @@ def lint(root: Path, build: Path, paths: list[Path]) -> str:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--root", type=Path, default=Path(__file__).resolve().parents[2], help="the source tree")
+    parser.add_argument("--changed", action="store_true", help="omit C++ files whose code is the same as at the commit in linted_commit.txt")
     parser.add_argument("build", type=Path, help="a build directory that tools/lint or tools/test has prepared")
     parser.add_argument("file", type=Path, nargs="*", help="lint only these files")
     options = parser.parse_args()
@@ -57,6 +59,10 @@ def main() -> int:
             parser.error(f"{path} is not a source file in {root}")
     try:
         paths = [path.resolve().relative_to(root) for path in options.file] or files_to_lint(root)
+        if options.changed:
+            unchanged = unchanged_files(root, [path for path in paths if language(root / path) == "c++"])
+            print(f"lint: omitting {len(unchanged)} C++ files that have passed before and are unchanged", flush=True)
+            paths = [path for path in paths if path not in unchanged]
         diagnostics = lint(root, options.build.resolve(), paths)
     except FileNotFoundError as error:
         print(f"lint: {error.filename} is missing; tools/lint installs the linters and configures the build", file=sys.stderr)

@@ -14,6 +14,7 @@ struct BuildStamp {
   const char* version;
   const char* commit;
   SourceState source;
+  const char* kind = "";  // for example "quick (clang 19.1.7)"
 };
 
 extern const BuildStamp build_stamp;

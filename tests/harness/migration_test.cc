@@ -20,7 +20,7 @@ std::expected<Scenario, LanguageError> parsed(const std::string& cluster, const 
   return parse_scenario("title = \"t\"\n[cluster]\n" + cluster + "\n[migration]\n" + migration + "\n" + rest, "x.toml", "x");
 }
 
-const std::string whole_cluster = "ensemble = 3\nbrokers = 2\ncontrollers = 1";
+const std::string all_roles = "ensemble = 3\nbrokers = 2\ncontrollers = 1";
 
 TEST(MigrationLanguage, WhatItLacksIsToldWithItsPlaceAndRemedy) {
   const std::tuple<std::string, std::string, std::string> rows[] = {
@@ -29,11 +29,11 @@ TEST(MigrationLanguage, WhatItLacksIsToldWithItsPlaceAndRemedy) {
       {"ensemble = 3\nbrokers = 3", "", "x.toml:5:1: migration: needs dedicated `controllers`"},
       {"ensemble = 3\nbrokers = 3\ncontrollers = 3\ncombined = true", "", "such as controllers = 3 without `combined`"},
       {"ensemble = 3\nbrokers = 3\ncontrollers = 3\nvoters = \"dynamic\"", "", "remove `voters` from [cluster]"},
-      {whole_cluster, "at = \"2m\"", "x.toml:7:6: migration.at: "},
-      {whole_cluster, "back_at = \"uniform(60s, 70s)\"", "is never reached"},
-      {whole_cluster, "at = \"9s\"\nback_at = \"8s\"", "migration.back_at: 8s must be after `at`, 9s"},
-      {whole_cluster, "bak_at = \"8s\"", "did you mean \"back_at\"?"},
-      {whole_cluster + "\nconfig = { \"zookeeper.connect\" = \"a:1\" }", "", "is set by the simulator for each node"},
+      {all_roles, "at = \"2m\"", "x.toml:7:6: migration.at: "},
+      {all_roles, "back_at = \"uniform(60s, 70s)\"", "is never reached"},
+      {all_roles, "at = \"9s\"\nback_at = \"8s\"", "migration.back_at: 8s must be after `at`, 9s"},
+      {all_roles, "bak_at = \"8s\"", "did you mean \"back_at\"?"},
+      {all_roles + "\nconfig = { \"zookeeper.connect\" = \"a:1\" }", "", "is set by the simulator for each node"},
   };
   for (const auto& [cluster, migration, message] : rows) {
     const auto scenario = parsed(cluster, migration);
@@ -43,7 +43,7 @@ TEST(MigrationLanguage, WhatItLacksIsToldWithItsPlaceAndRemedy) {
 }
 
 TEST(MigrationLanguage, ServersAreToldOneStepAfterTheOtherWhereTheMetadataIs) {
-  const auto scenario = parsed(whole_cluster, "");
+  const auto scenario = parsed(all_roles, "");
   ASSERT_TRUE(scenario) << scenario.error().to_string();
   const Plan plan = make_plan(*scenario, 1);
   EXPECT_TRUE(in_zookeeper_mode(plan));
@@ -69,7 +69,7 @@ TEST(MigrationLanguage, ServersAreToldOneStepAfterTheOtherWhereTheMetadataIs) {
 }
 
 TEST(MigrationRun, OneThatCannotEndFailsAndNamesItsStep) {
-  const auto scenario = parsed(whole_cluster, "", R"([[topic]]
+  const auto scenario = parsed(all_roles, "", R"([[topic]]
 name = "orders"
 [[workload]]
 produce = "orders"

@@ -18,6 +18,7 @@ class Scripts(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="squall scripts ")))
         shutil.copytree(TOP / "tools/lib", self.root / "tools/lib")
+        shutil.copytree(TOP / "tools/build", self.root / "tools/build")
         (self.root / "main.cc").write_text("int main() {}\n")
         self.write_project()
 

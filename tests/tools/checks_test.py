@@ -327,9 +327,9 @@ class Symbols(CheckTest):
         subprocess.run(["g++", "broker.cc", "-o", "squall"], cwd=tools, check=True)
         shared = " ".join(f"{name}/libsquall_{name}.a" for name in ("base", "runtime", "protocol", "log", "broker"))
         self.write("build.ninja", f"build tools/squall: LINK tools/x.o | {shared}\n\n"
-                                  f"build tools/squall-broker: LINK tools/y.o | {shared} sim/libsquall_sim.a\n")
+                                  f"build tools/squall-broker: LINK tools/y.o | {shared} libsquall_simulator_world.a\n")
         self.assert_finds("symbols", "squall::sim::disk")
-        self.assert_finds("symbols", "tools/squall-broker links sim/libsquall_sim.a")
+        self.assert_finds("symbols", "tools/squall-broker links libsquall_simulator_world.a")
 
     def test_find_mutants_in_a_release_program(self):
         self.write("tools/main.cc", planting.SWITCH_TEXT.replace("#pragma once", "") + 'int main() { return PLANTED("one"); }\n')

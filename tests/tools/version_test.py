@@ -36,7 +36,7 @@ class VersionTest(unittest.TestCase):
         return self.output.read_text()
 
     def test_both_programs_print_version_and_commit(self):
-        commit = r"\(commit (unknown|[0-9a-f]{12}(, dirty|, unverified)?)\)\n$"
+        commit = r"\(commit (unknown|[0-9a-f]{12}(, dirty|, unverified)?)\)\nbuild: (quick|optimised|sanitizers) \((clang|gcc) [\d.]+\)\n$"
         self.assertRegex(subprocess.check_output([SQUALL, "--version"], text=True), rf"^squall [\d.]+ {commit}")
         self.assertRegex(subprocess.check_output([BROKER, "--version"], text=True), rf"^squall-broker [\d.]+ \(Kafka protocol [\d.]+\) {commit}")
 

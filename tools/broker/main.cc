@@ -438,7 +438,8 @@ int main(int argc, char** argv) {
   }
   if (arguments.show_version) {
     const auto build = squall::tools::this_build();
-    fmt::print("squall-broker {} (Kafka protocol 4.4) ({})\n", build.version, build.revision());
+    fmt::print("squall-broker {} (Kafka protocol 4.4) ({})\nbuild: {}\n", build.version, build.revision(),
+               squall::tools::build_stamp.kind);
     return 0;
   }
   if (arguments.show_config_help) {

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Symbol check: symbols.py BUILD_DIRECTORY.
 
-1. No archive that squall-broker links, except the Linux runtime, references a clock, file, socket, thread, entropy or environment
+1. No archive that squall-broker links, except the Linux runtime and its commands, references a clock, file, socket, thread, entropy or environment
    symbol. Neither do the simulator and the harness engine.
 2. squall and squall-broker link the very same archives, apart from the world under them.
 3. No symbol of the virtual world is in squall-broker.
@@ -13,8 +13,9 @@ import re
 import subprocess
 import sys
 
-LINUX_RUNTIME = "core/runtime/linux/libsquall_runtime_linux.a"
-SIMULATOR_FOLDERS = ("sim", "harness")
+# By the libraries of tools/build/units.toml.
+USES_HOST = re.compile(r"libsquall_(linux|broker)_")
+SIMULATOR = re.compile(r"libsquall_simulator_")
 BANNED = re.compile(
     r"^(clock_gettime|clock_getres|gettimeofday|time|localtime(_r)?|gmtime(_r)?|nanosleep|clock_nanosleep|usleep|sleep|"
     r"open(at)?(64)?|creat(64)?|f(d|re)?open(64)?|read|pread(v)?(64)?|write|pwrite(v)?(64)?|writev|readv|fsync|fdatasync|rename(at)?|unlink(at)?|"
@@ -42,10 +43,10 @@ def archives_of(build, program):
 
 
 def check_archives(build):
-    server = archives_of(build, "tools/squall-broker") - {LINUX_RUNTIME}
+    server = {name for name in archives_of(build, "tools/squall-broker") if not USES_HOST.search(name)}
     findings = [] if server else ["build.ninja names no archive of tools/squall-broker"]
     archives = [build / name for name in server]
-    archives += [archive for folder in SIMULATOR_FOLDERS for archive in (build / folder).glob("libsquall_*.a")]
+    archives += [build / name for name in archives_of(build, "tools/squall") if SIMULATOR.search(name)]
     for archive in archives:
         if not archive.exists():
             findings.append(f"{archive.relative_to(build)}: not built")
@@ -58,8 +59,8 @@ def check_archives(build):
 
 def check_programs(build):
     simulator, broker = archives_of(build, "tools/squall"), archives_of(build, "tools/squall-broker")
-    findings = [f"tools/squall does not link {name}" for name in sorted(broker - simulator - {LINUX_RUNTIME})]
-    findings += [f"tools/squall-broker links {name}" for name in broker if name.startswith(("sim/world/", "sim/"))]
+    findings = [f"tools/squall does not link {name}" for name in sorted(broker - simulator) if not USES_HOST.search(name)]
+    findings += [f"tools/squall-broker links {name}" for name in broker if SIMULATOR.search(name)]
     symbols = subprocess.run(["nm", "-C", str(build / "tools/squall-broker")], capture_output=True, text=True, check=True).stdout
     inside = sorted({line for line in symbols.splitlines() if re.search(r"\bsquall::(sim|scenarios)::", line)})
     findings += [f"tools/squall-broker contains {line}" for line in inside[:5]]

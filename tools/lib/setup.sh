@@ -4,9 +4,12 @@
 # The tools of Debian come before any others on the path: Meson and python3-kafka belong to /usr/bin/python3.
 export PATH="/usr/bin:/bin:/usr/sbin:/sbin:$PATH"
 export LC_ALL=C.UTF-8
-export NINJA_STATUS='[%f/%t] ' # parsed by show_progress
 
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+
+# The two builds of the programs, as arguments of `configure` (docs/internals/build.md).
+quick_build=(build clang --buildtype=plain --optimization=g)
+optimised_build=(build-optimised gcc --buildtype=release)
 
 say() { printf '%s\n' "$*"; }
 
@@ -25,11 +28,12 @@ quietly() {
 # missing_packages GROUP...: the packages of tools/packages.txt in these groups that are not there, one a line.
 missing_packages() {
   local package group command rest status
+  local -A statuses
+  while read -r package status; do statuses[$package]=$status; done < <(dpkg-query -W -f='${Package} ${db:Status-Status}\n' 2>/dev/null)
   while read -r package group command rest; do
     [[ -z $package || $package == \#* ]] && continue
     [[ " $* " == *" $group "* ]] || continue
-    status=$(dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null) || true
-    case $status in
+    case ${statuses[$package]-} in
       installed) ;;
       unpacked | half-* | triggers-*) say "$package" ;; # left by an interrupted installation
       *) [[ $command != - ]] && command -v "$command" >/dev/null || say "$package" ;;
@@ -37,11 +41,19 @@ missing_packages() {
   done <"$top/tools/packages.txt"
 }
 
+is_supported_system() { grep -qE '^PRETTY_NAME="Debian GNU/Linux 1[23] ' /etc/os-release 2>/dev/null; }
+
 # install_packages GROUP...: installs what is missing; does not touch apt when nothing is.
 install_packages() {
   local missing as_root=()
   mapfile -t missing < <(missing_packages "$@")
   [[ ${#missing[@]} -eq 0 ]] && return 0
+  if ! is_supported_system; then
+    say "This is not Debian 12 or 13, so nothing is installed. Squall needs your system's equivalents of these Debian packages:"
+    awk -v missing=" ${missing[*]} " 'index(missing, " " $1 " ") { name = $1; $1 = $2 = $3 = ""; printf "  %-28s%s\n", name, $0 }' "$top/tools/packages.txt"
+    say "Continuing, in case they are there."
+    return 0
+  fi
   if [[ $(id -u) -ne 0 ]]; then
     command -v sudo >/dev/null || { say "need root or sudo to install: ${missing[*]}" >&2; return 1; }
     as_root=(sudo)
@@ -64,21 +76,26 @@ install_packages() {
 }
 
 # configure DIR COMPILER OPTION...: sets up a Meson build directory; COMPILER is gcc or clang. A working directory keeps its options.
-# Most compile time goes into headers and templates, so up to 64 files are compiled as one unit unless an OPTION is --unity=off.
 configure() {
   local dir=$top/$1 log=$top/build-logs/$1-setup.log compiler=$2 cache=()
   shift 2
   if [[ -f $dir/build.ninja && ! -e $dir/.configuring ]] && quietly "$log" ninja -C "$dir" build.ninja 2>/dev/null; then
     return 0
   fi
+  # Other versions of the compilers and libraries have other warnings.
+  is_supported_system || set -- -Dwerror=false "$@"
   command -v ccache >/dev/null && cache=(ccache)
   case $compiler in
     gcc) local cc="${cache[*]} gcc" cxx="${cache[*]} g++" ;;
-    clang) local cc="${cache[*]} clang-19" cxx="${cache[*]} clang++-19" ;;
+    clang)
+      local suffix=-19 launcher=$top/tools/build/compile
+      command -v clang++-19 >/dev/null || suffix=
+      local cc=clang$suffix cxx="${launcher@Q} clang++$suffix"
+      local -x CXX_LD=lld ;;
   esac
   # After a failed or interrupted setup only Meson's state is discarded. Object files, downloads and cluster data stay.
   mkdir -p "$dir" && touch "$dir/.configuring" && rm -rf "$dir/meson-private" "$dir/build.ninja" &&
-    CC="${cc# }" CXX="${cxx# }" quietly "$log" meson setup "$dir" "$top" --unity=on -Dunity_size=64 "$@" && rm "$dir/.configuring"
+    CC="${cc# }" CXX="${cxx# }" quietly "$log" meson setup "$dir" "$top" "$@" && rm "$dir/.configuring"
 }
 
 # configure_with_tests DIR COMPILER OPTION...: like configure, and adds the tests to a directory that was set up without their libraries.
@@ -91,22 +108,18 @@ configure_with_tests() {
     quietly "$top/build-logs/$1-setup.log" meson setup --reconfigure "$dir" "$top" -Dtests=enabled && rm "$dir/.configuring"
 }
 
-# show_progress LABEL: reads Ninja's output. A terminal gets one line that is updated; a pipe gets a line every 10% or 30 seconds.
-show_progress() {
-  local line text percent start=$SECONDS last_time=$SECONDS last_tenth=-1
-  while IFS= read -r line; do
-    [[ $line =~ ^\[([0-9]+)/([1-9][0-9]*)\] ]] || continue
-    percent=$((100 * BASH_REMATCH[1] / BASH_REMATCH[2]))
-    printf -v text '%s: %3d%% (%d of %d steps, %d s)' "$1" "$percent" "${BASH_REMATCH[@]:1}" $((SECONDS - start))
-    if [[ -t 1 ]]; then
-      printf '\r%-60s' "$text"
-    elif ((percent / 10 != last_tenth || SECONDS - last_time >= 30)); then
-      say "$text"
-      last_time=$SECONDS
-    fi
-    last_tenth=$((percent / 10))
-  done
-  if [[ -t 1 && $last_tenth -ge 0 ]]; then say; fi
+# restore_units DIR: puts the files that `tools/test FILE` took out of their units back, so that they are optimised again.
+restore_units() {
+  [[ -e $top/$1/edited.txt ]] || return 0
+  : >"$top/$1/edited.txt"
+  quietly "$top/build-logs/$1-setup.log" meson setup --reconfigure "$top/$1" "$top" && rm "$top/$1/edited.txt"
+}
+
+# source_digest: changes with the content of any source, test or document.
+source_digest() {
+  (cd "$top" && find ./*.md ./*.toml meson* broker core docs examples raft reports scenarios sim tests tools \
+    \( -name __pycache__ -o -name .pytest_cache -o -name node_modules -o -name target -o -name package-lock.json \) -prune -o -type f -print0 |
+    sort -z | xargs -0 sha1sum | sha1sum)
 }
 
 # compile_jobs: one job per core, but at most one per 2 GB of memory, which the largest units need.
@@ -119,12 +132,12 @@ compile_jobs() {
   say $((by_memory < 1 ? 1 : by_memory < cores ? by_memory : cores))
 }
 
-# compile DIR TARGET...: builds TARGETs (all if none is named) and shows the progress. The caller has set pipefail.
+# compile DIR TARGET...: builds TARGETs (all if none is named) and shows the progress.
 compile() {
   local dir=$1 log=$top/build-logs/$1-compile.log
   shift
   mkdir -p "$top/build-logs"
-  ninja -j "$(compile_jobs)" -C "$top/$dir" "$@" 2>&1 | tee "$log" | show_progress "compiling $dir/" && return 0
+  python3 -B "$top/tools/build/progress.py" "$top/$dir" "$(compile_jobs)" "$log" "$@" && return 0
   tail -n "${SQUALL_LOG_LINES:-40}" "$log" >&2
   say "the build failed; its output is in $log" >&2
   return 1

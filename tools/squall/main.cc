@@ -499,7 +499,8 @@ int main(int argc, char** argv) {
   squall::tools::exit_when_out_of_memory();
   CLI::App app{"Deterministic simulation and fault injection for Kafka clusters: every run can be replayed from its seed."};
   app.require_subcommand(1);
-  app.set_version_flag("--version", "squall " + squall::tools::this_build().to_string(),
+  app.set_version_flag("--version",
+                       "squall " + squall::tools::this_build().to_string() + "\nbuild: " + squall::tools::build_stamp.kind,
                        "print the version and commit, and exit");
   app.footer("Exit codes: 0 passed; 1 failed or inconclusive; 2 bad usage or scenario; 3 internal error.");
 

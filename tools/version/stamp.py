@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""stamp.py VERSION OUTPUT: writes the C++ definition of `build_stamp` for the source tree that holds this script.
+"""stamp.py VERSION OUTPUT [KIND]: writes the C++ definition of `build_stamp` for the source tree that holds this script.
 
 It runs in every build, and leaves OUTPUT untouched unless the stamp has changed.
 """
@@ -36,13 +36,13 @@ def source_state() -> tuple[str, str]:
     return archived if re.fullmatch("[0-9a-f]{40,64}", archived) else "", "unverified"
 
 
-def main(version: str, output: pathlib.Path) -> None:
+def main(version: str, output: pathlib.Path, kind: str = "") -> None:
     commit, state = source_state()
     text = ('#include "core/base/build_stamp.h"\n\n'
-            f'const squall::tools::BuildStamp squall::tools::build_stamp{{"{version}", "{commit}", SourceState::{state}}};\n')
+            f'const squall::tools::BuildStamp squall::tools::build_stamp{{"{version}", "{commit}", SourceState::{state}, "{kind}"}};\n')
     if not output.exists() or output.read_text() != text:
         output.write_text(text)
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], pathlib.Path(sys.argv[2]))
+    main(sys.argv[1], pathlib.Path(sys.argv[2]), *sys.argv[3:])

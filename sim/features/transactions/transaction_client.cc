@@ -31,7 +31,7 @@ struct TransactionContent {
 enum class Misbehaviour : std::uint8_t { none, abort, abandon, successor, stall };
 // The steps of a transaction. A misbehaviour happens before one of them.
 enum class TransactionStep : std::uint8_t { first_records, other_records, offsets, end };
-enum class StepResult : std::uint8_t { done, must_abort, must_restart };
+enum class TxnOutcome : std::uint8_t { done, must_abort, must_restart };
 
 class TransactionClient final : public client::RebalanceListener {
  public:
@@ -190,27 +190,27 @@ class TransactionClient final : public client::RebalanceListener {
     return happens(own_->abort) ? Misbehaviour::abort : Misbehaviour::none;
   }
 
-  [[nodiscard]] StepResult misbehave(Misbehaviour how) {
-    if (how == Misbehaviour::none) return StepResult::done;
+  [[nodiscard]] TxnOutcome misbehave(Misbehaviour how) {
+    if (how == Misbehaviour::none) return TxnOutcome::done;
     misbehaved_ = true;
-    if (random_.chance(1, 2) && !instance_->flush()) return StepResult::must_abort;
-    if (how == Misbehaviour::abort) return StepResult::must_abort;
+    if (random_.chance(1, 2) && !instance_->flush()) return TxnOutcome::must_abort;
+    if (how == Misbehaviour::abort) return TxnOutcome::must_abort;
     if (how == Misbehaviour::abandon) {
       reached<"workload: a transaction is abandoned">();
       if (random_.chance(1, 2)) ++renames_;  // only its timeout ends the transaction
-      return StepResult::must_restart;
+      return TxnOutcome::must_restart;
     }
     if (how == Misbehaviour::stall) {
       reached<"workload: a transactional client stalls">();
       const Duration limit = consumer_ ? own_->group.max_poll_interval : own_->timeout;
       pause_until_heal(random_.between(limit, 2 * limit));
-      return StepResult::done;
+      return TxnOutcome::done;
     }
     reached<"workload: a transactional producer continues as a zombie">();
     successor_ = new_instance();
     if (!successor_->init()) {
       successor_.reset();
-      return StepResult::done;
+      return TxnOutcome::done;
     }
     // The zombie's requests must not affect the successor's open transaction.
     successor_is_open_ = random_.chance(2, 3);
@@ -218,7 +218,7 @@ class TransactionClient final : public client::RebalanceListener {
       successor_->begin();
       (void)(successor_->send(std::vector<std::optional<PipelineOffset>>(2), random_) && successor_->flush());
     }
-    return StepResult::done;
+    return TxnOutcome::done;
   }
 
   // Ends the transaction that the instance opened as a successor. It has no input, so a pipeline aborts it.
@@ -256,7 +256,7 @@ class TransactionClient final : public client::RebalanceListener {
     return instance_->send(inputs.subspan(half), random_);
   }
 
-  [[nodiscard]] StepResult write(const TransactionContent& content) {
+  [[nodiscard]] TxnOutcome write(const TransactionContent& content) {
     using enum TransactionStep;
     constexpr std::array steps{first_records, other_records, offsets, end};
     const Misbehaviour how = sample_misbehaviour();
@@ -265,19 +265,19 @@ class TransactionClient final : public client::RebalanceListener {
     const TransactionStep when = stalls_early ? first_records : steps.at(random_.below(steps.size()));
     instance_->begin();
     for (const TransactionStep step : steps) {
-      const StepResult result = step == when ? misbehave(how) : StepResult::done;
-      if (result != StepResult::done) return result;
-      if (!take_step(step, content)) return StepResult::must_abort;
+      const TxnOutcome result = step == when ? misbehave(how) : TxnOutcome::done;
+      if (result != TxnOutcome::done) return result;
+      if (!take_step(step, content)) return TxnOutcome::must_abort;
     }
-    return StepResult::done;
+    return TxnOutcome::done;
   }
 
   // A transaction that the client spoils by choice is no failure of the cluster.
-  [[nodiscard]] StepResult write_and_measure(const TransactionContent& content) {
+  [[nodiscard]] TxnOutcome write_and_measure(const TransactionContent& content) {
     misbehaved_ = false;
     const Instant began = timer_.start();
-    const StepResult result = write(content);
-    if (result == StepResult::done) {
+    const TxnOutcome result = write(content);
+    if (result == TxnOutcome::done) {
       timer_.succeeded(began);
     } else {
       misbehaved_ ? timer_.ended() : timer_.failed();
@@ -302,11 +302,11 @@ class TransactionClient final : public client::RebalanceListener {
     const bool after_heal = run_->cluster.healed;
     const Instant began = world_->now();
     run_->model.quiet.operation_issued(plan_->index, run_->cluster.now());
-    const StepResult result = write_and_measure(*content);
-    if (result == StepResult::done) node_->served(run_->cluster.now());
-    if (result == StepResult::done && after_heal) node_->goes_on = true;
-    if (result == StepResult::must_restart) return false;
-    if (result == StepResult::must_abort) {
+    const TxnOutcome result = write_and_measure(*content);
+    if (result == TxnOutcome::done) node_->served(run_->cluster.now());
+    if (result == TxnOutcome::done && after_heal) node_->goes_on = true;
+    if (result == TxnOutcome::must_restart) return false;
+    if (result == TxnOutcome::must_abort) {
       const bool was_too_slow = after_heal && world_->now() - began >= std::min(own_->timeout, plan_->delivery_timeout);
       if (was_too_slow) relax_settings(content->inputs.size());
       const bool has_failed_request = was_slow_;

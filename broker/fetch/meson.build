@@ -1,5 +1,0 @@
-broker_sources += files(
-  'fetch_reader.cc',
-  'fetch_session.cc',
-  'restore_grace.cc',
-)

@@ -1,5 +1,0 @@
-broker_sources += files(
-  'fetch_watch.cc',
-  'node_status.cc',
-  'setting_warnings.cc',
-)

@@ -1,4 +1,0 @@
-broker_sources += files(
-  'marker_writer.cc',
-  'transaction_verifier.cc',
-)

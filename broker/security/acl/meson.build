@@ -1,5 +1,0 @@
-broker_sources += files(
-  'acl_index.cc',
-  'audit_log.cc',
-  'authorizer.cc',
-)

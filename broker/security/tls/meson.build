@@ -1,5 +1,0 @@
-broker_sources += files(
-  'node_tls.cc',
-  'principal_mapper.cc',
-  'tls_metrics.cc',
-)

@@ -1,4 +1,0 @@
-application_sources += files(
-  'feeder.cc',
-  'feeds.cc',
-)

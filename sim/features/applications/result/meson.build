@@ -1,1 +1,0 @@
-application_sources += files('applications_result.cc')

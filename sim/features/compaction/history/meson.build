@@ -1,1 +1,0 @@
-harness_sources += files('table_checks.cc')

@@ -1,4 +1,0 @@
-harness_sources += files(
-  'cleaner_observer.cc',
-  'compaction_rules.cc',
-)

@@ -1,1 +1,0 @@
-harness_cold_sources += files('groups_generator.cc')

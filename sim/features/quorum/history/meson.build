@@ -1,4 +1,0 @@
-harness_sources += files(
-  'metadata_durable.cc',
-  'metadata_linearizable.cc',
-)

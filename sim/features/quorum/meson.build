@@ -1,5 +1,0 @@
-subdir('generator')
-subdir('history')
-subdir('nodes')
-harness_cold_sources += files('quorum_feature.cc')
-harness_sources += files('quorum_watch.cc')

@@ -1,1 +1,0 @@
-harness_cold_sources += files('replication_generator.cc')

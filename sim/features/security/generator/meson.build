@@ -1,1 +1,0 @@
-harness_cold_sources += files('security_generator.cc')

@@ -1,4 +1,0 @@
-harness_sources += files(
-  'remote_copies.cc',
-  'tier_monitor.cc',
-)

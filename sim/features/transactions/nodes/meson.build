@@ -1,1 +1,0 @@
-harness_sources += files('transaction_monitor.cc')

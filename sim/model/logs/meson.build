@@ -1,4 +1,0 @@
-harness_sources += files(
-  'committed_records.cc',
-  'stored_log.cc',
-)

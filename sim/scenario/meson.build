@@ -1,3 +1,0 @@
-subdir('language')
-subdir('overrides')
-subdir('plan')

@@ -1,4 +1,0 @@
-harness_cold_sources += files(
-  'override.cc',
-  'override_keys.cc',
-)

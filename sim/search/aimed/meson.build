@@ -1,5 +1,0 @@
-harness_cold_sources += files(
-  'aimed_search.cc',
-  'episode.cc',
-  'patterns.cc',
-)

@@ -1,4 +1,0 @@
-subdir('aimed')
-subdir('feedback')
-subdir('generator')
-subdir('shrink')

@@ -1,0 +1,10 @@
+// Precompiled on top of server.h: the headers of the harness that many units use.
+#include "sim/engine/cluster_run.h"
+#include "sim/features/applications/result/applications_result.h"
+#include "sim/features/groups/group_watch.h"
+#include "sim/features/transactions/history/transaction_checks.h"
+#include "sim/runner/runner.h"
+#include "sim/targets/node_inspector.h"
+#include "sim/targets/sim/exchange_tap.h"
+#include "sim/verdict/impact/meter.h"
+#include "sim/world/directory.h"

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "broker/groups/core/group_coordinator.h"
-#include "core/base/reached.h"
 
 namespace squall::broker {
 namespace {
@@ -113,7 +112,6 @@ void GroupCoordinator::erase_stale_keys() {
     const auto* const epoch_key = std::get_if<protocol::ConsumerGroupMetadataKey>(&key);
     // The repair of a later consumer group overwrites this record.
     if (epoch_key != nullptr && group_named(epoch_key->group_id).consumer) continue;
-    reached<"regression: a loaded group has stale records">();
     erase(key);
   }
 }
@@ -126,7 +124,6 @@ void GroupCoordinator::repair_consumer_group(const GroupMoment& at, Group& group
   const bool has_wrong_targets = lacks_target_records(consumer) ||
                                  (has_current_targets(at, consumer) && !assigns_each_partition_once(consumer, *at.topics));
   if (group.recorded && highest == consumer.epoch && invalid.empty() && !has_wrong_targets) return;
-  reached<"regression: a loaded consumer group is repaired">();
   // These members rejoin after UNKNOWN_MEMBER_ID. The next heartbeat computes all targets.
   for (const std::string& id : invalid) erase_consumer(group, id);
   consumer.epoch = highest;

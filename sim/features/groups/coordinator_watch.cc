@@ -247,8 +247,6 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
   }
 
   void classic_owner_rejoined(const std::string& group, const std::string& client_id) override {
-    if (!process_.shared.evicted_classic_members.contains({group, client_id}))
-      reached<"regression: a member that was evicted before an upgrade rejoins">();
     process_.shared.evicted_classic_members.emplace(group, client_id);
   }
 

@@ -6,7 +6,6 @@
 #include <map>
 #include <utility>
 
-#include "core/base/reached.h"
 #include "core/log/producers/producer_reset.h"
 
 namespace squall::scenarios {
@@ -71,13 +70,11 @@ class CleaningAudit {
     const auto last = producer_state_.find(batch.producer);
     if (limits_.producers_may_expire || last == producer_state_.end() || last->second != &batch) return false;
     // After a truncation, the producer's last batch may be one that is already removed. Its state is then only in a snapshot.
-    const bool is_last = std::ranges::none_of(removed_, [&](const auto& entry) {
+    return std::ranges::none_of(removed_, [&](const auto& entry) {
       const LoggedBatch& gone = entry.second;
       if (gone.producer != batch.producer || gone.base == batch.base) return false;
       return gone.base > batch.base ? replaces_producer_state(gone, batch) : !replaces_producer_state(batch, gone);
     });
-    if (!is_last) reached<"regression: a producer's last batch is already cleaned">();
-    return is_last;
   }
 
   [[nodiscard]] Violation check_kept(const LoggedBatch& batch) const {

@@ -177,8 +177,8 @@ class CurlTransfer {
     return outcome;
   }
 
-  void set_blocking_options(std::string& chain, std::string& key) {
-    set(CURLOPT_ACCEPT_ENCODING, "gzip");
+  void set_blocking_options(std::string& chain, std::string& key, bool accepts_gzip) {
+    if (accepts_gzip) set(CURLOPT_ACCEPT_ENCODING, "gzip");
     set(CURLOPT_PATH_AS_IS, 1L);
     // Only the request's own authorities may be intermediates without their root.
     if (request_.trusted_certificates.empty()) set(CURLOPT_SSL_OPTIONS, long{CURLSSLOPT_NO_PARTIALCHAIN});
@@ -461,13 +461,21 @@ HttpOutcome BlockingHttpClient::perform(const HttpRequest& request, const std::s
   if (!curl.is_loaded) return {.reason = curl_is_missing};
   if (multi_ == nullptr) multi_.reset(curl.multi_init(), curl.multi_cleanup);
   if (multi_ == nullptr) return {.reason = curl_cannot_start};
-  CurlTransfer transfer{curl, multi_.get(), request, {}};
-  transfer.set_blocking_options(chain_, key_);
-  int count = 0;
-  while (transfer.is_ready() && curl.multi_perform(multi_.get(), &count) == CURLM_OK) {
-    if (const CURLMsg* const done = curl.multi_info_read(multi_.get(), &count)) return transfer.take_outcome(done->data.result);
-    if (stop.stop_requested()) return {.reason = "the request was cancelled"};
-    (void)curl.multi_poll(multi_.get(), nullptr, 0, stop_check_ms, nullptr);
+  // Some servers name a character set as their Content-Encoding. libcurl ignores that header only if it has not asked for gzip.
+  for (const bool accepts_gzip : {true, false}) {
+    CurlTransfer transfer{curl, multi_.get(), request, {}};
+    transfer.set_blocking_options(chain_, key_, accepts_gzip);
+    int count = 0;
+    const CURLMsg* done = nullptr;
+    while (transfer.is_ready() && curl.multi_perform(multi_.get(), &count) == CURLM_OK) {
+      done = curl.multi_info_read(multi_.get(), &count);
+      if (done != nullptr) break;
+      if (stop.stop_requested()) return {.reason = "the request was cancelled"};
+      (void)curl.multi_poll(multi_.get(), nullptr, 0, stop_check_ms, nullptr);
+    }
+    if (done == nullptr) break;
+    const bool retries = accepts_gzip && request.method == "GET" && done->data.result == CURLE_BAD_CONTENT_ENCODING;
+    if (!retries) return transfer.take_outcome(done->data.result);
   }
   return {.reason = curl_rejected_request};
 }

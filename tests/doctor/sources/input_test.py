@@ -156,6 +156,7 @@ class MockEndpoint(HttpHandler):
         body = scrape().encode()
         allowed = self.headers["Authorization"] == "Basic " + base64.b64encode(b"me:se@cret").decode()
         {"/metrics": lambda: self.respond(200, gzip.compress(body), Content_Encoding="gzip"),
+         "/charset": lambda: self.respond(200, body, Content_Encoding="UTF-8"),
          "/private": lambda: self.respond(200, body) if allowed else self.respond(401),
          "/moved": lambda: self.respond(302, Location="/target"),
          "/cut": lambda: self.respond(200, body[:-20], Content_Length=len(body)),
@@ -178,6 +179,11 @@ class Endpoints(WithDirectory):
         for path, reason in reasons.items():
             self.assertIn(f"metrics of {address}{path}: {reason}", blind_spots(result))
         self.assertNotIn("/target", MockEndpoint.paths)
+
+    def test_a_character_set_as_content_encoding_is_ignored(self):
+        with serving(MockEndpoint) as address:
+            result = report("--duration", "0s", "--timeout", "1m", "--metrics-endpoint", f"{address}/charset")
+        self.assertEqual(figures(result)[1], EXPECTED[1])
 
     def test_a_response_that_trickles_in_ends_at_the_timeout(self):
         with serving(MockEndpoint) as address:

@@ -88,6 +88,8 @@ HttpResult HttpServerClient::get(const HttpUrl& url, const HttpCredentials& cred
     return client_->perform(request, stop);
   };
   runtime::HttpOutcome outcome = std::async(std::launch::async, perform).get();
+  // The files may have been half written, so the next request reads them again.
+  if (outcome.failure == HttpFailure::bad_certificate || outcome.failure == HttpFailure::bad_authorities) client_.reset();
   runtime::HttpResponse& response = outcome.response;
   if (response.status / 100 == 3) return std::unexpected{HttpError{credentials.describe_status(response.status, "")}};
   if (response.body.size() > limits.body_bytes_max) outcome.failure = HttpFailure::too_large;

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Uploads, retention and deletion on a real broker with the directory store."""
 
+import base64
 import contextlib
 import os
 import pathlib
@@ -268,7 +269,9 @@ class Uploads(OneBroker):
         older = clone_segment(newest)
         os.utime(older, (1, 1))
         self.delete_metadata_topic()
-        self.wait_for(lambda: "the topic was deleted" in self.node.output() and self.fetch(0, "__remote_log_metadata"))
+        # The first record of the new topic is only a barrier.
+        segment_id = base64.urlsafe_b64decode(newest.stem[-22:] + "==")
+        self.wait_for(lambda: "the topic was deleted" in self.node.output() and segment_id in (self.fetch(0, "__remote_log_metadata") or b""))
         newest.unlink()  # a deletion that takes effect late
         self.wait_for(lambda: newest.name in self.node.output() and self.fetch(0))
         self.assertIn("event=remote-data-damaged", self.node.output())

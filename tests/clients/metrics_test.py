@@ -103,7 +103,7 @@ class MetricsTest(BrokerTest):
 
     def test_every_name_in_the_sources_is_documented_and_the_reverse(self):
         used = set()
-        for folder in ("broker", "log", "raft", "runtime", "zookeeper"):
+        for folder in ("broker", "core/log", "raft", "core/runtime"):
             for path in (TOP / folder).rglob("*.[ch]*"):
                 if path.name != "metric_catalogue.cc":
                     used |= set(re.findall(r'"(squall_\w*[a-z])["{]', path.read_text()))

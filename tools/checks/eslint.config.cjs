@@ -4,6 +4,6 @@ const globals = require("globals");
 
 module.exports = [
   js.configs.recommended,
-  { files: ["reports/**/*.js"], languageOptions: { sourceType: "script", globals: globals.browser } },
-  { ignores: ["reports/**"], languageOptions: { globals: globals.node } },
+  { files: ["**/reports/**/*.js"], languageOptions: { sourceType: "script", globals: globals.browser } },
+  { ignores: ["**/reports/**"], languageOptions: { globals: globals.node } },
 ];

@@ -12,6 +12,8 @@ flags += cpp.get_supported_arguments(
   '-ffp-contract=off')
 # Where several files are compiled as one, names that a file has to itself hide each other, and seem to belong to a header.
 flags += get_option('unity') == 'off' ? ['-Wshadow'] : cpp.get_supported_arguments('-Wno-subobject-linkage')
+# Newer versions of Meson define it, which would slow every container access.
+flags += ['-U_GLIBCXX_ASSERTIONS']
 # A char is unsigned on Arm. Trace hashes must not depend on the processor.
 if host_machine.cpu_family() != 'x86_64'
   flags += ['-fsigned-char', '-Wno-psabi']

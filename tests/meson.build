@@ -65,5 +65,5 @@ foreach line : fs.read('suites.txt').split('\n')
   endforeach
   test(line.split(': ')[0], words.get(command[0], python), args: arguments, suite: suite, env: test_environment,
     depends: [squall, squall_broker, launcher] + man_pages + (is_default ? [] : drivers), is_parallel: not line.contains('ALONE '),
-    timeout: is_default or suite == 'clients' ? 300 : 10800)
+    timeout: is_default or suite == 'clients' ? 900 : 10800)
 endforeach

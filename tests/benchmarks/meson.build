@@ -16,7 +16,7 @@ benchmark('many partitions', python, args: files('many_partitions.py') + ['--par
 benchmark('sweep', python, args: files('sweep_speed.py'), timeout: 600, depends: [squall], env: test_environment)
 benchmark('published failovers', python, args: files('published_failovers.py') + ['--partitions', '1000', '3000'], suite: 'clusters', timeout: 600,
   depends: [squall], env: test_environment)
-# These need Apache Kafka: tests/kafka/fetch_kafka.sh build/kafka.
+# These need Apache Kafka: tests/kafka/fetch_kafka.sh build-optimised/kafka.
 benchmark('brokers', python, args: files('broker_benchmark.py'), suite: 'kafka', timeout: 3600, depends: [squall_broker, kafka_load],
   env: test_environment)
 benchmark('transaction rate', python, args: [files('transaction_rate.py'), squall_broker], suite: 'kafka', timeout: 600,
@@ -31,7 +31,7 @@ benchmark('incidents', python, args: [files('incidents.py'), '--runs', '1', '--k
   suite: 'kafka', timeout: 3600, depends: [squall_broker, squall], env: test_environment)
 benchmark('fixture start', python, args: [files('fixture_start.py'), squall], depends: squall_broker, timeout: 300)
 benchmark('serve', python, args: [files('serve_pace.py'), squall], timeout: 300)
-# Needs tests/tiered/fetch_moto.sh build/moto and tests/tiered/fetch_seaweedfs.sh build/seaweedfs.
+# Needs tests/tiered/fetch_moto.sh build-optimised/moto and tests/tiered/fetch_seaweedfs.sh build-optimised/seaweedfs.
 benchmark('tiered storage', python, args: files('tiered.py'), suite: 'clusters', timeout: 600, depends: [squall_broker, kafka_load],
   env: test_environment)
 benchmark('virtual time', python, args: files('virtual_time.py'), timeout: 900, depends: squall, env: test_environment)

@@ -142,7 +142,7 @@ class Faults(ClusterTest):
         self.assertLess(max(descriptors.values()), DESCRIPTORS, descriptors)
 
     def test_nothing_acknowledged_is_lost_while_nodes_are_killed_and_frozen(self):
-        self.run_rounds(["kill", "pause"], int(os.environ.get("SQUALL_ROUNDS", "6")))
+        self.run_rounds(["kill", "pause"], int(os.environ.get("SQUALL_ROUNDS", "12" if "SQUALL_TEST_FULL" in os.environ else "6")))
 
     def test_a_rolling_restart_is_not_noticed_by_a_producer(self):
         cluster = self.cluster(**STEADY)

@@ -28,4 +28,3 @@ mkdir -p "$1"
 directory=$(cd "$1" && pwd)
 fetch kafka-clients 3.7.1
 fetch kafka-tools 4.1.0
-bash "$(dirname "$0")/fetch_maven_example.sh" "$directory/maven" junit

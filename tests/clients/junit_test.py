@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Builds squall-junit, and uses it in Maven projects outside the checkout. junit_test.py Plain|Spring
 
-Maven runs offline, with its own local repository. SQUALL_ARCHIVE names an archive to use in place of a new one.
+Maven runs offline, with a local repository that `tools/test --full` fills by fetch_maven_example.sh.
+SQUALL_ARCHIVE names an archive to use in place of a new one.
 """
 
 import json

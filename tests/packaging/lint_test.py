@@ -9,6 +9,10 @@ import unittest
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(TOP / "tools/checks"))
+
+from lint_changes import unchanged_files  # noqa: E402
+
 BUILD = Path(os.environ.get("SQUALL_BUILD", TOP / "build")).resolve()
 DEFECTS = {
     "log/half.h": ("inline double half(int x) { return 1.0 * (x / 2); }\n", "bugprone-integer-division"),
@@ -63,6 +67,24 @@ class Lint(unittest.TestCase):
     def test_a_missing_linter_fails(self):
         (self.root / "build/linters").unlink()
         self.assertIn("eslint is missing", self.lint(2))
+
+    def test_only_changed_code_is_linted_again(self):
+        def git(*arguments):
+            identity = ["-c", "user.name=test", "-c", "user.email=test@example.invalid"]
+            return subprocess.check_output(["git", *identity, *arguments], cwd=self.root, text=True)
+
+        paths = [Path("moved.h"), Path("edited.h")]
+        self.write("old.h", '#include "old/a.h"\nint a();\n')
+        self.write("edited.h", "int b();\n")
+        for command in ("init -q -b main", "add old.h edited.h .clang-tidy", "commit -q -m test"):
+            git(*command.split())
+        self.write("moved.h", '#include "new/a.h"\nint a();\n')
+        self.write("edited.h", "int c();\n")
+        for commit, expected in (("0" * 40, set()), (git("rev-parse", "HEAD"), {paths[0]})):
+            self.write("tools/checks/linted_commit.txt", commit)
+            self.assertEqual(unchanged_files(self.root, paths), expected)
+        self.write(".clang-tidy", "Checks: '*'\n")
+        self.assertEqual(unchanged_files(self.root, paths), set())
 
 
 if __name__ == "__main__":

@@ -66,6 +66,19 @@ class Scripts(unittest.TestCase):
         (self.root / "main.cc").write_text("#error broken on purpose\n")
         self.assertIn("broken on purpose", self.shell(QUICKSTART, exit_code=1))
 
+    def test_another_system_gets_a_list_of_packages_and_carries_on(self):
+        (self.root / "tools/packages.txt").write_text("libabsent-dev build - parses nothing\nlibother-dev test - unused\n")
+        output = self.shell("is_supported_system() { false; }; install_packages build; " + QUICKSTART)
+        self.assertRegex(output, r"libabsent-dev +parses nothing\nContinuing")
+        self.assertIn("compiling build/: 100%", output)
+
+    def test_a_recorded_test_runs_again_until_it_has_passed(self):
+        command = "SQUALL_TEST_RECORDS=. tools/lib/recorded sh -c 'echo run >>runs; cat fixed'"
+        self.shell(command, exit_code=1)
+        (self.root / "fixed").write_text("output\n")
+        self.assertEqual([self.shell(command), self.shell(command)], ["output\n"] * 2)
+        self.assertEqual((self.root / "runs").read_text(), "run\n" * 2)
+
     def test_a_failed_download_fails_and_is_not_marked_complete(self):
         for client in ("npm", "mvn"):
             (self.root / client).symlink_to("/bin/false")

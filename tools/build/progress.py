@@ -15,11 +15,11 @@ from pathlib import Path
 from units import ROOT, read_units
 
 # Costs are in CPU-seconds of the quick build on a 2.0 GHz Xeon.
-SECONDS_PER_MEGABYTE = {"innermost": 150, "hot": 130, "warm": 130, "cold": 90, "test": 90}
-OTHER_STEPS = {"Generating .*\\.pch": 15.0, "Compiling .*codecs.*unity": 15.0, "Compiling": 4.0}
-REFERENCE_SECONDS = 2.0
+SECONDS_PER_MEGABYTE = {"innermost": 140, "hot": 100, "warm": 105, "cold": 85, "test": 100}
+OTHER_STEPS = {"Generating .*\\.pch": 10.0, "Compiling .*codecs.*unity": 15.0, "Compiling": 4.0}
+REFERENCE_SECONDS = 1.4
 REFERENCE_SOURCE = "#include <functional>\n#include <map>\n#include <string>\nstd::map<std::string, std::function<void()>> table;\n"
-OPTIMISED_BUILD_FACTOR = 2.2
+OPTIMISED_BUILD_FACTOR = 2.5
 STEP = "step: "
 
 

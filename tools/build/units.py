@@ -59,6 +59,8 @@ def read_units(build: Path, processor: str = "x86_64") -> list[Unit]:
     for files in walk(units).values():
         for file in files:
             owner = edited.get(file) or unit_of(file)
+            if not owner and file.endswith("_test.cc"):
+                raise SystemExit(f"{file} is in no unit; add its folder to tools/build/units.toml")
             if owner and (processor == "x86_64" or not file.startswith(X86_ONLY)):
                 owner.files.append(file)
     return units + list(edited.values())

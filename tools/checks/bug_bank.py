@@ -26,7 +26,7 @@ from mutant_search import Program, Score, search, shrink
 def parse_options() -> tuple[argparse.Namespace, list[Sample]]:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("build", type=Path, nargs="?", metavar="BUILD", help="a release build directory; optional with --program and --out")
+    add("build", type=Path, nargs="?", metavar="BUILD", help="a build directory; optional with --program and --out")
     add("--bugs", type=Path, action="append", metavar="FOLDER", help="directory of patches; may be repeated (default: tests/bugs)")
     add("--cpu-minutes", type=float, default=10, metavar="N", help="CPU time to search for each mutant (default: 10)")
     add("--min-caught", type=float, default=100, metavar="PERCENT", help="fail if a smaller share of a folder is caught (default: 100)")

@@ -50,8 +50,12 @@ class MutantBuild:
         link = shlex.split(run_in(self.build, ["ninja", "-t", "commands", "-s", "tools/squall"]))
         units = {entry["output"].partition(".p/")[0]: entry for entry in json.loads((self.build / "compile_commands.json").read_text())
                  if entry["file"].startswith("tools/build/")}
+
+        def replacement(word: str) -> str:
+            return self.with_mutants(word, units[word], planted) if word in units else word
+
         with ThreadPoolExecutor(compile_jobs()) as pool:
-            link = list(pool.map(lambda word: self.with_mutants(word, units[word], planted) if word in units else word, link))
+            link = list(pool.map(replacement, link))
         link[link.index("-o") + 1] = str(self.out / "squall")
         run_in(self.build, link)
         return self.out / "squall"

@@ -3,7 +3,6 @@
 
 import argparse
 import concurrent.futures
-import json
 import math
 import os
 import pathlib
@@ -17,17 +16,10 @@ from lint_cpp import clang_tidy
 PRODUCT = ("core", "raft", "broker", "sim", "tools")
 
 
-def sources(build):
-    """Our handwritten translation units that this build compiles, by folder in the order of PRODUCT."""
+def sources():
+    """The folders of PRODUCT that hold sources."""
     root = pathlib.Path(__file__).resolve().parents[2]
-    found = set()
-    for command in json.loads((build / "compile_commands.json").read_text()):
-        path = pathlib.Path(os.path.normpath(os.path.join(command["directory"], command["file"])))
-        if path.is_relative_to(root) and not path.is_relative_to(build.resolve()):
-            relative = path.relative_to(root)
-            if relative.parts[0] in PRODUCT:
-                found.add(relative)
-    return [root / path for path in sorted(found, key=lambda path: (PRODUCT.index(path.parts[0]), path))]
+    return [root / folder for folder in PRODUCT]
 
 
 def lint(build, path):
@@ -48,7 +40,7 @@ def main():
     if not shutil.which("clang-tidy-19"):
         print("clang-tidy-19 is not installed")
         return 1
-    paths = [path.resolve() for path in options.file] or sources(options.build)
+    paths = [path.resolve() for path in options.file] or sources()
     begun = time.monotonic()
 
     def one(path):

@@ -117,18 +117,19 @@ restore_units() {
 
 # source_digest: changes with the content of any source, test or document.
 source_digest() {
-  (cd "$top" && find ./*.md ./*.toml meson* broker core docs examples raft reports scenarios sim tests tools \
+  (cd "$top" && find .clang-* .ruff.toml ./*.md ./*.toml meson* broker core docs examples raft reports scenarios sim tests tools \
     \( -name __pycache__ -o -name .pytest_cache -o -name node_modules -o -name target -o -name package-lock.json \) -prune -o -type f -print0 |
     sort -z | xargs -0 sha1sum | sha1sum)
 }
 
-# compile_jobs: one job per core, but at most one per 2 GB of memory, which the largest units need.
+# compile_jobs [DIR]: one job per core, if the memory suffices for the largest units. Builds other than the quick one get twice as much.
 compile_jobs() {
   local cores by_memory limit
   cores=$(nproc)
   by_memory=$(awk '/^MemTotal:/ { print int($2 / 1900000) }' /proc/meminfo)
   limit=$(cat /sys/fs/cgroup/memory.max 2>/dev/null) || true # of a container
   if [[ $limit =~ ^[0-9]+$ ]] && ((limit / 1945600000 < by_memory)); then by_memory=$((limit / 1945600000)); fi
+  if [[ ${1-build} != build ]]; then by_memory=$((by_memory / 2)); fi
   say $((by_memory < 1 ? 1 : by_memory < cores ? by_memory : cores))
 }
 
@@ -137,7 +138,7 @@ compile() {
   local dir=$1 log=$top/build-logs/$1-compile.log
   shift
   mkdir -p "$top/build-logs"
-  python3 -B "$top/tools/build/progress.py" "$top/$dir" "$(compile_jobs)" "$log" "$@" && return 0
+  python3 -B "$top/tools/build/progress.py" "$top/$dir" "$(compile_jobs "$dir")" "$log" "$@" && return 0
   tail -n "${SQUALL_LOG_LINES:-40}" "$log" >&2
   say "the build failed; its output is in $log" >&2
   return 1

@@ -76,8 +76,9 @@ curl = dependency('libcurl', version: '>=7.87').partial_dependency(compile_args:
 threads = dependency('threads')
 python = import('python').find_installation('/usr/bin/python3')
 
-gtest = dependency('gtest', main: true, required: get_option('tests'))
-gmock = dependency('gmock', required: get_option('tests'))
+# Without the method, Meson may fall back to GoogleTest's sources, and compile them into every unit.
+gtest = dependency('gtest_main', method: 'pkg-config', required: get_option('tests'))
+gmock = dependency('gmock', method: 'pkg-config', required: get_option('tests'))
 benchmark = dependency('benchmark', required: get_option('tests'))
 with_tests = gtest.found() and gmock.found() and benchmark.found()
 

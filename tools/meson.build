@@ -1,6 +1,6 @@
 subdir('version')
 
-# Of the copies of an inline function the linker keeps the first, so the most optimised libraries come first.
+# The linker keeps the first copy of an inline function, so the most optimised libraries come first.
 server_libraries = libraries['runtime'] + codecs + libraries['core'] + libraries['linux'] + libraries['server']
 run_libraries = server_libraries + libraries['simulator'] + libraries['host']
 squall_libraries = server_libraries + libraries['simulator'] + libraries['search'] + libraries['doctor'] + libraries['host'] + libraries['commands']

@@ -108,6 +108,8 @@ std::expected<void, StartError> BrokerNode::start_subsystems() {
   if (auto loaded = sasl_.load(status_); !loaded) {
     return status_.is_stop_requested() ? status_.start_aborted() : cannot_start(ExitCode::bad_usage, loaded.error());
   }
+  // Until now, a stop had no wait of the control plane to end.
+  if (status_.is_stop_requested()) return status_.start_aborted();
   if (auto found = control_->find_cluster(); !found) return found;
   if (auto opened = storage_.open(identity_.cluster_id); !opened) return opened;
   if (auto bound = bind_listeners(); !bound) return bound;

@@ -10,6 +10,9 @@
 #include "broker/control/lifecycle.h"
 #include "broker/control/replica_placements.h"
 #include "broker/control/stored_metadata.h"
+#include "broker/storage/lost_identity.h"
+#include "broker/storage/repair_metadata.h"
+#include "core/base/reached.h"
 #include "core/base/saturated_duration.h"
 #include "core/log/log_manager.h"
 #include "core/runtime/deadline.h"
@@ -160,7 +163,33 @@ void warn_if_sole_voter_awaits_repair(const ControlPlaneSetup& state, const raft
                                                      {"remedy", remedy}});
 }
 
-// Topic logs without a metadata log indicate a lost directory, never a new cluster.
+// Topic logs without a metadata log indicate a lost directory, never a new cluster. So the controller must not vote or lead
+// with its empty log. If topic logs share the metadata directory, the disk is not new, and the operator decides.
+std::expected<void, StartError> check_empty_metadata_log(const ControlPlaneSetup& state) {
+  const BrokerConfig& config = state.config;
+  const bool is_new_disk = stored_partitions(state.world, config.metadata_log_dir).empty();
+  std::string_view remedy = "no other node can replace it";
+  if (can_repair_metadata(config)) {
+    remedy = "`squall-broker repair-metadata` fetches it from the other voters, and keeps the topic logs";
+  } else if (config.quorum_voters.size() == 2) {
+    remedy = "a quorum of two voters cannot repair it";
+  } else if (config.quorum_voters.empty() && !config.bootstrap_servers.empty()) {
+    const std::string path = fmt::format("{}/{}", log_path(state), raft::snapshot_file_name(raft::bootstrap_snapshot));
+    const auto head = raft::read_snapshot_file(state.world, path, raft::bootstrap_snapshot.epoch, {});
+    // It joins as an observer. An unreadable snapshot fails the start later.
+    if (is_new_disk && (!head || !head->voters)) return {};
+    remedy =
+        "to fetch it from other voters and keep the topic logs, format a new metadata.log.dir with --no-initial-controllers, "
+        "and replace the voter";
+  }
+  return std::unexpected(
+      StartError{.code = ExitCode::corrupt_metadata,
+                 .message = fmt::format("{}: the metadata is gone, but topic logs exist; mount its disk, restore the directory "
+                                        "from a backup, or set zookeeper.connect if the metadata is in ZooKeeper; {}",
+                                        log_path(state), remedy),
+                 .is_corrupt_metadata_log = is_new_disk});
+}
+
 std::expected<std::shared_ptr<log::Log>, StartError> open_log(const ControlPlaneSetup& state) {
   const log::TopicPartition name{std::string{raft::metadata_topic_name}, PartitionIndex{0}};
   if (state.storage.metadata_logs().find(name) == nullptr) {
@@ -190,11 +219,7 @@ std::expected<std::shared_ptr<log::Log>, StartError> open_log(const ControlPlane
       std::ranges::any_of(state.storage.logs().logs(), [&](const auto& held) { return held->partition() != name; });
   const bool empty = (*opened)->log_end_offset() == Offset{0} && !(*opened)->quarantined();
   if (state.config.is_controller && empty && others && !has_repair_marker(state)) {
-    return cannot_start(
-        ExitCode::corrupt_metadata,
-        fmt::format("{}: the metadata is gone, but topic logs exist; set zookeeper.connect if the metadata is in "
-                    "ZooKeeper, restore the directory from a backup, or remove the log directories to start a new cluster",
-                    log_path(state)));
+    if (auto checked = check_empty_metadata_log(state); !checked) return std::unexpected(checked.error());
   }
   return std::move(*opened);
 }
@@ -409,6 +434,11 @@ void QuorumMember::open_lifecycle() {
   };
   lifecycle_ = std::make_unique<BrokerLifecycle>(setup_.world, std::move(surroundings), std::move(options));
   directories_.attach(loader(), *lifecycle_, *client_channel_);
+  // `lifecycle_options` waits for the disk. A stop or a failure up to here found no lifecycle to end.
+  if (setup_.status.is_stop_requested() || setup_.status.failure()) {
+    reached<"regression: a start is aborted before its lifecycle exists">();
+    lifecycle_->abandon();
+  }
 }
 
 void QuorumMember::start() {

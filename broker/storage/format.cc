@@ -4,9 +4,12 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
+#include <set>
 
 #include "broker/config/config_schema.h"
 #include "broker/storage/emptied_directory.h"
+#include "broker/storage/lost_identity.h"
 #include "broker/storage/scram_option.h"
 #include "core/base/reached.h"
 #include "core/log/directory/meta_properties.h"
@@ -36,8 +39,9 @@ std::expected<std::optional<log::MetaProperties>, StartError> read_properties(ru
   if (!*bytes) return std::nullopt;
   auto parsed = log::parse_meta_properties(as_text(**bytes));
   if (!parsed) {
-    return failed(ExitCode::corrupt_metadata,
-                  fmt::format("{}: {}; restore it from a backup", properties_path(dir), parsed.error()));
+    return failed(ExitCode::corrupt_metadata, fmt::format("{}: {}; restore it from a backup, or rename it and run "
+                                                          "`squall-broker format --ignore-formatted`, which keeps the logs",
+                                                          properties_path(dir), parsed.error()));
   }
   return *parsed;
 }
@@ -49,12 +53,15 @@ std::vector<std::string> all_dirs(const BrokerConfig& config) {
 }
 
 // An interrupted format can leave the metadata log's directory, with at most the snapshot of the initial voters.
+bool is_left_by_format(const runtime::DirectoryEntry& entry) {
+  return entry.name.starts_with(raft::snapshot_file_name(raft::bootstrap_snapshot));
+}
+
 runtime::Result<bool> has_unused_metadata_log(runtime::World& world, const BrokerConfig& config, const std::string& dir) {
   if (dir != config.metadata_log_dir || !config.is_controller) return false;
   const auto entries = world.list(raft::metadata_log_path(dir));
   if (!entries && entries.error() != runtime::IoError::not_found) return std::unexpected(entries.error());
-  const std::string snapshot = raft::snapshot_file_name(raft::bootstrap_snapshot);
-  return entries && std::ranges::all_of(*entries, [&](const auto& entry) { return entry.name.starts_with(snapshot); });
+  return entries && std::ranges::all_of(*entries, is_left_by_format);
 }
 
 runtime::Result<void> remove_unused_metadata_log(runtime::World& world, const BrokerConfig& config, const std::string& dir) {
@@ -63,16 +70,23 @@ runtime::Result<void> remove_unused_metadata_log(runtime::World& world, const Br
   return *is_unused ? log::remove_directory(world, raft::metadata_log_path(dir)) : runtime::Result<void>{};
 }
 
-// Whether the directory is still to be formatted.
-std::expected<bool, StartError> check_dir(runtime::World& world, const BrokerConfig& config, const FormatOptions& options,
-                                          const std::string& dir) {
+struct FormatPlan {
+  std::vector<std::string> unformatted;
+  std::vector<std::string> with_logs;  // those that have only lost their meta.properties
+  bool keeps_metadata_log = false;
+  std::set<Uuid> taken_ids;
+};
+
+// Adds the directory to `plan`.
+std::expected<void, StartError> check_dir(runtime::World& world, const BrokerConfig& config, const FormatOptions& options,
+                                          const std::string& dir, FormatPlan& plan) {
   const auto present = read_properties(world, dir);
   if (!present) return std::unexpected(present.error());
   if (*present) {
     const log::MetaProperties& theirs = **present;
     if (theirs.cluster_id != options.cluster_id || theirs.node_id != config.node_id) {
       return failed(ExitCode::bad_usage,
-                    fmt::format("{}: belongs to node {} of cluster {}; choose another directory, or delete it to start over",
+                    fmt::format("{}: belongs to node {} of cluster {}; use these ids, or choose another directory",
                                 properties_path(dir), theirs.node_id, theirs.cluster_id));
     }
     // A format that was killed may not have synced the directory entry. Only the metadata directory is required to start.
@@ -81,23 +95,16 @@ std::expected<bool, StartError> check_dir(runtime::World& world, const BrokerCon
                                                           runtime::to_string(synced.error())));
     }
     reached<"regression: a format finds a formatted directory">();
-    if (options.ignore_formatted) return false;
+    plan.taken_ids.insert(theirs.directory_id);
+    if (options.ignore_formatted) return {};
     return failed(ExitCode::bad_usage,
                   fmt::format("{}: already formatted; pass --ignore-formatted to skip it", properties_path(dir)));
   }
-  const auto entries = world.list(dir);
-  const bool logs = entries && std::ranges::any_of(*entries, [&](const runtime::DirectoryEntry& entry) {
-                      if (entry.name == raft::metadata_log_name && has_unused_metadata_log(world, config, dir).value_or(false))
-                        return false;
-                      return entry.is_directory && log::parse_directory_name(entry.name).has_value();
-                    });
-  if (logs) {
-    return failed(
-        ExitCode::bad_usage,
-        fmt::format("{}: contains logs but no {}; restore that file from a backup, or delete the directory to start over", dir,
-                    log::meta_properties_name));
-  }
-  return true;
+  plan.unformatted.push_back(dir);
+  const bool has_metadata = dir == config.metadata_log_dir && has_used_metadata_log(world, config);
+  plan.keeps_metadata_log = plan.keeps_metadata_log || has_metadata;
+  if (has_metadata || !stored_partitions(world, dir).empty()) plan.with_logs.push_back(dir);
+  return {};
 }
 
 // `records` starts with metadata.version.
@@ -140,6 +147,11 @@ std::expected<std::string, StartError> formatted_cluster(runtime::World& world, 
   return *properties ? (*properties)->cluster_id : std::string{};
 }
 
+bool has_used_metadata_log(runtime::World& world, const BrokerConfig& config) {
+  const auto entries = world.list(raft::metadata_log_path(config.metadata_log_dir));
+  return entries && !std::ranges::all_of(*entries, is_left_by_format);
+}
+
 raft::Records first_records(const BrokerConfig& config) {
   std::map<std::string, std::int16_t> features{{std::string{raft::metadata_version_feature}, raft::metadata_version_default},
                                                {std::string{raft::elr_version_feature}, 1},
@@ -177,20 +189,20 @@ std::expected<std::vector<std::string>, StartError> format_node(runtime::World& 
   if (*voters) {
     if (const raft::Voter* self = (*voters)->find(config.node_id)) metadata_directory = self->key.directory;
   }
-  std::vector<std::string> wanting;
+  FormatPlan plan;
   for (const std::string& dir : all_dirs(config)) {
-    const auto open = check_dir(world, config, options, dir);
-    if (!open) return std::unexpected(open.error());
-    if (*open) wanting.push_back(dir);
+    if (const auto checked = check_dir(world, config, options, dir, plan); !checked) return std::unexpected(checked.error());
   }
+  std::map<std::string, Uuid> recorded;
+  if (!plan.with_logs.empty()) recorded = recorded_directory_ids(world, config, plan.with_logs, plan.taken_ids);
   std::vector<std::string> report;
-  for (const std::string& dir : wanting) {
+  for (const std::string& dir : plan.unformatted) {
     if (const auto created = create_dirs(world, dir); !created) {
       return failed(ExitCode::storage_failed,
                     fmt::format("{}: cannot sync a parent directory: {}; check the disk and try again", dir,
                                 runtime::to_string(created.error())));
     }
-    if (dir == config.metadata_log_dir && config.is_controller) {
+    if (dir == config.metadata_log_dir && config.is_controller && !plan.keeps_metadata_log) {
       // Of a format that was cut short before the directory was its node's: there are no logs beside it.
       (void)world.remove(fmt::format("{}/{}", dir, raft::bootstrap_file_name));
       if (const auto removed = remove_unused_metadata_log(world, config, dir); !removed) {
@@ -205,8 +217,11 @@ std::expected<std::vector<std::string>, StartError> format_node(runtime::World& 
     }
     // Last: a directory is formatted when it has this.
     const Uuid directory = dir == config.metadata_log_dir ? metadata_directory : Uuid::random(ids);
-    const log::MetaProperties properties{
-        .cluster_id = options.cluster_id, .node_id = config.node_id, .directory_id = directory};
+    const bool has_logs = std::ranges::count(plan.with_logs, dir) > 0;
+    const log::MetaProperties properties{.version = has_logs && config.uses_znodes() ? 0 : 1,
+                                         .cluster_id = options.cluster_id,
+                                         .node_id = config.node_id,
+                                         .directory_id = recorded.contains(dir) ? recorded.at(dir) : directory};
     auto written = config.is_broker ? mark_directory_in_use(world, dir) : runtime::Result<void>{};
     if (written) written = log::write_file_atomically(world, properties_path(dir), as_bytes(log::to_text(properties)));
     if (!written) {
@@ -215,6 +230,7 @@ std::expected<std::vector<std::string>, StartError> format_node(runtime::World& 
     }
     report.push_back(fmt::format("formatted {} for node {} of cluster {}, directory {}", dir, config.node_id,
                                  options.cluster_id, properties.directory_id.to_string()));
+    if (has_logs) report.back() += recorded.contains(dir) ? "; it keeps its logs and its directory id" : "; it keeps its logs";
   }
   return report;
 }

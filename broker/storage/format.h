@@ -16,12 +16,15 @@
 namespace squall::broker {
 
 // May wait. What was formatted, one line each; everything is durable. Refuses, before it changes anything, if a directory is
-// formatted already or holds logs.
+// formatted already. A directory that has lost its meta.properties keeps its logs.
 [[nodiscard]] std::expected<std::vector<std::string>, StartError> format_node(runtime::World& world, const BrokerConfig& config,
                                                                               const FormatOptions& options);
 
 // May wait. The cluster that the directory of the metadata log belongs to; empty if the directory is not formatted.
 [[nodiscard]] std::expected<std::string, StartError> formatted_cluster(runtime::World& world, const BrokerConfig& config);
+
+// May wait. Whether a node has run on the directory of the metadata log.
+[[nodiscard]] bool has_used_metadata_log(runtime::World& world, const BrokerConfig& config);
 
 // What a new cluster begins with: the levels of its features, eligible leader replicas (KIP-966) among them as in Kafka
 // from 4.1.

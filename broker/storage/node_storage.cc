@@ -7,6 +7,7 @@
 
 #include "broker/storage/emptied_directory.h"
 #include "broker/storage/format.h"
+#include "core/log/directory/meta_properties.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/shell/metadata_log.h"
 
@@ -87,9 +88,13 @@ std::expected<void, StartError> NodeStorage::read_cluster_id(std::string& cluste
   }
   cluster_id = *formatted;
   if (!cluster_id.empty() || config_.is_alone()) return {};
+  if (has_used_metadata_log(world_, config_)) {
+    return cannot_start(ExitCode::corrupt_metadata,
+                        fmt::format("{}: {}", config_.metadata_log_dir, log::lost_meta_properties_text));
+  }
   return cannot_start(ExitCode::corrupt_metadata,
                       fmt::format("{}: not formatted; if node {} is new, run `squall-broker format` with its configuration "
-                                  "and its cluster id; otherwise its data is lost: restore it from a backup, or, only if "
+                                  "and its cluster id; otherwise mount its disk or restore it from a backup, or, only if "
                                   "other in-sync replicas hold all of it, format it and let it replicate everything again; a "
                                   "voter of a static quorum also needs `squall-broker repair-metadata` after the format",
                                   config_.metadata_log_dir, config_.node_id));

@@ -60,11 +60,13 @@ MetadataLogResult<void> format_metadata_dir(runtime::World& world, const FormatO
   const std::string path = dir + "/" + std::string{bootstrap_file_name};
   const auto there = log::read_file(world, path);
   if (!there) return std::unexpected(disk_failure(path, "read", there.error()));
-  if (*there) return std::unexpected(fmt::format("{}: already formatted; delete the directory to start over", dir));
+  if (*there) return std::unexpected(fmt::format("{}: already formatted; start the node, or choose another directory", dir));
   const std::string log_dir = metadata_log_path(dir);
   const auto used = was_used(world, log_dir);
   if (!used) return std::unexpected(used.error());
-  if (*used) return std::unexpected(fmt::format("{}: contains a metadata log; delete the directory to start over", log_dir));
+  if (*used)
+    return std::unexpected(
+        fmt::format("{}: contains a metadata log; check the disk and format again, which keeps that log", log_dir));
   SnapshotHead head{.voters = {}, .kraft_version = static_voters_version, .last_timestamp_ms = options.now_ms};
   if (options.initial_voters) {
     if (const auto made = world.create_dir(log_dir); !made && made.error() != runtime::IoError::already_exists) {

@@ -102,11 +102,6 @@ TEST_F(FormatTest, WhatCannotBeFormattedIsLeftAsItWas) {
        "/b/meta.properties: belongs to node 1 of cluster AAAAAAAAAAAAAAAAAAAAfA"},
       {"another node", properties("/b", this_cluster, 2), again, ExitCode::bad_usage,
        "/b/meta.properties: belongs to node 2 of cluster"},
-      {"logs that are nobody's", [](runtime::World& world) { ASSERT_TRUE(create_dirs(world, "/b/orders-0").has_value()); },
-       again, ExitCode::bad_usage, "/b: contains logs but no meta.properties"},
-      {"metadata that is nobody's",
-       [](runtime::World& world) { ASSERT_TRUE(create_dirs(world, "/b/__cluster_metadata-0").has_value()); }, again,
-       ExitCode::bad_usage, "/b: contains logs but no meta.properties"},
       {"properties that make no sense", [](runtime::World& world) { put(world, "/b/meta.properties", "version=9\n"); }, again,
        ExitCode::corrupt_metadata, "/b/meta.properties: "},
   };

@@ -103,12 +103,15 @@ std::optional<broker::FormatOptions> automatic_format_options(const broker::Brok
   if (config.uses_znodes()) return std::nullopt;
   broker::FormatOptions options{.cluster_id = plan.cluster_id, .ignore_formatted = true, .scram_users = plan.scram_users};
   bool is_new = false;
+  bool has_lost_id = false;
   runtime::LinuxWorld world{{}};
   world.run([&] {
     const auto stored = broker::formatted_cluster(world, config);
     is_new = stored && stored->empty();
+    has_lost_id = is_new && plan.cluster_id.empty() && broker::has_used_metadata_log(world, config);
     if (options.cluster_id.empty()) options.cluster_id = broker::new_cluster_id(world);
   });
+  if (has_lost_id) return std::nullopt;  // a random id would be wrong, and the start asks for the right one
   if (plan.only_if_new && !is_new) return std::nullopt;
   if (!config.is_controller || config.bootstrap_servers.empty()) return options;
   if (!plan.initial_controllers.empty()) {

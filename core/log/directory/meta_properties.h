@@ -13,6 +13,10 @@ namespace squall::log {
 
 inline constexpr std::string_view meta_properties_name = "meta.properties";
 
+inline constexpr std::string_view lost_meta_properties_text =
+    "contains logs but no meta.properties; restore that file from a backup, or run `squall-broker format --ignore-formatted` "
+    "with this node's configuration and its cluster id, which keeps the logs";
+
 struct MetaProperties {
   std::int32_t version = 1;
   std::string cluster_id;

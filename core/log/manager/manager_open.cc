@@ -182,8 +182,7 @@ std::expected<std::optional<MetaProperties>, OpenError> ManagerState::claim_dir(
     return *std::move(theirs);
   }
   if (holds_logs(dir)) {
-    return std::unexpected(wrong_identity(
-        dir, "contains logs but no meta.properties; restore that file from a backup, or delete the directory to start over"));
+    return std::unexpected(wrong_identity(dir, std::string{lost_meta_properties_text}));
   }
   // Invariant: meta.properties is written only into a directory that a power cut cannot remove.
   if (const auto unsynced = options.unsynced_dirs.find(dir.path()); unsynced != options.unsynced_dirs.end()) {

@@ -73,7 +73,7 @@ TEST_F(MetadataFormatTest, TheInitialVotersAreThoseOfTheFirstStart) {
 
 TEST_F(MetadataFormatTest, WhatWasFormattedOrUsedIsNotFormattedAgain) {
   ASSERT_TRUE(format(voters_of({1})).has_value());
-  EXPECT_THAT(format(voters_of({2})).error(), HasSubstr("/m: already formatted; delete the directory"));
+  EXPECT_THAT(format(voters_of({2})).error(), HasSubstr("/m: already formatted; start the node"));
   disk_.erase("/m/bootstrap.checkpoint");
   EXPECT_TRUE(format(voters_of({1})).has_value()) << "one that was cut short may be done again";
   disk_.erase("/m/bootstrap.checkpoint");

@@ -6,6 +6,7 @@
 
 #include "broker/broker_node.h"
 #include "broker/storage/dry_run_world.h"
+#include "broker/storage/old_format_check.h"
 #include "broker/storage/repair_metadata.h"
 #include "core/base/reached.h"
 #include "core/runtime/events.h"
@@ -28,6 +29,7 @@ std::expected<void, StartError> check_directories(runtime::World& world, const B
 }
 
 std::expected<void, StartError> prepare_directories(runtime::World& world, const BrokerConfig& config) {
+  if (auto supported = check_message_formats(world, config); !supported) return supported;
   auto checked = check_directories(world, config);
   if (checked || !checked.error().is_corrupt_metadata_log || !can_repair_metadata(config)) return checked;
   const auto kept = repair_metadata(world, config);

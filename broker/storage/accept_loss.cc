@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 
+#include "broker/storage/old_format_check.h"
 #include "core/log/damage/accepted_losses.h"
 
 namespace squall::broker {
@@ -50,6 +51,12 @@ std::expected<std::string, StartError> accept_losses(runtime::World& world, cons
     return cannot_start(ExitCode::bad_usage,
                         fmt::format("--partition {}: not damaged on node {}; its damaged partitions are {}", name,
                                     config.node_id, fmt::join(damaged, ", ")));
+  }
+  for (const auto& [dir, losses] : accepted) {
+    for (const auto& [partition, damage] : losses) {
+      const auto checked = check_damaged_formats(world, fmt::format("{}/{}", dir, log::directory_name(partition)), damage);
+      if (!checked) return std::unexpected(checked.error());
+    }
   }
   std::string text;
   for (const auto& [dir, losses] : accepted) {

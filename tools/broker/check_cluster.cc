@@ -8,6 +8,7 @@
 #include <array>
 #include <compare>
 #include <cstdio>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -22,13 +23,17 @@
 #include "core/base/text.h"
 #include "core/client/client_properties.h"
 #include "core/client/connection.h"
+#include "core/log/segment/old_format.h"
 #include "core/protocol/error_code.h"
 #include "core/protocol/messages/api_versions.h"
 #include "core/protocol/messages/describe_cluster.h"
 #include "core/protocol/messages/describe_configs.h"
+#include "core/protocol/messages/fetch.h"
 #include "core/protocol/messages/list_config_resources.h"
 #include "core/protocol/messages/list_groups.h"
+#include "core/protocol/messages/list_offsets.h"
 #include "core/protocol/messages/metadata.h"
+#include "core/protocol/record_batch.h"
 #include "core/runtime/linux/linux_world.h"
 #include "raft/controller/feature_support.h"
 
@@ -62,6 +67,19 @@ bool names_plugin(std::string_view key, const std::string& value) {
          });
 }
 
+struct ListedPartition {
+  std::string topic;
+  Uuid topic_id;
+  std::int32_t index = 0;
+};
+
+bool has_old_magic(ByteView records) {
+  protocol::BatchCursor cursor{records};
+  for (protocol::RecordBatchView batch; cursor.next(batch);) {
+  }
+  return cursor.error() == protocol::BatchError::old_magic;
+}
+
 class Checker {
  public:
   Checker(runtime::World& world, client::ConnectionOptions options) : world_{world}, options_{std::move(options)} {}
@@ -88,6 +106,13 @@ class Checker {
       ++brokers;
       check_groups();
       check_settings(std::to_string(node.broker_id), topics);
+      for (const ListedPartition& partition : by_leader_[node.broker_id]) check_message_format(partition);
+      by_leader_.erase(node.broker_id);
+    }
+    for (const auto& [leader, partitions] : by_leader_) {
+      findings.insert({unchecked, "topic", partitions.front().topic,
+                       fmt::format("cannot read the message format of partition {} and {} others: {}", partitions.front().index,
+                                   partitions.size() - 1, leader < 0 ? "they have no leader" : "their leader is unreachable")});
     }
   }
 
@@ -168,12 +193,59 @@ class Checker {
     std::vector<std::string> names;
     for (const auto& topic : response->topics) {
       names.push_back(topic.name.value_or(""));
+      for (const auto& partition : topic.partitions) {
+        by_leader_[partition.leader_id].push_back(
+            {.topic = names.back(), .topic_id = topic.topic_id, .index = partition.partition_index});
+      }
       const bool is_offline =
           std::ranges::any_of(topic.partitions, [](const auto& partition) { return partition.leader_id < 0; });
       if (is_offline && topic.name == "__consumer_offsets")
         cannot_read("all groups", "a partition of __consumer_offsets has no leader");
     }
     return names;
+  }
+
+  // The formats 0 and 1 precede format 2 in a log, so its oldest records decide.
+  void check_message_format(const ListedPartition& partition) {
+    constexpr std::int64_t earliest = -2;
+    const std::string what = fmt::format("the message format of {}-{}", partition.topic, partition.index);
+    protocol::ListOffsetsRequest request;
+    request.replica_id = -1;
+    auto& topic = request.topics.emplace_back();
+    topic.name = partition.topic;
+    topic.partitions.push_back({.partition_index = partition.index, .current_leader_epoch = -1, .timestamp = earliest});
+    const auto response = call(request, "the message formats");
+    if (!response) return;
+    if (response->topics.empty() || response->topics[0].partitions.empty()) return cannot_read(what, "the response omits it");
+    const auto& start = response->topics[0].partitions[0];
+    if (succeeded(start.error_code, what)) check_oldest_records(partition, start.offset, start.leader_epoch >= 0, what);
+  }
+
+  void check_oldest_records(const ListedPartition& partition, std::int64_t offset, bool has_epoch, std::string_view what) {
+    protocol::FetchRequest request;
+    request.max_bytes = 256 * 1024;
+    auto& topic = request.topics.emplace_back();
+    topic.topic = partition.topic;
+    topic.topic_id = partition.topic_id;
+    auto& wanted = topic.partitions.emplace_back();
+    wanted.partition = partition.index;
+    wanted.fetch_offset = offset;
+    wanted.partition_max_bytes = request.max_bytes;
+    client::ResponseBody body;
+    const auto response = connection_->call(request, body);
+    if (!response) return cannot_read(what, response.error().to_string());
+    if (response->responses.empty() || response->responses[0].partitions.empty())
+      return cannot_read(what, "the response omits it");
+    const auto& result = response->responses[0].partitions[0];
+    if (protocol::error_from_wire(result.error_code) == protocol::ErrorCode::topic_authorization_failed) {
+      // Only format 2 has leader epochs.
+      if (!has_epoch)
+        cannot_read(what, "its oldest record has no leader epoch, so the user needs the Read permission on the topic");
+    } else if (succeeded(result.error_code, what) && has_old_magic(result.records.bytes)) {
+      findings.insert(
+          {stops, "topic", partition.topic,
+           fmt::format("partition {} has records in message format 0 or 1; {}", partition.index, log::old_format_remedy)});
+    }
   }
 
   void check_groups() {
@@ -279,6 +351,7 @@ class Checker {
   client::ConnectionOptions options_;
   std::shared_ptr<client::Connection> connection_;
   std::string peer_;
+  std::map<std::int32_t, std::vector<ListedPartition>> by_leader_;  // until they are checked
   bool has_checked_topics_ = false;
 };
 

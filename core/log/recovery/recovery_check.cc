@@ -12,6 +12,7 @@
 #include "core/log/manifest/tail_gap.h"
 #include "core/log/partition/log_state.h"
 #include "core/log/recovery/recovery.h"
+#include "core/log/segment/old_format.h"
 #include "core/log/tiering/tiering.h"
 #include "core/runtime/cost.h"
 #include "core/runtime/events.h"
@@ -181,6 +182,9 @@ std::expected<Found, LogError> check_segment(LogState& log, Segment& segment, Of
     }
     if (!good) {
       if (next < recovery_point) return Found::broken;
+      const auto is_old = is_old_message(*segment.file(), segment.size(), end);
+      if (!is_old) return log.failed(is_old.error(), "recover");
+      if (*is_old) return Found::broken;  // intact records are no torn write
       end_found = Found::cut;
       break;
     }

@@ -10,6 +10,7 @@
 #include "core/log/manifest/tail_gap.h"
 #include "core/log/producers/producer_snapshot.h"
 #include "core/log/segment/indexes.h"
+#include "core/log/segment/old_format.h"
 #include "core/log/tiering/tiering.h"
 #include "core/log/verify/verify.h"
 
@@ -183,6 +184,15 @@ class LogVerifier {
                                        : replace_log_remedy}});
   }
 
+  void add_segment_flaw(const std::string& path, runtime::File& file, std::uint64_t size, const SegmentFlaw& flaw) {
+    add_flaw(path, to_string(flaw.kind), flaw.position, flaw.from, flaw.to);
+    if (!is_old_message(file, flaw.position, size).value_or(false)) return;
+    VerifyFinding& finding = report_.findings.back();
+    finding.severity = Severity::error;
+    finding.problem = "old-message-format";
+    finding.remedy = old_format_remedy;
+  }
+
   void check_small_files() {
     const std::string epochs_path = log_.path + "/" + std::string{epoch_checkpoint_name};
     if (const auto bytes = read(epochs_path); bytes && !bytes->empty()) {
@@ -244,7 +254,7 @@ class LogVerifier {
       record = &*manifest_->active;
     const bool is_as_recorded = record == nullptr || compare_with_record(stem, *record, *check, *size, hash);
     if (check->gap && (record == nullptr || (is_as_recorded && !record->checksums.hash))) gaps_.emplace_back(path, *check->gap);
-    for (const SegmentFlaw& flaw : check->flaws) add_flaw(path, to_string(flaw.kind), flaw.position, flaw.from, flaw.to);
+    for (const SegmentFlaw& flaw : check->flaws) add_segment_flaw(path, **file, *size, flaw);
     // Recovery rebuilds the indexes of the segments that it reads.
     const bool is_recovered = !log_.is_clean && (!next || *next >= log_.recovery_point.value_or(Offset{0}));
     if (check->flaws.empty() && is_as_recorded && !is_recovered && (!check->gap || is_compacted_)) {

@@ -68,10 +68,11 @@ void NodeState::note(const Seen& before) {
   }
   hand_out(std::exchange(pending.clients, {}));
   if (!server->contradiction().empty()) {
-    return fail({.code = ExitCode::corrupt_metadata,
-                 .message = fmt::format(
-                     "{}: {}; if the other servers have a quorum, empty dataDir and restart: this server will resync from them",
-                     config.data_dir, server->contradiction())});
+    return fail(
+        {.code = ExitCode::corrupt_metadata,
+         .message = fmt::format("{}: {}; if the other servers have a quorum, move all files but myid out of dataDir and "
+                                "restart: this server will resync from them; otherwise restore dataDir from a backup",
+                                config.data_dir, server->contradiction())});
   }
   const ZabEffects& zab = pending.zab;
   if (!zab.disk.empty() || !zab.notifications.empty() || !zab.opens.empty() || !zab.messages.empty() || !zab.closes.empty()) {

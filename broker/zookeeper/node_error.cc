@@ -14,10 +14,10 @@ std::unexpected<NodeError> disk_error(std::string_view path, std::string_view ve
 }
 
 std::unexpected<NodeError> broken_file(std::string_view path, std::string_view what) {
-  return node_error(
-      ExitCode::corrupt_metadata,
-      fmt::format("{}: {}; if the other servers have a quorum, empty dataDir and restart: this server will resync from them",
-                  path, what));
+  return node_error(ExitCode::corrupt_metadata,
+                    fmt::format("{}: {}; if the other servers have a quorum, move all files but myid out of dataDir and "
+                                "restart: this server will resync from them; otherwise restore dataDir from a backup",
+                                path, what));
 }
 
 }  // namespace squall::zookeeper

@@ -45,9 +45,11 @@ Decision<MigrationResponse> decide_migration(const DecisionContext& context, con
     const auto* const topic = std::get_if<protocol::TopicRecord>(&record);
     if (topic != nullptr && context.image.find(topic->name) != nullptr) {
       decision.records.clear();
-      decision.response = {.error_code = protocol::to_wire(protocol::ErrorCode::topic_already_exists),
-                           .error_message = fmt::format(
-                               "the quorum already has a topic '{}'; reformat the controllers and restart them", topic->name)};
+      decision.response = {
+          .error_code = protocol::to_wire(protocol::ErrorCode::topic_already_exists),
+          .error_message = fmt::format("the quorum already has a topic '{}'; check that these are the right controllers, or "
+                                       "reformat the controllers on new directories and restart them",
+                                       topic->name)};
       return decision;
     }
     if (auto* const partition = std::get_if<protocol::PartitionRecord>(&record)) settle(context.image, *partition);

@@ -153,8 +153,8 @@ void Quorum::refuse_strangers() {
   is_stranger_ = true;
   out_->fatal =
       "a majority of the voters belongs to a different cluster; point controller.quorum.voters or "
-      "controller.quorum.bootstrap.servers at this node's cluster, or empty its log directories and format it with their "
-      "cluster id";
+      "controller.quorum.bootstrap.servers at this node's cluster, or correct cluster.id in its meta.properties if it was "
+      "formatted with a wrong one; to join their cluster as a new node, give it new log directories";
 }
 
 void Quorum::respond(RequestToken token, ResponseBody body) { out_->responses.push_back({token, std::move(body)}); }

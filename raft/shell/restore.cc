@@ -52,7 +52,8 @@ MetadataLogResult<std::optional<ElectionState>> read_election(runtime::World& wo
     if (ids_of(configured) != ids_of(file->voters)) {
       return std::unexpected(fmt::format(
           "{}: the voters are {}, but controller.quorum.voters lists {}; restore the previous setting. On a node that is only "
-          "a broker you may instead delete {}, if it is left over from a mistaken start or an old quorum",
+          "a broker you may instead move {} out of the log directory, if it is left over from a mistaken start or an old "
+          "quorum",
           path, ids_of(file->voters), ids_of(configured), options.dir));
     }
   }

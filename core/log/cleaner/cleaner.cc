@@ -27,12 +27,13 @@ struct FailureText {
 };
 
 FailureText text_of(CleaningError error) {
-  constexpr std::string_view replace = "if another replica is complete, stop this broker and move this log's directory away";
+  constexpr std::string_view replace =
+      "check the disk, and keep the other replicas running: the scrubber finds the range, and the broker repairs it from them";
   switch (error) {
     case CleaningError::corrupt_batch: return {"corrupt-batch", replace};
     case CleaningError::read_error: return {"read-error", replace};
     case CleaningError::unreadable_records:
-      return {"unreadable-records", "the batch is malformed, or decompresses to over 64 MiB; copy the topic without it"};
+      return {"unreadable-records", "the batch is malformed, or decompresses to over 1 GiB; copy the topic without it"};
     case CleaningError::disk_full: return {"disk-full", "free the space of one segment"};
     case CleaningError::too_many_open_files: return {"too-many-open-files", "raise the limit of open files"};
     case CleaningError::segment_too_large:

@@ -219,7 +219,10 @@ void BrokerNode::on_log_moved(const log::Log& log) {
 void BrokerNode::change_damaged_replicas(const std::function<bool()>& change) {
   const std::lock_guard turn{metadata_turn_};
   const bool have_roles_changed = change();
-  for (const std::string& topic : partitions_.table().take_withdrawal_changes()) member_.directories().replica_moved(topic);
+  const auto topics = partitions_.table().take_withdrawal_changes();
+  for (const std::string& topic : topics) member_.directories().replica_moved(topic);
+  // That notification makes a controller in ZooKeeper mode ask for the state of each replica.
+  if (!topics.empty() && config_.uses_znodes()) control_->on_directory_failed();
   if (!have_roles_changed) return;
   if (tiered_ != nullptr) tiered_->follow_repairs();
   mirrors_.follow(applied_.image(), partitions_.table());

@@ -355,6 +355,8 @@ constexpr ConfigKey broker_table[] = {
            "Rate at which the scrubber reads segments to find corruption, for all partitions together; 0: disabled."),
     number("squall.log.scrub.interval.ms", int64, "3600000", 1, 31'536'000'000,
            "Time from the start of the broker, or from the end of a scrub, to the next scrub, in ms."),
+    flag("squall.log.skip.missing.start.enable", "true",
+         "Whether a partition continues without its oldest segments if no replica has them; false: it stays offline."),
     number("squall.metrics.port", int32, "0", 0, 65535, "Port of the Prometheus metrics endpoint; 0: disabled."),
     text("squall.metrics.host", "127.0.0.1", "Bind address of the metrics endpoint."),
     number("squall.log.reserve.bytes", int64, none, 0, long_max,

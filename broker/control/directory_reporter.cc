@@ -10,6 +10,8 @@
 #include "core/log/log_manager.h"
 #include "core/protocol/messages/assign_replicas_to_dirs.h"
 #include "core/runtime/deadline.h"
+#include "raft/metadata/record_version.h"
+#include "raft/metadata/resigned_replica.h"
 #include "raft/shell/metadata_loader.h"
 
 namespace squall::broker {
@@ -54,6 +56,7 @@ void DirectoryReporter::attach(const raft::MetadataLoader& loader, BrokerLifecyc
 void DirectoryReporter::start(PartitionSource source) {
   several_ = storage_.logs().dirs().size() > 1;
   watches_topics_ = several_ || source == PartitionSource::controller_requests;
+  reports_resignations_ = source == PartitionSource::metadata_log;
   all_topics_ = true;
   auto inside = gate_.enter();
   if (!inside) return;
@@ -95,7 +98,7 @@ void DirectoryReporter::tell_failed() {
   news_.notify_all();
 }
 
-Request DirectoryReporter::next_request(std::set<std::string>& topics) {
+Request DirectoryReporter::next_request(std::set<std::string>& topics, bool& needs_election) {
   Places places;
   std::size_t count = 0;
   while (!topics_.empty() && count < replicas_per_request_max) {
@@ -112,10 +115,15 @@ Request DirectoryReporter::next_request(std::set<std::string>& topics) {
       // A replica without a log may have moved to an offline directory before the controller was told.
       const bool is_lost = (partition->directory().is_zero() && several_ && storage_.is_online(*known)) ||
                            partitions_.table().is_being_replaced(partition->name());
-      const Uuid directory = is_lost ? lost_directory : partition->directory();
-      if (directory.is_zero() || directory == *known || (known->is_zero() && !several_)) continue;
+      const bool has_resigned = reports_resignations_ && partitions_.table().has_resigned(partition->name()) &&
+                                raft::MetadataVersion::of(*loader_->image()).has_directories();
+      const Uuid mark = raft::resigned_directory(partition->directory());
+      const Uuid own = has_resigned ? mark : partition->directory();
+      const Uuid directory = is_lost ? lost_directory : own;
+      if (directory.is_zero() || directory == *known || (known->is_zero() && !several_ && !has_resigned)) continue;
+      needs_election = needs_election || (*known == mark && topic->partitions[i].leader == no_node);
       // A replacement can end before the loader publishes this report, so the image that has it must be checked again.
-      watches_topics_ = watches_topics_ || is_lost;
+      watches_topics_ = watches_topics_ || is_lost || has_resigned;
       places[directory][topic->id].push_back(index);
       ++count;
     }
@@ -134,8 +142,11 @@ void DirectoryReporter::run() {
       for (const auto& [name, topic] : loader_->image()->topics) topics_.insert(name);
     }
     std::set<std::string> topics;
-    const Request request = next_request(topics);
+    bool needs_election = false;
+    const Request request = next_request(topics, needs_election);
     if (request.directories.empty()) continue;
+    // Kafka's controller judges a candidate by its previous directory, so only a second request elects it.
+    if (needs_election) (void)channel_->ask(request, runtime::deadline_in(world_, report_patience));
     const auto answer = channel_->ask(request, runtime::deadline_in(world_, report_patience));
     if (answer && answer->error_code == 0) continue;
     topics_.merge(topics);

@@ -54,7 +54,8 @@ class DirectoryReporter {
  private:
   void run();
   // What the controller does not know yet, of topics that are then done with.
-  [[nodiscard]] protocol::AssignReplicasToDirsRequest next_request(std::set<std::string>& topics);
+  // Sets `needs_election` if a replica of a leaderless partition ends its resignation.
+  [[nodiscard]] protocol::AssignReplicasToDirsRequest next_request(std::set<std::string>& topics, bool& needs_election);
 
   runtime::World& world_;
   NodeId self_;
@@ -67,6 +68,7 @@ class DirectoryReporter {
   ControllerChannel* channel_ = nullptr;
   bool several_ = false;
   bool watches_topics_ = false;  // every changed topic is checked again
+  bool reports_resignations_ = false;
   bool stopped_ = false;
   // The fiber lists the topics itself: during `metadata_changed`, the loader still returns the previous image.
   bool all_topics_ = false;

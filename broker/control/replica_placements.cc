@@ -13,6 +13,7 @@
 #include "core/log/damage/repair.h"
 #include "core/log/directory/lost_dirs.h"
 #include "core/log/move/diverged_copies.h"
+#include "raft/metadata/resigned_replica.h"
 
 namespace squall::broker {
 namespace {
@@ -128,6 +129,8 @@ void ReplicaPlacements::check_replica(raft::PartitionKey key, const log::TopicPa
                                       const raft::PartitionImage& state) {
   log::LogManager& logs = setup_.storage.logs();
   PlacementRecord::Replica replica{.directory = assigned_directory(state, setup_.config.node_id)};
+  if (const Uuid own = raft::resigned_directory(replica.directory); logs.is_online(own) || record_.missing.contains(own))
+    replica.directory = own;
   if (const auto known = record_.replicas.find(key); known != record_.replicas.end()) replica = known->second;
   std::shared_ptr<log::Log> found = logs.find(name);
   if (found != nullptr && found->topic_id() != key.topic && !found->topic_id().is_zero()) found = nullptr;

@@ -165,6 +165,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
                ByteView producer_snapshot);
   // Retention has durably moved the log start offset. A follower reports it in its next fetch; a leader does nothing.
   void retention_applied();
+  // A follower that lacks only its oldest segments, and cannot copy them now, may be in the ISR.
+  void defer_repair(bool is_deferred);
 
   // ---- as a mirror (docs/internals/mirroring.md) ----
   void configure_mirror(const MirrorConfig& config);
@@ -262,6 +264,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   bool leads_ = false;
   bool alone_ = false;  // leads, and there is no other replica: the core is not asked
   bool changing_ = false;
+  bool is_repair_deferred_ = false;
   std::uint64_t leaderships_ended_ = 0;
   Traffic traffic_;
   runtime::WaitQueue settled_;

@@ -38,7 +38,7 @@ bool has_unverifiable_transaction(const log::Log& log, const FetchAnswered& answ
 std::optional<FollowerPosition> Partition::position() const {
   if (changing_ || !online() || core_.follower() == nullptr) return std::nullopt;
   auto position = core_.follower()->position();
-  if (position) position->awaits_repair = awaits_repair(*log_);
+  if (position) position->awaits_repair = !is_repair_deferred_ && awaits_repair(*log_);
   return position;
 }
 
@@ -99,6 +99,12 @@ void Partition::retention_applied() {
   core_.follower()->retention_applied(log_->log_start_offset());
   // An idle partition is in no fetch response, so nothing else would update its fetch session.
   if (host_ != nullptr && position()) host_->role_begun(shared_from_this());
+}
+
+void Partition::defer_repair(bool is_deferred) {
+  if (is_repair_deferred_ == is_deferred) return;
+  is_repair_deferred_ = is_deferred;
+  if (host_ != nullptr && position()) host_->role_begun(shared_from_this());  // updates an idle fetch session
 }
 
 // The caller is a writer, or changes the role: the core stays the follower that gave the orders.

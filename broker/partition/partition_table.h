@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "broker/partition/core/repair_state.h"
+#include "broker/partition/core/resignation.h"
 #include "broker/partition/partition.h"
 #include "core/log/damage/damage.h"
 #include "core/runtime/world.h"
@@ -81,6 +82,9 @@ class PartitionTable {
     Duration backoff{};
     Instant next_attempt{};
     Instant next_report{};
+    Instant next_start_report{};
+    bool prefers_other_leader = false;  // see Resignation::Health
+    Resignation resignation{};
   };
   [[nodiscard]] bool has_damage() const;
   // The replicas that are damaged, or were at their last review. Takes turns with `apply`.
@@ -91,7 +95,9 @@ class PartitionTable {
   [[nodiscard]] std::shared_ptr<Repair> repair_of(const log::TopicPartition& name) const;
   // Whether the controller should treat the replica as offline (KIP-858).
   [[nodiscard]] bool is_being_replaced(const log::TopicPartition& name) const;
-  // The topics for which that has changed since the last call.
+  // Whether it is offline to the controller because it cannot lead (partition/core/resignation.h).
+  [[nodiscard]] bool has_resigned(const log::TopicPartition& name) const;
+  // The topics for which either has changed since the last call.
   [[nodiscard]] std::set<std::string> take_withdrawal_changes() { return std::exchange(withdrawal_changes_, {}); }
 
   // All partitions, by topic name and number.

@@ -5,8 +5,10 @@
 #include "broker/node/metadata_image.h"
 #include "broker/partition/partition_table.h"
 #include "core/base/reached.h"
+#include "core/log/damage/damaged_start.h"
 #include "core/log/damage/repair.h"
 #include "core/log/log_manager.h"
+#include "raft/metadata/resigned_replica.h"
 
 namespace squall::broker {
 namespace {
@@ -36,6 +38,38 @@ DamagedReplica describe_replica(const log::Log& log, const log::Damage& damage, 
           .can_withdraw = !directory.is_zero()};
 }
 
+Resignation::Role resignation_role(const Partition& partition, const PartitionImage& state, NodeId self,
+                                   const BrokerDirectory& brokers) {
+  using enum Resignation::Role;
+  if (state.leader == self) {
+    // KRaft also elects the last known leader as recovering. In ZooKeeper mode, only an unclean election sets that state.
+    const BrokerStanding* const standing = brokers.find(self);
+    const bool uses_znodes = standing != nullptr && standing->epoch == no_broker_epoch;
+    const bool is_marked = state.directory_of(self) == raft::resigned_directory(partition.directory());
+    return state.recovery == raft::LeaderRecovery::recovering && (uses_znodes || is_marked) ? forced_leader : leader;
+  }
+  if (state.leader == no_node && (state.in_sync_replicas.contains(self) || state.last_known_leaders().contains(self)))
+    return last_leader;
+  return state.eligible_leader_replicas().contains(self) ? eligible : other;
+}
+
+Resignation::Health leader_health(const PartitionTable::Repair& repair, const DamagedReplica& replica) {
+  using enum Resignation::Health;
+  if (repair.decision.is_offline) return replica.allows_unclean_election ? accepting_loss : offline;
+  return repair.prefers_other_leader && replica.has_other_in_sync ? prefers_other_leader : serving;
+}
+
+void decide_repair(PartitionTable::Repair& repair, DamagedReplica replica, Resignation::Role role, Instant now) {
+  if (repair.resignation.observe(replica.leader_epoch, role)) repair.state.loss_accepted();
+  if (repair.resignation.acts_as_leader()) {
+    reached<"broker: a partition has no leader, because its damaged leader has resigned">();
+    replica.has_leader = replica.leads = true;
+    repair.state.continue_in(replica.leader_epoch);
+  }
+  repair.decision = repair.state.decide(replica);
+  if (!repair.has_log_to_itself) repair.resignation.update(now, leader_health(repair, replica));
+}
+
 }  // namespace
 
 PartitionRef PartitionTable::handle_damage(const Topic& held, const TopicImage& topic, std::size_t index,
@@ -51,11 +85,21 @@ PartitionRef PartitionTable::handle_damage(const Topic& held, const TopicImage& 
   const std::shared_ptr<Repair> repair = entry;
   const std::optional<log::Damage> damage = log::damage_of(log);
   const RepairDecision before = std::exchange(repair->decision, {});
+  const bool had_resigned = repair->resignation.has_resigned();
+  const bool lacks_only_start = log::lacks_only_start(log) || log::has_passed_damage(log);
   if (damage) {
     DamagedReplica replica = describe_replica(log, *damage, state, setup_.self);
     replica.allows_unclean_election = held.config.unclean_leader_election;
-    repair->decision = repair->state.decide(replica);
+    replica.lacks_only_start = lacks_only_start;
+    decide_repair(*repair, replica, resignation_role(*partition, state, setup_.self, *brokers_), world_.now());
+  } else {
+    repair->resignation = {};
   }
+  if (had_resigned != repair->resignation.has_resigned()) {
+    withdrawal_changes_.insert(name.topic);
+    log::request_repair(log);
+  }
+  partition->defer_repair(lacks_only_start && repair->has_failed && !repair->decision.withdraws && !log::rejects_appends(log));
   if (std::exchange(repair->leader_epoch, state.leader_epoch) != state.leader_epoch || before != repair->decision) {
     repair->next_attempt = {};
     repair->backoff = {};
@@ -107,6 +151,11 @@ bool PartitionTable::review(const log::TopicPartition& name) {
 std::shared_ptr<PartitionTable::Repair> PartitionTable::repair_of(const log::TopicPartition& name) const {
   const auto found = repairs_.find(name);
   return found == repairs_.end() ? nullptr : found->second;
+}
+
+bool PartitionTable::has_resigned(const log::TopicPartition& name) const {
+  const std::shared_ptr<Repair> repair = repair_of(name);
+  return repair != nullptr && repair->resignation.has_resigned();
 }
 
 bool PartitionTable::is_being_replaced(const log::TopicPartition& name) const {

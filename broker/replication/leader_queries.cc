@@ -22,13 +22,18 @@ client::Result<void> check_single_result(const client::Result<Response>& respons
 
 client::Result<Offset> query_offset(runtime::World& world, client::Connection& leader, const LeaderQuery& query,
                                     LeaderOffset wanted) {
+  return query_timestamp(world, leader, query, static_cast<std::int64_t>(wanted));
+}
+
+client::Result<Offset> query_timestamp(runtime::World& world, client::Connection& leader, const LeaderQuery& query,
+                                       std::int64_t timestamp_ms) {
   protocol::ListOffsetsRequest request;
   request.replica_id = query.self.value();
   auto& topic = request.topics.emplace_back();
   topic.name = query.partition.topic;
   topic.partitions.push_back({.partition_index = query.partition.partition.value(),
                               .current_leader_epoch = query.leader_epoch.value(),
-                              .timestamp = static_cast<std::int64_t>(wanted)});
+                              .timestamp = timestamp_ms});
   const auto response = leader.call(request, runtime::deadline_in(world, query.timeout));
   if (const auto checked = check_single_result(response); !checked) return std::unexpected{checked.error()};
   return Offset{response->topics[0].partitions[0].offset};

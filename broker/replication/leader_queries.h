@@ -22,6 +22,9 @@ struct LeaderQuery {
 
 [[nodiscard]] client::Result<Offset> query_offset(runtime::World& world, client::Connection& leader, const LeaderQuery& query,
                                                   LeaderOffset wanted);
+// `no_offset` if all records are older.
+[[nodiscard]] client::Result<Offset> query_timestamp(runtime::World& world, client::Connection& leader,
+                                                     const LeaderQuery& query, std::int64_t timestamp_ms);
 [[nodiscard]] client::Result<EpochEndOffset> query_epoch_end(runtime::World& world, client::Connection& leader,
                                                              const LeaderQuery& query, LeaderEpoch epoch);
 // The leader's error code, or REQUEST_TIMED_OUT if there was no usable response.

@@ -14,6 +14,8 @@
 namespace squall::broker {
 namespace {
 
+constexpr NodeId any_replica_answers{-2};  // Kafka's debugging replica id
+
 // Followers serve this request too. It reads above the high watermark, which may be waiting for the damaged replica.
 protocol::FetchRequest repair_fetch_request(const log::Log& log, Offset from, LeaderEpoch previous_epoch, std::int16_t version,
                                             Duration timeout) {
@@ -86,7 +88,6 @@ class PeerConnections::Source final : public log::RepairSource {
   }
 
   std::expected<Bounds, log::RepairResult> bounds() override {
-    constexpr NodeId any_replica_answers{-2};  // Kafka's debugging replica id
     const auto start = offset(any_replica_answers, no_epoch, LeaderOffset::earliest);
     const auto end = start ? offset(any_replica_answers, no_epoch, LeaderOffset::latest) : start;
     if (!end) return std::unexpected(end.error());
@@ -121,6 +122,16 @@ std::unique_ptr<log::RepairSource> PeerConnections::source(NodeId peer, const lo
 std::optional<Offset> PeerConnections::leader_end(NodeId leader, const log::Log& log, LeaderEpoch epoch) {
   const auto end = Source{*this, leader, log}.offset(config_.node_id, epoch, LeaderOffset::latest);
   return end ? std::optional{*end} : std::nullopt;
+}
+
+std::expected<Offset, log::RepairResult> PeerConnections::first_offset_since(NodeId peer, const log::Log& log,
+                                                                             std::int64_t timestamp_ms) {
+  const auto bounds = source(peer, log)->bounds();
+  if (!bounds) return std::unexpected(log::RepairResult::postponed);
+  const LeaderQuery query{any_replica_answers, log.partition(), no_epoch, config_.milliseconds("replica.socket.timeout.ms")};
+  const auto found = query_timestamp(world_, *connect(peer), query, timestamp_ms);
+  if (!found) return std::unexpected(repair_result_of(query_error(found.error())));
+  return *found == no_offset ? bounds->end : *found;
 }
 
 std::shared_ptr<client::Connection> PeerConnections::connect(NodeId peer) {

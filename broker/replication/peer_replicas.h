@@ -25,6 +25,10 @@ class PeerConnections {
   [[nodiscard]] std::unique_ptr<log::RepairSource> source(NodeId peer, const log::Log& log);
   // The log end offset, if the broker leads in that epoch. May wait.
   [[nodiscard]] std::optional<Offset> leader_end(NodeId leader, const log::Log& log, LeaderEpoch epoch);
+  // The peer's first offset with at least that timestamp, or its log end. `no_copy` if its own damage hides that offset, and
+  // `postponed` if its replica is unreachable or offline. May wait.
+  [[nodiscard]] std::expected<Offset, log::RepairResult> first_offset_since(NodeId peer, const log::Log& log,
+                                                                            std::int64_t timestamp_ms);
 
  private:
   class Source;

@@ -9,6 +9,7 @@
 #include "broker/config/tiered_settings.h"
 #include "broker/fetch/remote_tier.h"
 #include "broker/replication/peer_replicas.h"
+#include "broker/replication/start_repair.h"
 #include "core/base/reached.h"
 #include "core/log/damage/accepted_losses.h"
 #include "raft/metadata/metadata_image.h"
@@ -159,7 +160,8 @@ void Repairer::attempt(const log::TopicPartition& name, Repair& repair, PeerConn
   const RepairDecision decision = repair.decision;
   const LeaderEpoch epoch = repair.leader_epoch;
   repair.has_log_to_itself = decision.is_offline;
-  const log::RepairResult result = carry_out(repair, partition, peers);
+  const std::optional<log::RepairResult> of_start = settle_start(repair, *partition, peers);
+  const log::RepairResult result = of_start ? *of_start : carry_out(repair, partition, peers);
   repair.has_log_to_itself = false;
   repair.state.step_ended(epoch, decision.step, copy_outcome_of(result));
   // An attempt may read whole segments, so a long one is followed by a longer pause.
@@ -181,7 +183,7 @@ log::RepairResult Repairer::carry_out(const Repair& repair, const PartitionRef& 
   const raft::PartitionImage* const state =
       metadata_.image().find(raft::PartitionKey{log.topic_id(), log.partition().partition.value()});
   if (state == nullptr || state->leader_epoch != repair.leader_epoch) return log::RepairResult::postponed;
-  const NodeId leader = state->leader;
+  const NodeId leader = repair.resignation.acts_as_leader() ? config_.node_id : state->leader;
   std::vector<std::unique_ptr<log::RepairSource>> owned;
   std::vector<log::RepairSource*> sources;
   std::vector<log::RepairSource*> in_sync;
@@ -222,6 +224,17 @@ log::RepairResult Repairer::carry_out(const Repair& repair, const PartitionRef& 
   return log::RepairResult::postponed;
 }
 
+std::optional<log::RepairResult> Repairer::settle_start(Repair& repair, Partition& partition, PeerConnections& peers) {
+  const RepairDecision decision = repair.decision;
+  if (decision.step != RepairStep::copy && decision.step != RepairStep::copy_offline) return std::nullopt;
+  const raft::PartitionImage* const state =
+      metadata_.image().find(raft::PartitionKey{partition.topic_id(), partition.name().partition.value()});
+  if (state == nullptr || state->leader_epoch != repair.leader_epoch) return log::RepairResult::postponed;
+  const LeaderEpoch epoch = repair.leader_epoch;
+  const auto result = StartRepair{world_, config_, repair, partition, *state, peers}.run();
+  return repair.decision == decision && repair.leader_epoch == epoch ? result : log::RepairResult::postponed;
+}
+
 void Repairer::report_failure(Repair& repair, const log::Log& log) {
   constexpr Duration interval = std::chrono::minutes{5};
   if (world_.now() < repair.next_report) return;
@@ -232,7 +245,8 @@ void Repairer::report_failure(Repair& repair, const log::Log& log) {
   log::report_damage(
       log, fmt::format("the partition is offline, because no other replica is known to have these records of {}; start "
                        "the other replicas, {}mount the disk, or stop this broker and restore the files from a backup; "
-                       "to continue without the records, {}run `squall-broker accept-loss --config FILE --partition {}`",
+                       "to continue without the records, {}run `squall-broker accept-loss --config FILE --partition {}` "
+                       "or an unclean leader election",
                        log.path(), store, first, log::directory_name(log.partition())));
 }
 

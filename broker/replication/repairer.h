@@ -37,6 +37,8 @@ class Repairer {
   Instant run_round();
   void attempt(const log::TopicPartition& name, Repair& repair, PeerConnections& peers);
   [[nodiscard]] log::RepairResult carry_out(const Repair& repair, const PartitionRef& partition, PeerConnections& peers);
+  // Nothing if `carry_out` continues the attempt.
+  [[nodiscard]] std::optional<log::RepairResult> settle_start(Repair& repair, Partition& partition, PeerConnections& peers);
   void report_failure(Repair& repair, const log::Log& log);
 
   runtime::World& world_;

@@ -156,7 +156,11 @@ protocol::LeaderAndIsrResponse ZnodePlane::take(const protocol::LeaderAndIsrRequ
                                  told.isr.size() == 1 && told.isr.front() == setup_.config.node_id.value() &&
                                  log::damage_of(partition->log());
       const bool broken = partition != nullptr && !partition->online() && !awaits_repair;
-      const ErrorCode result = broken ? ErrorCode::kafka_storage_error : ErrorCode::none;
+      ErrorCode result = broken ? ErrorCode::kafka_storage_error : ErrorCode::none;
+      // Controllers that could not elect the replica again ignore this error.
+      if (partition != nullptr && !led_by_quorum_ && setup_.partitions.table().has_resigned(partition->name()) &&
+          setup_.storage.is_online(partition->directory()))
+        result = ErrorCode::corrupt_message;
       results.partition_errors.push_back({{}, told.partition_index, protocol::to_wire(result)});
     }
   }

@@ -6,6 +6,7 @@
 #include "raft/controller/leadership.h"
 #include "raft/controller/partition_change.h"
 #include "raft/controller/partition_changes.h"
+#include "raft/controller/resigned_election.h"
 
 namespace squall::raft {
 namespace {
@@ -28,7 +29,8 @@ Verdict elect_one(const DecisionContext& context, const MetadataImage::Topic& to
   const bool needed = election == Election::preferred ? !partition->has_preferred_leader() : partition->leader == no_node;
   if (!needed) return Refusal{ErrorCode::election_not_needed, std::string{message(ErrorCode::election_not_needed)}};
   const std::size_t min_isr = min_in_sync_replicas(context.schema, context.image, topic->name);
-  auto record = elect(context, {topic->id, index}, min_isr, election);
+  auto record = election == Election::unclean ? elect_resigned_replica(context.image, {topic->id, index}) : std::nullopt;
+  if (!record) record = elect(context, {topic->id, index}, min_isr, election);
   if (!record) {
     const ErrorCode code =
         election == Election::preferred ? ErrorCode::preferred_leader_not_available : ErrorCode::eligible_leaders_not_available;

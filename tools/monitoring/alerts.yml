@@ -37,7 +37,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions have no leader."
-          description: They cannot be read or written. Start a broker that was in their ISR.
+          description: They cannot be read or written. Start a broker that was in their ISR, or look for log-damaged in its log.
       - alert: SquallUnderMinIsr
         expr: squall_broker_under_min_isr_partitions > 0
         for: 30s

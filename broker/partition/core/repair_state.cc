@@ -31,6 +31,8 @@ RepairDecision RepairState::decide(const DamagedReplica& replica) {
 RepairDecision RepairState::decide_as_leader(const DamagedReplica& replica) const {
   const bool cannot_serve = replica.lacks_end || replica.is_unusable;
   if (has_withdrawn_) return {.is_offline = cannot_serve};
+  const bool may_get_start = replica.lacks_only_start && outcome_ == CopyOutcome::postponed;
+  if (may_get_start && !cannot_serve && !is_loss_accepted_) return {.step = RepairStep::copy};
   const bool has_no_copy = outcome_ == CopyOutcome::postponed ? !replica.has_other_in_sync && !replica.allows_unclean_election
                                                               : outcome_ != CopyOutcome::untried;
   if (!cannot_serve && !has_no_copy && !has_failed_offline_ && !is_loss_accepted_) return {.step = RepairStep::copy};

@@ -30,6 +30,7 @@ struct DamagedReplica {
   bool is_electable = false;  // the controller may elect it, or accept it into the ISR
   bool can_withdraw = false;  // the controller tracks its directory (KIP-858)
   bool allows_unclean_election = false;
+  bool lacks_only_start = false;  // see core/log/damage/damaged_start.h
 };
 
 enum class CopyOutcome : std::uint8_t { untried, postponed, peer_differs, no_copy };
@@ -56,6 +57,8 @@ class RepairState {
 
   // The end of a step that was decided in that leader epoch. `untried` if it has succeeded.
   void step_ended(LeaderEpoch epoch, RepairStep step, CopyOutcome outcome);
+  // Keeps the results so far in the epoch that this replica's resignation has started.
+  void continue_in(LeaderEpoch epoch) { epoch_ = epoch; }
   void loss_accepted() { is_loss_accepted_ = true; }
   [[nodiscard]] bool is_loss_accepted() const { return is_loss_accepted_; }
 

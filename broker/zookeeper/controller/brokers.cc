@@ -120,7 +120,10 @@ void Controller::begin(const RolesTaken& job) {
     if (topic == nullptr) continue;
     for (const auto& result : answered.partition_errors) {
       const PartitionRef ref{topic->number, PartitionIndex{result.partition_index}};
-      if (result.error_code == protocol::to_wire(protocol::ErrorCode::kafka_storage_error)) {
+      const bool has_resigned = result.error_code == protocol::to_wire(protocol::ErrorCode::corrupt_message);
+      broker->second.resigned.erase(ref);
+      if (has_resigned) broker->second.resigned.insert(ref);
+      if (has_resigned || result.error_code == protocol::to_wire(protocol::ErrorCode::kafka_storage_error)) {
         if (cluster_.find(ref) != nullptr && broker->second.offline.insert(ref).second) lost.push_back(ref);
       } else if (result.error_code == 0) {
         has_returned = broker->second.offline.erase(ref) > 0 || has_returned;

@@ -44,7 +44,8 @@ struct LiveBroker {
   Zxid epoch;  // the write that made its znode: another one is another life of the broker
   BrokerRegistration registration;
   bool shutting_down = false;
-  std::set<PartitionRef> offline;  // replicas whose directory has failed
+  std::set<PartitionRef> offline;     // replicas whose directory has failed, or that have resigned
+  std::set<PartitionRef> resigned{};  // see broker/partition/core/resignation.h
 };
 
 class Cluster {

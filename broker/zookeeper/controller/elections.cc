@@ -46,6 +46,18 @@ std::optional<LeaderAndIsr> elect(const Cluster& cluster, PartitionRef ref, cons
   return next;
 }
 
+std::optional<LeaderAndIsr> elect_resigned(const Cluster& cluster, PartitionRef ref, const LeaderAndIsr& now) {
+  if (now.in_sync.size() != 1) return std::nullopt;
+  const auto broker = cluster.brokers.find(now.in_sync.front());
+  if (broker == cluster.brokers.end() || broker->second.shutting_down || !broker->second.resigned.contains(ref))
+    return std::nullopt;
+  LeaderAndIsr next = now;
+  ++next.leader_epoch;
+  next.leader = broker->first;
+  next.recovery = LeaderRecovery::recovering;
+  return next;
+}
+
 std::optional<LeaderAndIsr> shrink(const LeaderAndIsr& now, NodeId broker) {
   if (!has(now.in_sync, broker)) return std::nullopt;
   LeaderAndIsr next = now;

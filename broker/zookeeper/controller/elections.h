@@ -20,6 +20,9 @@ enum class Election : std::uint8_t {
 [[nodiscard]] std::optional<LeaderAndIsr> elect(const Cluster& cluster, PartitionRef ref, const Assignment& assignment,
                                                 const LeaderAndIsr& now, Election election);
 
+// An operator's unclean election of the last ISR member, if that has resigned. It then accepts the loss of its damaged records.
+[[nodiscard]] std::optional<LeaderAndIsr> elect_resigned(const Cluster& cluster, PartitionRef ref, const LeaderAndIsr& now);
+
 // Without `broker`: not the leader, and not in the ISR unless it is all of it, because then it alone has what was committed.
 // Nothing if it was not in the ISR.
 [[nodiscard]] std::optional<LeaderAndIsr> shrink(const LeaderAndIsr& now, NodeId broker);

@@ -143,6 +143,9 @@ void Controller::hold_elections(std::vector<PartitionRef> partitions, Election e
       batch_.tell(ref, partition.assignment.replicas, false);  // it may be news all the same
       return std::nullopt;
     }
+    if (election == Election::unclean) {
+      if (auto next = elect_resigned(cluster_, ref, *partition.state)) return next;
+    }
     const bool unclean = election == Election::offline && unclean_.contains(ref.topic);
     return elect(cluster_, ref, partition.assignment, *partition.state, unclean ? Election::unclean : election);
   };

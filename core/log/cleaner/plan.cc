@@ -66,7 +66,7 @@ std::optional<CleaningPlan> plan_cleaning(LogState& log) {
   std::size_t count = 0;
   for (const auto& [segment, end] : plan.sources) {
     if (end > plan.first_dirty) {
-      if (is_within_min_lag(log, segment, plan, now_ms)) break;
+      if (segment->size() > 0 && is_within_min_lag(log, segment, plan, now_ms)) break;
       is_overdue = is_overdue || is_past_max_lag(*segment, *plan.config, now_ms);
       dirty_bytes += segment->size();
     }

@@ -69,6 +69,7 @@ struct ReadResult {
   std::uint64_t readable_bytes = 0;
   // Later segments have readable records, so waiting would add nothing to this read.
   bool has_later_segment = false;
+  bool may_have_empty_batches = false;  // see core/log/cleaner/consumer_read.h
   // Above every offset in the range, and close to its end. It bounds the aborted transactions that a reader needs.
   Offset range_bound = no_offset;
   Offset log_start_offset = no_offset;

@@ -70,7 +70,7 @@ void note_dense(LogState& log, const FileRange& range, std::uint64_t bytes) {
 }
 
 // A pass raises the history before its first swap, and the checkpoint only after its last.
-bool may_have_empty_batches(LogState& log, Offset from, Offset own_start) {
+bool may_be_cleaned_at(LogState& log, Offset from, Offset own_start) {
   const std::optional<CompactionHistory>& history = compaction_of(log).history;
   if (from < own_start) return true;
   if (!history) return false;
@@ -82,7 +82,6 @@ bool may_have_empty_batches(LogState& log, Offset from, Offset own_start) {
 }  // namespace
 
 std::expected<ReadResult, LogError> read_for_consumer(Log& log, Offset from, const ReadLimits& limits, Offset own_start) {
-  if (!has_compaction(log)) return log.read(from, limits);
   LogState& state = log.state();
   for (ByteBuffer skipped;;) {
     const std::uint64_t truncations = state.truncations;
@@ -95,7 +94,8 @@ std::expected<ReadResult, LogError> read_for_consumer(Log& log, Offset from, con
       range = range_in_memory(std::move(skipped));
       return result;
     }
-    if (range.bytes == 0 || !may_have_empty_batches(state, from, own_start) || is_known_dense(state, range)) return result;
+    if (range.bytes == 0 || !result->may_have_empty_batches) return result;
+    if (!may_be_cleaned_at(state, from, own_start) || is_known_dense(state, range)) return result;
     ByteBuffer bytes(range.bytes);
     const auto read = runtime::pread_full(*range.file, bytes, range.position);
     if (!read) return state.failed(read.error(), "read");

@@ -1,4 +1,4 @@
-// Reads a compacted log without its empty batches. Replicas need them, but several clients stop or crash at them.
+// Reads a log without the empty batches of compaction. Replicas need them, but several clients stop or crash at them.
 #pragma once
 
 #include <expected>

@@ -84,6 +84,7 @@ class SegmentExaminer {
     const SegmentPoint start{batch.position, batch.base_offset};
     if (result_.runs.empty() || result_.runs.back().to != start) result_.runs.push_back({.from = start});
     result_.runs.back().to = {batch.position + batch.bytes, batch.next_offset()};
+    segment_->note_batch_size(batch.bytes);
     if (!indexes_ || matched_entries_ == indexes_->offsets.entries().size()) return;
     const OffsetIndex::Entry& entry = indexes_->offsets.entries()[matched_entries_];
     if (std::cmp_equal(entry.position, batch.position) && segment_->base_offset() + entry.relative_offset >= batch.base_offset)

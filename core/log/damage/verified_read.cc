@@ -17,7 +17,7 @@ bool needs_no_check(const SegmentIntegrity& integrity, Offset from, std::uint64_
 }
 
 // The intact, consecutive batches at the start of the range. The first must contain `from`.
-runtime::Result<BatchRun> read_intact_run(LogState& log, const Segment& segment, Offset from, std::uint64_t position,
+runtime::Result<BatchRun> read_intact_run(LogState& log, Segment& segment, Offset from, std::uint64_t position,
                                           std::uint64_t bytes) {
   const auto buffer = std::make_unique_for_overwrite<std::uint8_t[]>(bytes);  // NOLINT(*-avoid-c-arrays)
   const auto read = runtime::pread_full(*segment.file(), {buffer.get(), bytes}, position);
@@ -29,6 +29,7 @@ runtime::Result<BatchRun> read_intact_run(LogState& log, const Segment& segment,
     const bool is_first = run.to.position == position;
     if (is_first ? batch.base_offset() > from || batch.last_offset() < from : batch.base_offset() != run.to.offset) break;
     if (is_first) run.from.offset = batch.base_offset();
+    segment.note_batch_size(batch.size_bytes());
     run.to = {run.to.position + batch.size_bytes(), batch.next_offset()};
   }
   return run;

@@ -151,6 +151,7 @@ std::expected<ReadResult, LogError> read_range(LogState& log, Offset from, const
       result.range_bound =
           std::min(result.range_bound, (*place)->segment->offset_after(first.position + bytes).value_or(bound));
     }
+    result.may_have_empty_batches = (*place)->segment->may_have_empty_batches();
     if (bytes > 0) result.range = {(*place)->segment->file(), first.position, bytes};
     return result;
   }

@@ -115,6 +115,7 @@ void Segment::note(const BatchInfo& batch, std::int32_t interval_bytes) {
   known_.change().built.add(batch, base_, interval_bytes);
   size_ = batch.position + batch.bytes;
   if (auto& hash = integrity.checksums.hash) *hash += batch_hash(batch);
+  note_batch_size(batch.bytes);
   remember(batch);
 }
 
@@ -529,6 +530,7 @@ std::shared_ptr<Segment> Segment::moved_to(std::shared_ptr<runtime::File> file) 
   moved->rewrite_ = rewrite_;
   moved->index_files_ = index_files_;
   moved->had_index_files_ = had_index_files_;
+  moved->may_have_empty_batches_ = may_have_empty_batches_;
   moved->integrity = integrity;
   deleted_ = true;
   return moved;
@@ -550,7 +552,7 @@ void Segment::set_cleaned(IndexBuilder built, TransactionIndex transactions, std
   known_.change().built = std::move(built);
   known_.change().transactions = std::move(transactions);
   interval_bytes_ = interval_bytes;
-  loaded_ = sealed_ = is_staged_ = true;
+  loaded_ = sealed_ = is_staged_ = may_have_empty_batches_ = true;
   index_files_ = IndexFiles::durable;
 }
 

@@ -173,6 +173,11 @@ class Segment {
   void set_installed() { is_staged_ = false; }
   // A cleaned segment has taken its place and its file names. Its indexes can no longer be loaded.
   void set_replaced() { is_replaced_ = deleted_ = true; }
+  // Covers the batches that this process has written or verified, and so all that a read returns.
+  [[nodiscard]] bool may_have_empty_batches() const { return may_have_empty_batches_; }
+  void note_batch_size(std::uint64_t bytes) {
+    if (bytes == protocol::batch_header_bytes) may_have_empty_batches_ = true;
+  }
   [[nodiscard]] bool is_deleted() const { return deleted_; }
   [[nodiscard]] bool is_replaced() const { return is_replaced_; }
   // The offset after the last batch below `position`, where a batch begins or the file ends. May wait.
@@ -234,6 +239,7 @@ class Segment {
   bool is_staged_ = false;
   bool is_replaced_ = false;
   bool deleted_ = false;  // its names are gone: no index is written any more
+  bool may_have_empty_batches_ = false;
 };
 
 }  // namespace squall::log

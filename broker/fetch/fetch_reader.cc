@@ -83,6 +83,16 @@ std::expected<log::ReadResult, log::LogError> read_local(Partition& partition, O
   return log::read_for_consumer(partition.log(), from, bounds, writes_batches ? partition.epoch_start() : bounds.upper_bound);
 }
 
+// A truncation during a read lowers the offsets that bound it. Returns whether the read must be repeated.
+bool lower_read_bound(const FetchLimits& limits, PartitionRead& read) {
+  if (limits.from_replica()) return false;
+  const Offset end = readable_end(*read.partition, limits);
+  if (end >= read.seen_end) return false;
+  note_offsets(read);
+  read.seen_end = end;
+  return true;
+}
+
 void read_records(FetchService& fetch, const FetchPartition& wanted, const FetchLimits& limits, std::int64_t left,
                   FetchPass& pass, PartitionRead& read) {
   log::Log& log = read.partition->log();
@@ -94,6 +104,7 @@ void read_records(FetchService& fetch, const FetchPartition& wanted, const Fetch
                                .upper_bound = read.seen_end,
                                .min_one_message = first};
   auto result = read_local(*read.partition, wanted.fetch_offset, bounds, limits);
+  if (swaps != log.swap_count() && lower_read_bound(limits, read)) return read_records(fetch, wanted, limits, left, pass, read);
   if (!result && result.error() == log::LogError::offset_out_of_range && is_only_remote(log, wanted.fetch_offset)) {
     const Offset gap_end = read_remote(fetch, wanted.fetch_offset, bounds, limits, pass, read);
     if (gap_end == no_offset) return;
@@ -118,6 +129,7 @@ void read_records(FetchService& fetch, const FetchPartition& wanted, const Fetch
   }
   pass.bytes -= static_cast<std::int64_t>(std::exchange(read.range, {}).bytes);
   pass.readable_bytes -= static_cast<std::int64_t>(result->readable_bytes);
+  lower_read_bound(limits, read);
   if (aborted) return read_records(fetch, wanted, limits, left, pass, read);
   read.error = error_code_of(aborted.error());
 }

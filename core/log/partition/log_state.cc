@@ -40,6 +40,7 @@ std::shared_ptr<Segment> LogState::segment_of(Offset offset) const {
 
 Offset LogState::last_stable() const {
   if (needs_replay) return first_offset();
+  if (frozen_stable != no_offset) return std::max(frozen_stable, first_offset());
   if (producers.all_stable()) return high_watermark;
   return std::min(high_watermark, std::max(*producers.first_unstable_offset(), first_offset()));
 }

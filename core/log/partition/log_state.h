@@ -98,6 +98,9 @@ struct LogState {
   Rare<std::vector<std::shared_ptr<Segment>>> indexes_in_memory;  // sealed segments, oldest use first
   Rare<std::vector<Offset>> suspects;                             // segments in which the start saw a gap or a wrong index
 
+  // The last stable offset during a truncation, while `producers` and the transaction indexes do not match the records.
+  Offset frozen_stable = no_offset;
+
   // `<topic>-<partition>`, for events.
   [[nodiscard]] std::string_view name() const { return std::string_view{path}.substr(path.rfind('/') + 1); }
   [[nodiscard]] Segment& active() { return *segments.back(); }

@@ -56,6 +56,9 @@ std::expected<void, LogError> rebuild_producers(LogState& log) {
 std::expected<void, LogError> lower_ends(LogState& log, Offset end) {
   SQUALL_ASSERT(log.writing.locked() && log.swapping.locked(), "a truncation excludes appends and swaps");
   SQUALL_ASSERT(end < log.log_end, "a truncation lowers the log end");
+  const bool lowers_high_watermark = log.high_watermark > end;
+  // The removal of a committed marker reopens its transaction, which may have started anywhere.
+  log.frozen_stable = lowers_high_watermark ? Offset{0} : log.last_stable();
   ++log.truncations;
   log.truncating = true;
   log.log_end = end;
@@ -66,6 +69,10 @@ std::expected<void, LogError> lower_ends(LogState& log, Offset end) {
   const bool lowers_recovery_point = log.recovery_point > end;
   log.recovery_point = std::min(log.recovery_point, end);
   if (auto stored = log.manifest.store_if_contradicted(); !stored) return stored;
+  // With the old checkpoint, a start would take the records that replace the removed ones for committed.
+  if (lowers_high_watermark) {
+    if (auto written = log.dir->checkpoint_high_watermarks(); !written) return written;
+  }
   if (lowers_recovery_point) {
     reached<"log: a log is cut below what was flushed">();
     if (auto written = log.dir->checkpoint_recovery_points(); !written) return written;
@@ -167,6 +174,12 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
   if (log.manifest.generation() == 0 && index + 1 < log.segments.size() && !is_metadata_log(log.partition))
     log.manifest.mark_contradicted();
   const bool removes_compacted = end < log.manifest.compacted_end();
+  // The log start falls before the deleted records above it are removed, so a start in between must find an empty log.
+  const bool lowers_start = end < log.log_start;
+  if (lowers_start) {
+    log.manifest.begin_emptying(end);
+    if (auto stored = log.manifest.store(); !stored) return std::unexpected(stored.error());
+  }
   if (auto lowered = lower_ends(log, end); !lowered) return std::unexpected(lowered.error());
   SQUALL_ASSERT(log.recovery_point <= end && log.high_watermark <= end, "offsets are lowered before records are removed");
   SQUALL_ASSERT(log.epochs.entries().empty() || log.epochs.entries().back().start < end,
@@ -184,8 +197,9 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
   log.tail_dirty = log.truncating = false;
   limit_damage(log, old_end, offset);
   // With the old checkpoint, the next start would delete the records that are appended below the old log start.
-  if (end < before.log_start) {
+  if (lowers_start) {
     if (auto written = log.dir->checkpoint_log_starts(); !written) return std::unexpected(written.error());
+    if (auto ended = end_emptying(log); !ended) return std::unexpected(ended.error());
   }
   // The compacted records above `end` are gone, so a later gap there is a loss.
   if (removes_compacted) {
@@ -195,6 +209,7 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
   if (!rebuilt && rebuilt.error() != LogError::corrupt_message) return std::unexpected(rebuilt.error());
   log.check_invariants();
   log.needs_replay = !cut || !rebuilt;
+  log.frozen_stable = no_offset;
   tell_truncated(log, end, before);
   if (log.needs_replay) {
     postpone_replay(log);
@@ -244,12 +259,17 @@ std::expected<void, LogError> empty_log(LogState& log, Offset offset) {
   log.copied_end = Offset{0};
   ++log.truncations;
   log.truncating = true;
+  log.frozen_stable = Offset{0};
+  const bool lowers_high_watermark = log.high_watermark > offset;
   // At once: a flush that goes on or begins meanwhile must not claim what lies above.
   for (Offset* end : {&log.log_start, &log.high_watermark, &log.policy_end, &log.log_end}) *end = std::min(*end, offset);
   // Nothing is kept: names that a power cut brings back or forgets in the midst of this are no damaged log.
   // The recovery point must not pass unflushed records, which the first segment may have below the log start.
   log.recovery_point = std::min(std::max(log.recovery_point, log.segments.front()->base_offset()), log.log_start);
   if (auto written = log.dir->checkpoint_recovery_points(); !written) return written;
+  if (lowers_high_watermark) {
+    if (auto written = log.dir->checkpoint_high_watermarks(); !written) return written;
+  }
   if (auto lowered = log.dir->lower_cleaned_end(log.partition, offset); !lowered) return lowered;
   log.epochs.clear();
   if (auto written = log.write_epochs(); !written) return written;
@@ -281,6 +301,7 @@ std::expected<void, LogError> empty_log(LogState& log, Offset offset) {
   if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "truncate");
   if (auto written = log.dir->checkpoint_log_starts(); !written) return written;
   log.producers.reset({}, offset, to_ms(log.world.wall_now()));
+  log.frozen_stable = no_offset;
   log.needs_replay = false;
   log.replay_from.reset();
   if (auto forgotten = forget_remote_records(log); !forgotten) return forgotten;

@@ -152,6 +152,8 @@ class ProducerStateManager {
   [[nodiscard]] bool all_stable() const { return open_transactions_->empty() && unreplicated_->empty(); }
   // The last stable offset as it will be once `completed` is removed from the open ones: what a transaction-index entry holds.
   [[nodiscard]] Offset last_stable_offset_after(const CompletedTransaction& completed) const;
+  // Adds an ended transaction that a snapshot has omitted.
+  void add_unreplicated(Offset first_offset, Offset marker) { unreplicated_.change().emplace(first_offset, marker); }
   void on_high_watermark(Offset high_watermark);
   // Records below are gone, and with them the transactions that ended there; open ones stay open.
   void on_log_start(Offset log_start);

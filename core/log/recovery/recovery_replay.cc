@@ -6,6 +6,7 @@
 #include "core/log/partition/log_state.h"
 #include "core/log/producers/producer_reset.h"
 #include "core/log/producers/producer_snapshot.h"
+#include "core/log/producers/uncommitted_markers.h"
 #include "core/log/recovery/recovery.h"
 #include "core/log/recovery/replay_check.h"
 #include "core/runtime/events.h"
@@ -153,6 +154,7 @@ SegmentResult<void> replay_producers(LogState& log, std::int64_t now_ms, std::op
   const auto from = load_snapshot(
       log, *offsets, std::max(transactions_from.value_or(log.log_end), log.segments.front()->base_offset()), now_ms, report);
   if (!from) return segment_error(from.error());
+  if (auto restored = restore_uncommitted_markers(log); !restored) return restored;
   const std::vector<std::shared_ptr<Segment>> segments = log.segments;
   // Kafka may take an empty snapshot at the log start, which can lie inside a batch.
   Offset next = log.producers.producers().empty() ? Offset{0} : *from;

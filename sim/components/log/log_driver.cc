@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "core/log/cleaner/coordination.h"
 #include "core/log/cleaner/history.h"
 #include "core/log/partition/log_state.h"
 
@@ -11,6 +12,11 @@ namespace {
 
 std::int64_t limit_or(const Operation& settings, std::string_view name, std::int64_t otherwise) {
   return settings.flag(name) ? settings.number(name) : otherwise;
+}
+
+// As on a broker, the cleaner waits until it knows the replicas, and a peer has cleaned nothing until it reports.
+void assign_peers(log::Log& log, const SearchState& state) {
+  log::set_compaction_peers(log, std::vector(state.peer_cleaned_end == never ? 0 : 1, NodeId{2}), [] {});
 }
 
 void run_process(SearchState& state, runtime::World& world) {
@@ -65,6 +71,7 @@ log::LogManagerOptions manager_options(SearchState& state) {
   options.cluster_id = Uuid{1, 1}.to_string();
   options.node_id = NodeId{1};
   options.config_of = [&state](std::string_view) { return state.config; };
+  options.knows_topic = [](std::string_view) { return true; };
   options.retention_check_interval_ms = options.producer_id_expiration_check_interval_ms = INT32_MAX;
   return options;
 }
@@ -115,6 +122,7 @@ LogDriver::LogDriver(SearchState& state, runtime::World& world, log::LogManager&
       manager_{manager},
       log_{log},
       reader_{run_, model_, log, state.compressor, {}} {
+  assign_peers(log_, state_);
   reader_.on_error = [this](log::LogError error) {
     // A read that overlaps a truncation may fail with this error, which clients retry.
     if (error != log::LogError::storage_error || !(legal_.truncates || legal_.emptied_at)) fail(error);
@@ -133,10 +141,9 @@ bool LogDriver::run_operations() {
   reader_.own_start = log_.log_end_offset();
   run_.result("{} with offsets [{}, {})", log_.log_end_offset().value() < model_.end ? "recovered_shorter" : "recovered",
               log_.log_start_offset().value(), log_.log_end_offset().value());
-  // Unlike Kafka, a truncation below the log start stores the lower start first. After a crash, the follower repeats it.
-  if (legal_.truncates && log_.log_start_offset().value() < model_.start) require(log_.truncate_to(log_.log_start_offset()));
   reconcile(true);
   state_.peer_cleaned_end = never;
+  assign_peers(log_, state_);
   while (const Operation* operation = run_.next()) {
     if (apply_during_pass(*operation)) continue;
     finish_pass();
@@ -233,6 +240,8 @@ void LogDriver::reconcile(bool has_restarted) {
   const std::int64_t end = log_.log_end_offset().value();
   const bool is_shorter = end < model_.end;
   if (legal_.stamps_requests) accept_append_times();
+  // Recovery completes a truncation below the log start by emptying the log.
+  if (has_restarted && legal_.truncates && legal_.end.least <= start && start < model_.start) legal_.emptied_at = start;
   if (legal_.emptied_at == start && start == end && log_.size_bytes() == 0) {
     model_.start_over(start);
   } else {

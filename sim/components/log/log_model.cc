@@ -49,7 +49,8 @@ void LogModel::truncate(std::int64_t offset) {
   }
   for (auto& [producer, writes] : producer_writes) writes.erase(std::ranges::lower_bound(writes, offset), writes.end());
   if (offset < end) reload_producers();
-  for (std::int64_t* bound : {&start, &end, &high_watermark, &stored_high_watermark.least, &durable_end, &cleaned_end})
+  for (std::int64_t* bound :
+       {&start, &end, &high_watermark, &stored_high_watermark.least, &stored_high_watermark.most, &durable_end, &cleaned_end})
     *bound = std::min(*bound, offset);
 }
 
@@ -66,7 +67,8 @@ void LogModel::start_over(std::int64_t offset) {
 }
 
 void LogModel::reload_producers() {
-  for (Transaction& transaction : transactions) transaction.is_reloaded = transaction.marker != never;
+  for (Transaction& transaction : transactions)
+    transaction.was_cleanable = transaction.marker != never && transaction.first < cleaned_end;
 }
 
 std::int64_t LogModel::round_down(std::int64_t offset) const {
@@ -87,14 +89,15 @@ bool LogModel::is_aborted(const Batch& batch) const {
   return transaction != nullptr && transaction->is_aborted;
 }
 
-// A transaction is unstable until its marker is committed. Kafka's snapshots list only open ones, so a reload may forget that.
+// A transaction is unstable until its marker is committed. A restart can lower the high watermark to below a marker that the
+// cleaner has acted on. That marker was committed, so its transaction may stay stable.
 Range LogModel::last_stable() const {
   Range stable{high_watermark, high_watermark};
   for (const Transaction& transaction : transactions) {
     if (transaction.marker < high_watermark) continue;
     const std::int64_t first = std::max(transaction.first, start);
     stable.least = std::min(stable.least, first);
-    if (!transaction.is_reloaded) stable.most = std::min(stable.most, first);
+    if (!transaction.was_cleanable) stable.most = std::min(stable.most, first);
   }
   return stable;
 }

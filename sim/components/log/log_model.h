@@ -61,8 +61,8 @@ struct Transaction {
   std::int64_t first = 0;
   std::int64_t marker = never;
   bool is_aborted = false;
-  bool is_reloaded = false;  // its marker precedes a restart or truncation
-  bool is_reopened = false;  // it lost a marker that the cleaner may have read
+  bool was_cleanable = false;  // before the last restart or truncation
+  bool is_reopened = false;    // it lost a marker that the cleaner may have read
 };
 
 using EpochOffset = std::pair<std::int32_t, std::int64_t>;

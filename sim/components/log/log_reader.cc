@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/log/cleaner/consumer_read.h"
-#include "core/log/cleaner/coordination.h"
 
 namespace squall::components::log_search {
 
@@ -94,9 +93,8 @@ std::optional<std::size_t> LogReader::fetch(std::int64_t from, Isolation isolati
   std::span<const Batch> due = model.from(from);
   due = due.first(due.size() - batches_from(due, limits.upper_bound.value()).size());
   // Unlike Kafka, Squall sends a consumer no empty batch but the last (docs/internals/compaction.md).
-  const bool skips_empty = is_consumer && (!model.was_copied || log::has_compaction(server));
   const auto skip_empty = [&] {
-    while (skips_empty && due.size() > 1 && due[0].records.empty()) due = due.subspan(1);
+    while (is_consumer && due.size() > 1 && due[0].records.empty()) due = due.subspan(1);
   };
   skip_empty();
   const std::int64_t first_bytes = due.empty() ? 0 : std::ssize(due[0].bytes);
@@ -179,10 +177,7 @@ std::int64_t LogReader::read_concurrently(std::int64_t from, ConcurrentReads& re
   const bool is_consistent = swaps == server.swap_count() && from >= server.log_start_offset().value();
   const std::vector<Batch> batches = receive(read->range);
   if (!succeeded(aborted) || batches.empty()) return from;
-  // As in Kafka, a truncation of committed markers shortens the transaction index before it lowers the last stable offset.
-  // After a reload, the last stable offset may also have passed a transaction whose marker is not committed.
-  if (is_consistent && bound.value() <= model.last_stable().least && server.high_watermark().value() >= model.high_watermark)
-    check_aborted(batches, *aborted);
+  if (is_consistent) check_aborted(batches, *aborted);
   ConcurrentReads::Fetch seen{{from, batches.back().last + 1}};
   for (const Batch& batch : batches) {
     const auto known = model.from(batch.base);

@@ -480,9 +480,8 @@ class Driver {
     const bool same = server == model_.producers();
     run_.expect(same, code, "the server has {}, and the model {}", same ? "" : text(server),
                 same ? "" : text(model_.producers()));
-    const std::set<std::int64_t> legal = model_.legal_stable_offsets(log_start(), log_->high_watermark().value());
-    run_.expect(legal.contains(log_->last_stable_offset().value()), "last_stable_offset",
-                "the last stable offset: the server has {}, and the model {}", log_->last_stable_offset(), *legal.begin());
+    run_.expect_equal(log_->last_stable_offset().value(), model_.stable_offset(log_start(), log_->high_watermark().value()),
+                      "last_stable_offset", "the last stable offset");
   }
 
   // A transaction that starts after the range may be listed. One that ended before it would hide committed records.

@@ -66,17 +66,14 @@ std::int64_t Model::boundary(std::int64_t offset) const {
   return after == past_.begin() ? -1 : std::prev(after)->offset;
 }
 
-std::set<std::int64_t> Model::legal_stable_offsets(std::int64_t log_start, std::int64_t high_watermark) const {
+std::int64_t Model::stable_offset(std::int64_t log_start, std::int64_t high_watermark) const {
   std::int64_t stable = high_watermark;
   for (const auto& [id, producer] : producers_)
     if (producer.transaction_start >= 0) stable = std::min(stable, producer.transaction_start);
-  std::set<std::int64_t> legal;
   for (auto ended = ended_.rbegin(); ended != ended_.rend() && ended->marker >= high_watermark; ++ended) {
-    if (ended->may_be_stable) legal.insert(std::max(stable, log_start));
     stable = std::min(stable, ended->start);
   }
-  legal.insert(std::max(stable, log_start));
-  return legal;
+  return std::max(stable, log_start);
 }
 
 // ---- appending ----
@@ -230,7 +227,6 @@ void Model::reload(std::int64_t end, const Producers& observed, std::int64_t now
   if (chosen != observed && follows_from_several_replays(observed)) chosen = observed;
   producers_ = std::move(*chosen);
   past_.push_back({end_, producers_});
-  for (EndedTransaction& ended : ended_) ended.may_be_stable = ended.marker < *snapshot_offsets_.rbegin();
   for (const auto& [id, producer] : producers_) seen_ms_[id] = std::min(producer.timestamp_ms, now_ms);
   verifications_.clear();
   loaded_ms_ = now_ms;

@@ -57,7 +57,6 @@ struct EndedTransaction {
   std::int64_t start = -1;
   std::int64_t marker = -1;
   bool aborted = false;
-  bool may_be_stable = false;  // a snapshot does not record that a marker is above the high watermark
 };
 
 enum class Expiry : std::uint8_t { forbidden, allowed, required };
@@ -72,7 +71,7 @@ class Model {
   [[nodiscard]] std::int64_t end() const { return end_; }
   // The last batch boundary at or below `offset`.
   [[nodiscard]] std::int64_t boundary(std::int64_t offset) const;
-  [[nodiscard]] std::set<std::int64_t> legal_stable_offsets(std::int64_t log_start, std::int64_t high_watermark) const;
+  [[nodiscard]] std::int64_t stable_offset(std::int64_t log_start, std::int64_t high_watermark) const;
 
   // ---- appending ----
   [[nodiscard]] bool is_fenced(const Batch& batch) const;

@@ -133,7 +133,6 @@ void ReplicaSet::restart(Machine& one, bool is_clean) {
   for (const std::int32_t index : all_ids) {
     if (&one == &leader(index)) elect(index, one);
     leave_isr(index, one);
-    model(index, one).high_watermark_max = INT64_MAX;  // the checkpoint may predate a truncation
   }
   if (is_clean) brokers_.shut_down(one);
   one.process.reset();

@@ -71,13 +71,9 @@ class Driver {
     const Offsets own{leader()};
     const History& history = model_.log();
     if (!run_.expect_equal(own.end, history.end(), "log-end", "log end offset")) return;
-    // As in Kafka, a restart can load a high watermark from before an unclean election, which the ISR has not reached.
-    std::int64_t committed = own.high_watermark;
-    for (const NodeId id : state_.in_sync_replicas) committed = std::min(committed, Offsets{machine_of(id)}.end);
-    model_.committed_end = std::max(model_.committed_end, committed);
+    model_.committed_end = std::max(model_.committed_end, own.high_watermark);
     const std::int64_t least = history.first > 0 ? 0 : history.stable_end(0, own.high_watermark);
-    // A producer snapshot omits ended transactions, even if their markers are above the high watermark.
-    const std::int64_t most = std::min(own.high_watermark, history.stable_end(own.start, own.end));
+    const std::int64_t most = history.stable_end(own.start, own.high_watermark);
     run_.expect(least <= own.stable && own.stable <= most, "last-stable-offset",
                 "the last stable offset of broker {} is {}, outside {}..{}", state_.leader, own.stable, least, most);
     for (const Kind kind : {Kind::idempotent, Kind::transactional}) {

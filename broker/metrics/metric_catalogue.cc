@@ -442,6 +442,7 @@ constexpr MetricFamily maintenance_families[] = {
     {"squall_broker_scrub_passes_total", counter_type, "", "Complete passes of the scrubber."},
     {"squall_broker_scrub_findings_total", counter_type, "", "Corrupt ranges found."},
     {"squall_broker_scrub_repairs_total", counter_type, "", "Completed repairs."},
+    {"squall_broker_log_refills_total", counter_type, "", "Repairs that copied a whole log."},
     {"squall_broker_scrub_unrepaired", gauge_type, "", "Damaged replicas whose last repair attempt failed."},
     {"squall_broker_damaged_replicas", gauge_type, "", "Replicas with a damaged or missing range."},
     {"squall_broker_damaged_leaders", gauge_type, "", "Partitions that are offline because their leader here is damaged."},

@@ -78,6 +78,7 @@ class PartitionTable {
     RepairDecision decision{};
     LeaderEpoch leader_epoch = no_epoch;  // of the decision
     bool has_log_to_itself = false;       // a step is in progress that no role may overlap
+    bool is_paused = false;               // only for the end of a refill
     bool has_failed = false;              // the last copy
     Duration backoff{};
     Instant next_attempt{};
@@ -91,6 +92,9 @@ class PartitionTable {
   [[nodiscard]] std::vector<log::TopicPartition> damaged();
   // Decides again. Returns whether the replica went offline or was opened again. May wait; takes turns with `apply`.
   bool review(const log::TopicPartition& name);
+  // Whether the replica has no role for a moment, while it switches to its refilled log.
+  [[nodiscard]] bool is_switching_log(const log::TopicPartition& name) const;
+  [[nodiscard]] log::LogManager& logs() const { return logs_; }
   // Null unless it was damaged at its last review.
   [[nodiscard]] std::shared_ptr<Repair> repair_of(const log::TopicPartition& name) const;
   // Whether the controller should treat the replica as offline (KIP-858).

@@ -76,6 +76,11 @@ PartitionRef PartitionTable::handle_damage(const Topic& held, const TopicImage& 
                                            PartitionRef partition) {
   const PartitionImage& state = topic.partitions[index];
   const log::TopicPartition name = partition->name();
+  if (const auto refilled = logs_.find(name); refilled != nullptr && refilled.get() != &partition->log()) {
+    partition->remove();
+    partition = std::make_shared<Partition>(world_, name, topic.id, refilled, setup_);
+    partition->configure(held.config);
+  }
   log::Log& log = partition->log();
   // Under a leader that ignores `awaits_repair`, a replica can catch up, join the ISR and be elected before the fetch response
   // that would complete its repair.
@@ -89,6 +94,8 @@ PartitionRef PartitionTable::handle_damage(const Topic& held, const TopicImage& 
   const bool lacks_only_start = log::lacks_only_start(log) || log::has_passed_damage(log);
   if (damage) {
     DamagedReplica replica = describe_replica(log, *damage, state, setup_.self);
+    const auto others = std::ranges::count_if(state.in_sync_replicas, [this](NodeId one) { return one != setup_.self; });
+    replica.has_enough_in_sync = replica.has_other_in_sync && others >= held.config.min_insync_replicas;
     replica.allows_unclean_election = held.config.unclean_leader_election;
     replica.lacks_only_start = lacks_only_start;
     decide_repair(*repair, replica, resignation_role(*partition, state, setup_.self, *brokers_), world_.now());
@@ -116,11 +123,16 @@ PartitionRef PartitionTable::handle_damage(const Topic& held, const TopicImage& 
   partition->remove();
   if (replaces) {
     reached<"broker: a replica that cannot be repaired in place is replaced">();
-    if (!logs_.set_aside_for_repair(name)) return partition;
+    if (!logs_.set_aside_for_repair(name, repair->decision.deletes_log)) return partition;
   }
   partition = opened(topic, index, log::PartitionAge::made_now);
   partition->configure(held.config);
   return partition;
+}
+
+bool PartitionTable::is_switching_log(const log::TopicPartition& name) const {
+  const std::shared_ptr<Repair> repair = repair_of(name);
+  return repair != nullptr && repair->is_paused;
 }
 
 bool PartitionTable::has_damage() const { return !repairs_.empty() || !logs_.damaged_logs().empty(); }

@@ -6,6 +6,7 @@
 
 #include "broker/fetch/fetch_reader.h"
 #include "broker/partition/topic_lookup.h"
+#include "broker/replication/compaction_poller.h"
 #include "broker/replication/leader_queries.h"
 #include "core/base/reached.h"
 #include "core/client/connection.h"
@@ -51,7 +52,8 @@ log::RepairResult repair_result_of(protocol::ErrorCode error) {
 
 class PeerConnections::Source final : public log::RepairSource {
  public:
-  Source(PeerConnections& peers, NodeId peer, const log::Log& log) : peers_{peers}, peer_{peer}, log_{log} {}
+  Source(PeerConnections& peers, NodeId peer, const log::Log& log, LeaderEpoch leader_epoch = no_epoch)
+      : peers_{peers}, peer_{peer}, log_{log}, leader_epoch_{leader_epoch} {}
 
   // A fetch over the peer's remote fetch quota is empty however long it waits, so short fetches are repeated.
   std::expected<Records, log::RepairResult> fetch(Offset from, LeaderEpoch previous_epoch) override {
@@ -89,9 +91,18 @@ class PeerConnections::Source final : public log::RepairSource {
 
   std::expected<Bounds, log::RepairResult> bounds() override {
     const auto start = offset(any_replica_answers, no_epoch, LeaderOffset::earliest);
-    const auto end = start ? offset(any_replica_answers, no_epoch, LeaderOffset::latest) : start;
+    const NodeId sender = leader_epoch_ == no_epoch ? any_replica_answers : peers_.config_.node_id;
+    const auto end = start ? offset(sender, leader_epoch_, LeaderOffset::latest) : start;
     if (!end) return std::unexpected(end.error());
     return Bounds{.start = *start, .end = *end};
+  }
+
+  std::optional<log::CompactionStatus> compaction() override {
+    const std::shared_ptr<client::Connection> connection = peers_.connect(peer_);
+    if (connection == nullptr) return std::nullopt;
+    const CompactionQuery query{.key = {log_.topic_id(), log_.partition().partition}};
+    const auto reports = query_compaction(*connection, peers_.config_.node_id, {&query, 1}, end_of_time).value_or(std::nullopt);
+    return reports ? reports->front() : std::nullopt;
   }
 
   std::expected<Offset, log::RepairResult> offset(NodeId sender, LeaderEpoch epoch, LeaderOffset wanted) {
@@ -113,10 +124,15 @@ class PeerConnections::Source final : public log::RepairSource {
   PeerConnections& peers_;
   NodeId peer_;
   const log::Log& log_;
+  LeaderEpoch leader_epoch_;
 };
 
 std::unique_ptr<log::RepairSource> PeerConnections::source(NodeId peer, const log::Log& log) {
   return std::make_unique<Source>(*this, peer, log);
+}
+
+std::unique_ptr<log::RepairSource> PeerConnections::leader_source(NodeId leader, const log::Log& log, LeaderEpoch epoch) {
+  return std::make_unique<Source>(*this, leader, log, epoch);
 }
 
 std::optional<Offset> PeerConnections::leader_end(NodeId leader, const log::Log& log, LeaderEpoch epoch) {

@@ -23,6 +23,8 @@ class PeerConnections {
 
   // `log` and this object outlive the source.
   [[nodiscard]] std::unique_ptr<log::RepairSource> source(NodeId peer, const log::Log& log);
+  // A source whose `bounds` fails unless the broker leads in that epoch.
+  [[nodiscard]] std::unique_ptr<log::RepairSource> leader_source(NodeId leader, const log::Log& log, LeaderEpoch epoch);
   // The log end offset, if the broker leads in that epoch. May wait.
   [[nodiscard]] std::optional<Offset> leader_end(NodeId leader, const log::Log& log, LeaderEpoch epoch);
   // The peer's first offset with at least that timestamp, or its log end. `no_copy` if its own damage hides that offset, and

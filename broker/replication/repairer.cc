@@ -40,47 +40,11 @@ CopyOutcome copy_outcome_of(log::RepairResult result) {
     case log::RepairResult::repaired: return CopyOutcome::untried;
     case log::RepairResult::postponed: return CopyOutcome::postponed;
     case log::RepairResult::peer_differs: return CopyOutcome::peer_differs;
+    case log::RepairResult::no_room: return CopyOutcome::no_room;
+    case log::RepairResult::room_for_one: return CopyOutcome::room_for_one;
     case log::RepairResult::no_copy: break;
   }
   return CopyOutcome::no_copy;
-}
-
-std::vector<log::RepairSource*> answering(log::RepairSources sources) {
-  std::vector<log::RepairSource*> found;
-  for (log::RepairSource* const source : sources) {
-    if (const auto bounds = source->bounds(); bounds || bounds.error() != log::RepairResult::postponed) found.push_back(source);
-  }
-  return found;
-}
-
-// A replica that is down neither blocks the use of the others, nor counts as having no copy.
-log::RepairResult copy_segments(log::Log& log, log::RepairSources sources, const PartitionTable::Repair& repair) {
-  if (log::damage_of(log).value_or(log::Damage{}).is_at_end()) return log::RepairResult::repaired;
-  const std::vector<log::RepairSource*> usable = answering(sources);
-  if (usable.empty() && !sources.empty() && repair.has_failed) return log::RepairResult::postponed;
-  log::RepairResult result = log::repair_segments(log, usable);
-  if (result == log::RepairResult::peer_differs && repair.has_log_to_itself)
-    result = log::repair_compacted_section(log, usable);
-  const bool is_open = usable.size() < sources.size() &&
-                       (result == log::RepairResult::no_copy || (usable.empty() && result != log::RepairResult::repaired));
-  return is_open ? log::RepairResult::postponed : result;
-}
-
-// `store` may be null. Its failure does not change what the replicas' results mean.
-bool repair_with_store(log::Log& log, log::RepairSources replicas, log::RepairSource* store) {
-  if (store == nullptr) return false;
-  std::vector<log::RepairSource*> sources = answering(replicas);
-  sources.push_back(store);
-  return log::repair_segments(log, sources) == log::RepairResult::repaired;
-}
-
-log::RepairResult repair_offline_log(log::Log& log, log::RepairSources sources, log::RepairSource* store,
-                                     const PartitionTable::Repair& repair) {
-  log::RepairResult result = copy_segments(log, sources, repair);
-  if (result == log::RepairResult::repaired || repair_with_store(log, sources, store))
-    result = log::repair_end(log, sources, log::Shortfall::rejected);
-  if (result == log::RepairResult::repaired) reached<"log: an elected replica is repaired from its followers">();
-  return result;
 }
 
 }  // namespace
@@ -99,6 +63,7 @@ Repairer::Repairer(runtime::World& world, const BrokerConfig& config, const Appl
       repairs_{world.metrics().counter("squall_broker_scrub_repairs_total")},
       woken_{world} {
   (void)world.metrics().counter("squall_broker_accepted_losses_total");
+  (void)world.metrics().counter("squall_broker_log_refills_total");
 }
 
 void Repairer::wake() {
@@ -172,13 +137,42 @@ void Repairer::attempt(const log::TopicPartition& name, Repair& repair, PeerConn
   if (decision.step == RepairStep::copy || decision.step == RepairStep::copy_offline) {
     repair.has_failed = result != log::RepairResult::repaired;
     if (!repair.has_failed) repairs_.add();
-    if (repair.has_failed && decision.is_offline) report_failure(repair, log);
+    if (repair.has_failed && decision.is_offline && result < log::RepairResult::no_room) report_failure(repair, log);
   }
-  if (decision.is_offline && result == log::RepairResult::repaired) with_table_([&] { return table_.review(name); });
+  if (std::exchange(repair.is_paused, false) || (decision.is_offline && result == log::RepairResult::repaired))
+    with_table_([&] { return table_.review(name); });
   is_woken_ = true;
 }
 
-log::RepairResult Repairer::carry_out(const Repair& repair, const PartitionRef& partition, PeerConnections& peers) {
+log::RepairResult Repairer::copy(Repair& repair, log::Log& log, log::RepairPlan plan) {
+  const log::TopicPartition& name = log.partition();
+  plan.pause = [&, epoch = repair.leader_epoch] {
+    with_table_([&] {
+      if (repair.leader_epoch != epoch || table_.repair_of(name).get() != &repair) return false;
+      repair.has_log_to_itself = repair.is_paused = true;
+      return table_.review(name);
+    });
+    return repair.is_paused && repair.leader_epoch == epoch;
+  };
+  plan.exclusively = [&](const std::function<void()>& work) {
+    with_table_([&] {
+      work();
+      return table_.review(name);
+    });
+  };
+  const log::RepairResult result = log::repair_log(table_.logs(), log, plan);
+  if (result < log::RepairResult::no_room || world_.now() < repair.next_report) return result;
+  repair.next_report = world_.now() + std::chrono::minutes{5};
+  reached<"broker: a repair has no room for a second copy">();
+  log::report_damage(log,
+                     fmt::format("the disk has no room for a second copy of {}; add space or move "
+                                 "another partition away; while min.insync.replicas other replicas are in sync, the broker "
+                                 "replaces its own copy instead, if the whole log fits",
+                                 log.path()));
+  return result;
+}
+
+log::RepairResult Repairer::carry_out(Repair& repair, const PartitionRef& partition, PeerConnections& peers) {
   log::Log& log = partition->log();
   const raft::PartitionImage* const state =
       metadata_.image().find(raft::PartitionKey{log.topic_id(), log.partition().partition.value()});
@@ -189,27 +183,34 @@ log::RepairResult Repairer::carry_out(const Repair& repair, const PartitionRef& 
   std::vector<log::RepairSource*> in_sync;
   for (const NodeId peer : state->replicas) {
     if (peer == config_.node_id) continue;
-    sources.push_back(owned.emplace_back(peers.source(peer, log)).get());
+    sources.push_back(
+        owned.emplace_back(peer == leader ? peers.leader_source(peer, log, repair.leader_epoch) : peers.source(peer, log))
+            .get());
     if (leader == config_.node_id ? state->in_sync_replicas.contains(peer) : peer == leader) in_sync.push_back(sources.back());
   }
   std::unique_ptr<log::RepairSource> store;
   if (remote_ != nullptr && leader == config_.node_id && log.config().remote_storage &&
       metadata_.image().find(remote_metadata_topic) != nullptr)
     store = std::make_unique<StoreRepairSource>(*remote_, partition);
+  if (leader != config_.node_id && in_sync.empty()) return log::RepairResult::postponed;
+  const log::RepairPlan plan{.replicas = sources,
+                             .in_sync = in_sync,
+                             .leader = leader == config_.node_id ? nullptr : in_sync.front(),
+                             .store = store.get(),
+                             .is_offline = repair.decision.is_offline,
+                             .is_retry = repair.has_failed,
+                             .may_delete = repair.state.may_delete_log()};
   switch (repair.decision.step) {
-    case RepairStep::copy: {
-      // Only the replicas that would refill this one decide whether it gives up its log.
-      const log::RepairResult first = copy_segments(log, in_sync.empty() ? sources : in_sync, repair);
-      if (first == log::RepairResult::repaired || repair_with_store(log, sources, store.get()))
-        return log::RepairResult::repaired;
-      if (in_sync.empty() || in_sync == sources) return first;
-      return copy_segments(log, sources, repair) == log::RepairResult::repaired ? log::RepairResult::repaired : first;
-    }
-    case RepairStep::copy_offline: return repair_offline_log(log, sources, store.get(), repair);
+    case RepairStep::copy:
+    case RepairStep::copy_offline: return copy(repair, log, plan);
     case RepairStep::accept_loss:
+      // The end that an earlier attempt has copied may have outdated the log.
+      if (log::damage_of(log).value_or(log::Damage{}).kind == log::DamageKind::outdated &&
+          copy(repair, log, plan) == log::RepairResult::repaired)
+        return log::RepairResult::repaired;
       if (store != nullptr) sources.push_back(store.get());
       return log::accept_loss(
-          log, answering(sources),
+          log, log::answering(sources),
           repair.state.is_loss_accepted() ? log::Acceptance::by_operator : log::Acceptance::by_unclean_election);
     case RepairStep::ask_leader_end: {
       const LeaderEpoch epoch = repair.leader_epoch;

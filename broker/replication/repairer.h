@@ -8,7 +8,7 @@
 #include "broker/config/config.h"
 #include "broker/node/metadata_source.h"
 #include "broker/partition/partition_table.h"
-#include "core/log/damage/repair.h"
+#include "core/log/damage/repair_plan.h"
 #include "core/runtime/condition.h"
 #include "core/runtime/task.h"
 
@@ -36,10 +36,11 @@ class Repairer {
   // Returns when the next round is due.
   Instant run_round();
   void attempt(const log::TopicPartition& name, Repair& repair, PeerConnections& peers);
-  [[nodiscard]] log::RepairResult carry_out(const Repair& repair, const PartitionRef& partition, PeerConnections& peers);
+  [[nodiscard]] log::RepairResult carry_out(Repair& repair, const PartitionRef& partition, PeerConnections& peers);
   // Nothing if `carry_out` continues the attempt.
   [[nodiscard]] std::optional<log::RepairResult> settle_start(Repair& repair, Partition& partition, PeerConnections& peers);
   void report_failure(Repair& repair, const log::Log& log);
+  [[nodiscard]] log::RepairResult copy(Repair& repair, log::Log& log, log::RepairPlan plan);
 
   runtime::World& world_;
   const BrokerConfig& config_;

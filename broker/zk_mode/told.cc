@@ -155,7 +155,8 @@ protocol::LeaderAndIsrResponse ZnodePlane::take(const protocol::LeaderAndIsrRequ
       const bool awaits_repair = partition != nullptr && !partition->directory().is_zero() && !partition->log().is_offline() &&
                                  told.isr.size() == 1 && told.isr.front() == setup_.config.node_id.value() &&
                                  log::damage_of(partition->log());
-      const bool broken = partition != nullptr && !partition->online() && !awaits_repair;
+      const bool broken = partition != nullptr && !partition->online() && !awaits_repair &&
+                          !setup_.partitions.table().is_switching_log(partition->name());
       ErrorCode result = broken ? ErrorCode::kafka_storage_error : ErrorCode::none;
       // Controllers that could not elect the replica again ignore this error.
       if (partition != nullptr && !led_by_quorum_ && setup_.partitions.table().has_resigned(partition->name()) &&

@@ -73,6 +73,7 @@ struct LogDirInfo {
   bool cordoned = false;
 };
 
+class LogCopy;
 class LogMove;       // core/log/move/log_move.h
 class ManagerState;  // core/log/manager/manager_state.h
 
@@ -132,7 +133,13 @@ class LogManager {
   // Writes the damage lists that have changed. May wait.
   void store_damage();
   // Like `set_aside`, for a damaged log that a peer will replace. The next log of the partition inherits the damage.
-  std::expected<void, LogError> set_aside_for_repair(const TopicPartition& partition);
+  // With `deletes`, its space is free when this returns.
+  std::expected<void, LogError> set_aside_for_repair(const TopicPartition& partition, bool deletes = false);
+  // An empty copy for the refill of a damaged log.
+  [[nodiscard]] std::unique_ptr<LogCopy> begin_copy(std::shared_ptr<Log> log);
+  // Closes the original, and opens the finished copy in its place, listed as lacking its end. Null after an error, or if the
+  // original's offsets have moved. No call that creates or removes a log may overlap it. May wait.
+  [[nodiscard]] std::shared_ptr<Log> switch_to_copy(const LogCopy& copy, Offset original_end);
   // Forgets the damage (core/log/damage/damage.h) of each partition for which `is_needed` is false. May wait if there is any.
   void retain_damage(const std::function<bool(const TopicPartition&)>& is_needed);
   // Whether `open` found logs that it skipped because of `only_topic`.

@@ -67,6 +67,22 @@ TEST(RepairState, LogIsReplacedOnlyIfAnotherIsIntactAndItCannotBeElected) {
   EXPECT_EQ(state.decide(replica).step, RepairStep::replace);
 }
 
+TEST(RepairState, LogIsDeletedForRoomOnlyWhileEnoughOthersAreInSync) {
+  DamagedReplica replica{.has_damaged_segments = true, .has_leader = true, .has_other_in_sync = true};
+  RepairState state;
+  EXPECT_EQ(after(state, replica, CopyOutcome::room_for_one), RepairDecision{.step = RepairStep::copy});
+  replica.has_enough_in_sync = true;
+  EXPECT_EQ(state.decide(replica), (RepairDecision{.step = RepairStep::replace, .deletes_log = true}));
+  EXPECT_EQ(after(state, replica, CopyOutcome::no_room), RepairDecision{.step = RepairStep::copy});
+}
+
+TEST(RepairState, LeaderWithoutRoomKeepsServingAndGivesUpNothing) {
+  const DamagedReplica replica{
+      .has_damaged_segments = true, .has_leader = true, .leads = true, .allows_unclean_election = true};
+  RepairState state;
+  EXPECT_EQ(after(state, replica, CopyOutcome::no_room), RepairDecision{.step = RepairStep::copy});
+}
+
 // In ZooKeeper mode, a leader can add a replica to the ISR just as its log is replaced.
 TEST(RepairState, ReplacedLogThatIsElectedCopiesItsRecordsBeforeItLeads) {
   RepairState state;

@@ -301,7 +301,7 @@ class ThreeReplicas(BrokerTest):
             self.assertNotIn("isr-shrunk", node.output())
         self.assert_repaired()
 
-    def test_a_leader_whose_followers_have_compacted_the_corrupt_batch_is_replaced(self):
+    def test_a_leader_whose_followers_have_compacted_the_corrupt_batch_is_refilled(self):
         cluster = Cluster(self.directory, controllers=1, log_cleanup_policy="compact", log_cleaner_backoff_ms=20, log_roll_ms=1000,
                           log_cleaner_min_cleanable_ratio=0.01, **STEADY, **{**SCRUB_SOON, "squall_log_scrub_interval_ms": 6000})
         self.addCleanup(cluster.kill)
@@ -320,7 +320,7 @@ class ThreeReplicas(BrokerTest):
         self.assertTrue(until(followers_have_compacted, 30, 0.3), cluster.last_words())
         self.wait_for(leader, "event=log-repaired partition=orders-0")
         cluster.wait_whole(topic="orders", partitions=1)
-        self.assertEqual(len(list(leader.data.glob("orders-0.*-stray"))), 1)
+        self.assertTrue(until(lambda: not list(leader.data.glob("orders-0.*")), 10, 0.05))
         self.assertTrue(until(lambda: not (leader.data / "damaged-logs").exists(), 10, 0.05))
         for node in cluster.brokers:
             if node is not leader:

@@ -106,8 +106,8 @@ TEST(DamageRun, ScrubberStartsWithoutAHighWatermarkCheckpoint) {
   EXPECT_EQ(run.emitters(runtime::EventName::log_repaired, "orders-0", "flipped").size(), 1U);
 }
 
-TEST(DamageRun, ReplicaIsNotElectedWhileItsLogIsReplaced) {
-  const std::string power_cut = "[[fault]]\non = { event = 'log-removed' }\npower_cut = { for = '5s', node = ";
+TEST(DamageRun, RefilledReplicaIsCompleteAfterAPowerCut) {
+  const std::string power_cut = "[[fault]]\non = { event = 'log-repaired' }\npower_cut = { for = '5s', node = ";
   const Played run{{.cluster = kraft_mode + R"toml(
 config.squall.log.scrub.interval.ms = 3000
 config.replica.high.watermark.checkpoint.interval.ms = 500
@@ -128,7 +128,7 @@ request_timeout = "2s"
 )toml" + fault_at("1500ms", "bit_rot = { node = 'leader(users/0)', file = 'segment', field = 'records', flips = 8 }") +
                             power_cut + "'in_sync_follower(users/0)' }\n" + power_cut + "'leader(users/0)' }\n",
                     .seconds = 10}};
-  EXPECT_EQ(run.emitters(runtime::EventName::log_removed, "users-0", "flipped").size(), 1U);
+  EXPECT_EQ(run.emitters(runtime::EventName::log_repaired, "users-0", "flipped").size(), 1U);
   EXPECT_THAT(run.emitters(runtime::EventName::log_damaged, "accept-loss --config FILE --partition users-0", "flipped"),
               testing::IsEmpty());
 }

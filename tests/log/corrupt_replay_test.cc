@@ -30,9 +30,9 @@ class CorruptReplayTest : public CleanerTest {
   auto segment_file() -> decltype(disk_.file("")) { return disk_.file(path(segment_file_name(Offset{0}, log_suffix))); }
   void flip() { segment_file()->flip(position_, mask_); }
 
-  void expect_original_state(Log& log) {
-    scrub_log(log, {.on_finding = [](const ScrubFinding&) {}});
-    ASSERT_EQ(repair(log, intact_), RepairResult::repaired);
+  void expect_original_state(Log& damaged) {
+    scrub_log(damaged, {.on_finding = [](const ScrubFinding&) {}});
+    Log& log = repaired_log(*booted_, damaged, intact_);
     ASSERT_TRUE(log.truncate_to(Offset{7}).has_value());
     put(log, "d=1 e=1", by(8, 1, false));
     EXPECT_EQ(log.log_end_offset(), Offset{7}) << "a retry was appended";

@@ -15,13 +15,11 @@ class CorruptTruncationTest : public ScrubTest {
   static BatchSpec nth(int index) {
     return {.records = 2, .producer = ProducerId{7}, .sequence = 2 * index, .transactional = true};
   }
-  // Appends four batches, and flips a bit of the second. Returns that batch as it was.
+  // Appends four batches, and flips a bit of the second. Returns the batches as they were.
   ByteBuffer fill_and_corrupt(Log& log, std::size_t bit) {
     for (int i = 0; i < 4; ++i) EXPECT_TRUE(append(log, nth(i)).has_value());
     (void)log.update_high_watermark(Offset{6});
-    const ByteBuffer stored = disk_.file(segment(0))->cached();
-    const ByteView second = ByteView{stored}.subspan(batch_bytes_, batch_bytes_);
-    ByteBuffer intact{second.begin(), second.end()};
+    ByteBuffer intact = disk_.file(segment(0))->cached();
     disk_.file(segment(0))->flip(batch_bytes_ + (bit / 8), 1U << (bit % 8));
     return intact;
   }
@@ -42,11 +40,11 @@ TEST_F(CorruptTruncationTest, LogAcceptsRecordsAgainAfterTheRepairOfAnyHeaderBit
       EXPECT_EQ(log.last_stable_offset(), Offset{0});
       const std::vector<ScrubFinding> findings = scrub(log);
       ASSERT_EQ(findings.size(), 1U);
-      ASSERT_EQ(repair(log, intact), RepairResult::repaired);
-      EXPECT_TRUE(scrub(log).empty());
-      const auto repeated = append(log, nth(2));
+      Log& repaired = repaired_log(*booted_, log, intact);
+      EXPECT_TRUE(scrub(repaired).empty());
+      const auto repeated = append(repaired, nth(2));
       EXPECT_TRUE(repeated && repeated->duplicate);
-      const auto next = append(log, nth(3));
+      const auto next = append(repaired, nth(3));
       EXPECT_TRUE(next && !next->duplicate && next->first_offset == Offset{6});
     });
   }
@@ -58,8 +56,8 @@ TEST_F(CorruptTruncationTest, CorruptBatchBelowTheLogStartIsDropped) {
     ASSERT_TRUE(log.delete_records_before(Offset{4}).has_value());
     EXPECT_EQ(damage_of(log), std::nullopt);
     EXPECT_FALSE(log.truncate_to(Offset{6}).has_value());
-    EXPECT_EQ(repair_segments(log, {}), RepairResult::repaired);
-    EXPECT_TRUE(append(log, nth(3)).has_value());
+    EXPECT_EQ(repair_log(*booted_, log, {}), RepairResult::repaired);
+    EXPECT_TRUE(append(*booted_->find(orders), nth(3)).has_value());
   });
 }
 

@@ -118,6 +118,7 @@ class LogFixture : public testing::Test {
       open_error_ = opened ? std::nullopt : std::optional{opened.error()};
       if (!opened) return;
       manager.start();
+      booted_ = &manager;
       work(manager);
       if (end == End::clean) manager.shutdown(7);
     });
@@ -164,6 +165,7 @@ class LogFixture : public testing::Test {
   std::string cluster_id_ = "MkU3OEVBNTcwNTJENDM2Qg";
   LogConfig config_;
   std::unique_ptr<tests::DiskWorld> world_;
+  LogManager* booted_ = nullptr;  // during `boot`
   std::optional<OpenError> open_error_;
   std::vector<std::string> failed_dirs_;
 };

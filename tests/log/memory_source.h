@@ -1,9 +1,12 @@
 // Another replica for repairs, with its batches in memory.
 #pragma once
 
+#include <gtest/gtest.h>
+
 #include <functional>
 
-#include "core/log/damage/repair.h"
+#include "core/log/damage/repair_plan.h"
+#include "core/log/log_manager.h"
 #include "core/protocol/record_batch.h"
 
 namespace squall::log {
@@ -35,6 +38,15 @@ class MemorySource final : public RepairSource {
   RepairSource* self_ = this;
 };
 
+// Repairs as an offline leader does. Returns the log, which a refill has replaced.
+inline Log& repaired_log(LogManager& logs, Log& log, ByteView batches) {
+  MemorySource source{batches};  // NOLINT(misc-const-correctness): the repair calls it through `alone`
+  const std::shared_ptr<Log> old = log.shared_from_this();
+  EXPECT_EQ(repair_log(logs, log, {.replicas = source.alone(), .is_offline = true}), RepairResult::repaired);
+  return *logs.find(log.partition());
+}
+
+// Only the steps that keep the log in place.
 inline RepairResult repair(Log& log, ByteView batches) {
   MemorySource source{batches};  // NOLINT(misc-const-correctness): the repair calls it through `alone`
   const RepairResult result = repair_segments(log, source.alone());

@@ -31,8 +31,8 @@ class RepairTest : public ScrubTest {
     }
     return rejected;
   }
-  void expect_repair(Log& log) {
-    ASSERT_EQ(repair(log, intact_), RepairResult::repaired);
+  void expect_repair(Log& damaged) {
+    Log& log = repaired_log(*booted_, damaged, intact_);
     EXPECT_EQ(damage_of(log), std::nullopt);
     EXPECT_EQ(count_rejected_reads(log), 0);
     EXPECT_TRUE(stored() == intact_);
@@ -200,7 +200,7 @@ TEST_F(RepairTest, CompactedSectionComesWhollyFromOneReplica) {
   with_log([&](Log& log) {
     MemorySource compacted{ByteView{intact_}.subspan(5 * batch_bytes_)};
     EXPECT_EQ(repair_segments(log, compacted.alone()), RepairResult::peer_differs);
-    EXPECT_EQ(repair_compacted_section(log, compacted.alone()), RepairResult::repaired);
+    repaired_log(*booted_, log, ByteView{intact_}.subspan(5 * batch_bytes_));
   });
   with_log([&](Log& log) {
     EXPECT_TRUE(scrub(log).empty());
@@ -226,8 +226,8 @@ TEST_F(RepairTest, CorruptionBelowTheLogStartNeedsNoOtherReplica) {
     ASSERT_TRUE(log.delete_records_before(Offset{9}).has_value());
     flip(6, 128);
     EXPECT_GT(count_rejected_reads(log), 0);
-    EXPECT_EQ(repair_segments(log, {}), RepairResult::repaired);
-    EXPECT_EQ(count_rejected_reads(log), 0);
+    EXPECT_EQ(repair_log(*booted_, log, {}), RepairResult::repaired);
+    EXPECT_EQ(count_rejected_reads(*booted_->find(orders)), 0);
   });
 }
 

@@ -256,6 +256,8 @@ class UnlistedSegmentLossTest : public TransactionIndexTest {
     with_table(write, End::crash);
     const std::string file = path(segment_file_name(Offset{3}, log_suffix));
     lost_ = disk_.file(file)->cached();
+    peer_ = disk_.file(path(segment_file_name(Offset{0}, log_suffix)))->cached();
+    peer_.insert(peer_.end(), lost_.begin(), lost_.end());
     keeps_file ? disk_.put(file, {}) : disk_.erase(file);
     if (!is_adopted) return;
     remove_manifests();
@@ -263,9 +265,9 @@ class UnlistedSegmentLossTest : public TransactionIndexTest {
   }
   void repair_and_read(Log& log) {
     (void)check_tail_gap(log);
-    ASSERT_EQ(repair(log, lost_), RepairResult::repaired);
-    log.update_high_watermark(log.log_end_offset());
-    EXPECT_EQ(contents(log), "0:a=1 6:c=1");
+    Log& repaired = repaired_log(*booted_, log, peer_);
+    repaired.update_high_watermark(repaired.log_end_offset());
+    EXPECT_EQ(contents(repaired), "0:a=1 6:c=1");
   }
   void expect_repair(bool is_adopted) {
     for (int n = 0; n < 8; ++n) {
@@ -283,6 +285,7 @@ class UnlistedSegmentLossTest : public TransactionIndexTest {
   }
 
   ByteBuffer lost_;
+  ByteBuffer peer_;  // it ends after the lost segment
 };
 
 TEST_F(UnlistedSegmentLossTest, IsFoundInACompactedLog) { expect_repair(false); }
@@ -340,7 +343,7 @@ TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordAfterAnOperatorRestoresThe
       });
     }
     disk_.put(file, lost_);
-    lost_.clear();
+    peer_.clear();
     for (int start = 0; start < 2; ++start) with_table([&](Log& log) { repair_and_read(log); });
     EXPECT_TRUE(verify().empty());
   }
@@ -367,7 +370,7 @@ TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordAfterAPowerCutInItsRepair)
         const auto log = manager.find(orders);
         if (log == nullptr) return;
         (void)check_tail_gap(*log);
-        (void)repair(*log, lost_);
+        (void)repair_log(manager, *log, {.replicas = MemorySource{peer_}.alone(), .is_offline = true});
       };
       has_completed = boot(work, End::crash, call, [&](tests::DiskWorld& world) { world.cut_after = call; });
       Random random{call};

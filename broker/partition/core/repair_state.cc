@@ -13,9 +13,12 @@ RepairDecision RepairState::decide(const DamagedReplica& replica) {
     outcome_ = CopyOutcome::untried;
     has_failed_offline_ = knows_leader_end_ = false;
   }
-  has_withdrawn_ = (has_withdrawn_ || (outcome_ == CopyOutcome::peer_differs && replica.has_damaged_segments)) &&
+  may_delete_log_ = replica.has_enough_in_sync && (replica.can_withdraw || !replica.is_electable);
+  const bool makes_room = outcome_ == CopyOutcome::room_for_one && may_delete_log_ && replica.has_damaged_segments;
+  has_withdrawn_ = (has_withdrawn_ || makes_room || (outcome_ == CopyOutcome::peer_differs && replica.has_damaged_segments)) &&
                    replica.has_other_in_sync && replica.can_withdraw;
   RepairDecision decision = replica.leads ? decide_as_leader(replica) : decide_as_follower(replica);
+  if (makes_room && !replica.leads && !replica.is_electable) decision = {.step = RepairStep::replace, .deletes_log = true};
   decision.withdraws = has_withdrawn_;
   SQUALL_ASSERT(decision.is_offline || !replica.leads || !replica.lacks_end, "a leader has its whole end");
   SQUALL_ASSERT(decision.step != RepairStep::replace || (!replica.leads && !replica.is_electable),
@@ -35,6 +38,11 @@ RepairDecision RepairState::decide_as_leader(const DamagedReplica& replica) cons
   if (may_get_start && !cannot_serve && !is_loss_accepted_) return {.step = RepairStep::copy};
   const bool has_no_copy = outcome_ == CopyOutcome::postponed ? !replica.has_other_in_sync && !replica.allows_unclean_election
                                                               : outcome_ != CopyOutcome::untried;
+  // A lack of space is no reason for an outage or a loss.
+  if (outcome_ >= CopyOutcome::no_room && !is_loss_accepted_) {
+    const bool is_offline = cannot_serve || has_failed_offline_;
+    return {.step = is_offline ? RepairStep::copy_offline : RepairStep::copy, .is_offline = is_offline};
+  }
   if (!cannot_serve && !has_no_copy && !has_failed_offline_ && !is_loss_accepted_) return {.step = RepairStep::copy};
   const bool need_not_wait = replica.allows_unclean_election && (cannot_serve || has_no_copy);
   const bool gives_up = has_failed_offline_ && (is_loss_accepted_ || need_not_wait);

@@ -1,12 +1,13 @@
 // Decides what a replica with a damaged log does next, whatever the damage and whoever has found it.
 //
-//   1. It copies the damaged segments from other replicas, and keeps its role meanwhile. A follower gets a missing end by
+//   1. It rebuilds the damaged segments or refills its log, and keeps its role meanwhile. A follower gets a missing end by
 //      ordinary replication. A leader goes offline and copies it.
 //   2. If the others' records do not fit, it withdraws from elections, and is replicated again as a follower.
 //   3. If it must lead and no replica has the records, it stays offline until one has, or until the loss is accepted.
 //
 // Invariant: a replica never leads while it lacks its end, which would make its followers truncate.
 // Invariant: a log is replaced only while another replica leads, and the controller does not count on this one.
+// Invariant: a log is deleted to make room only while min.insync.replicas others are in sync.
 // Invariant: records are given up only on an operator's request, or with unclean.leader.election.enable, and after a copy
 // failed.
 #pragma once
@@ -27,18 +28,26 @@ struct DamagedReplica {
   bool has_leader = false;
   bool leads = false;
   bool has_other_in_sync = false;
-  bool is_electable = false;  // the controller may elect it, or accept it into the ISR
-  bool can_withdraw = false;  // the controller tracks its directory (KIP-858)
+  bool has_enough_in_sync = false;  // without this replica
+  bool is_electable = false;        // the controller may elect it, or accept it into the ISR
+  bool can_withdraw = false;        // the controller tracks its directory (KIP-858)
   bool allows_unclean_election = false;
   bool lacks_only_start = false;  // see core/log/damage/damaged_start.h
 };
 
-enum class CopyOutcome : std::uint8_t { untried, postponed, peer_differs, no_copy };
+enum class CopyOutcome : std::uint8_t {
+  untried,
+  postponed,
+  peer_differs,
+  no_copy,
+  no_room,
+  room_for_one,  // a complete replica would fit in place of this one
+};
 
 enum class RepairStep : std::uint8_t {
   wait,
   copy,            // while it keeps its role
-  copy_offline,    // the compacted section and the end too, which needs the log for itself
+  copy_offline,    // from several replicas, and the end too, which needs the log for itself
   ask_leader_end,  // to learn when ordinary replication has restored enough
   replace,
   accept_loss,
@@ -47,7 +56,8 @@ enum class RepairStep : std::uint8_t {
 struct RepairDecision {
   RepairStep step = RepairStep::wait;
   bool is_offline = false;
-  bool withdraws = false;  // it reports its replica as lost to the controller
+  bool withdraws = false;    // it reports its replica as lost to the controller
+  bool deletes_log = false;  // with `replace`: the old log is not kept
   bool operator==(const RepairDecision&) const = default;
 };
 
@@ -61,6 +71,8 @@ class RepairState {
   void continue_in(LeaderEpoch epoch) { epoch_ = epoch; }
   void loss_accepted() { is_loss_accepted_ = true; }
   [[nodiscard]] bool is_loss_accepted() const { return is_loss_accepted_; }
+  // As of the last decision.
+  [[nodiscard]] bool may_delete_log() const { return may_delete_log_; }
 
  private:
   [[nodiscard]] RepairDecision decide_as_leader(const DamagedReplica& replica) const;
@@ -72,6 +84,7 @@ class RepairState {
   bool knows_leader_end_ = false;
   bool has_withdrawn_ = false;
   bool is_loss_accepted_ = false;
+  bool may_delete_log_ = false;
 };
 
 }  // namespace squall::broker

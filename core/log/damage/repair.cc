@@ -4,14 +4,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <deque>
 #include <mutex>
 
 #include "core/base/crc32c.h"
 #include "core/base/reached.h"
-#include "core/log/cleaner/history.h"
 #include "core/log/cleaner/pass.h"
 #include "core/log/damage/examine.h"
+#include "core/log/damage/repair_room.h"
 #include "core/log/damage/segment_copy.h"
 #include "core/log/damage/transaction_check.h"
 #include "core/log/partition/log_state.h"
@@ -52,13 +51,8 @@ RepairResult copy_from_sources(LogState& log, RepairSources sources, Offset to, 
   return result;
 }
 
-// No CRC covers a base offset. The segment's bounds confirm the offsets of a run that touches one.
-bool is_anchored(const BatchRun& run, const Segment& segment, const Examination& found) {
-  return run.from == SegmentPoint{0, segment.base_offset()} || run.to == found.end;
-}
-
 // A start that adopts a log may replay it across a gap that later turns out to be a loss. The producer state and transaction
-// indexes from there on then lack the restored records, so `finish_repair` must build them again.
+// indexes from there on then lack the records of a restored or salvaged file, so `finish_repair` must build them again.
 bool discard_state_after_gap(LogState& log, const std::shared_ptr<Segment>& segment, const Examination& found) {
   const auto shifts_offsets = [](const SegmentFlaw& flaw) {
     return flaw.kind == FlawKind::offsets_missing || flaw.kind == FlawKind::bad_offset;
@@ -86,75 +80,39 @@ bool discard_state_after_gap(LogState& log, const std::shared_ptr<Segment>& segm
   return remove_snapshots_above(log, base) && log.manifest.store(Shortage::returns_error);
 }
 
-// Restores the batches that the segment had.
-RepairResult restore_batches(LogState& log, const std::shared_ptr<Segment>& segment, const Examination& found,
-                             RepairSources sources) {
-  const bool is_plain = !may_be_compacted(log);
-  RepairResult result = RepairResult::no_copy;
-  // A run may have corrupt offsets, so the second attempt keeps only the first one.
-  for (const bool uses_all_runs : {true, false}) {
-    SegmentCopy copy{log, segment, found.end};
-    bool is_certain = true;
-    std::uint64_t position = 0;
-    result = RepairResult::repaired;
-    for (const BatchRun& run : found.runs) {
-      if (!uses_all_runs && run.from != SegmentPoint{0, segment->base_offset()}) break;
-      if (run.from.position > position) result = copy_from_sources(log, sources, run.from.offset, copy);
-      if (result != RepairResult::repaired) break;
-      is_certain = is_certain && is_anchored(run, *segment, found);
-      copy.add_own(run.from.position, run.to.position);
-      position = run.to.position;
-    }
-    const auto is_identical = [&] { return copy.hash() == found.expected_hash; };
-    if (result == RepairResult::repaired && !is_identical()) result = copy_from_sources(log, sources, found.end.offset, copy);
-    // Another replica may still have records whose markers this one has dropped, or the other way round.
-    // A follower also fetches batches that its leader has cleaned. Only the hash shows that, if the copy spans the segment.
-    const bool must_match_hash = found.expected_hash.has_value() && segment->base_offset() >= log.log_start;
-    const bool is_uncleaned = is_plain || (!must_match_hash && segment->base_offset() >= log.manifest.compacted_end());
-    const bool is_complete =
-        is_certain && is_uncleaned && copy.is_uncompacted() && std::max(copy.next_offset(), log.log_start) >= found.end.offset;
-    if (result == RepairResult::repaired && !is_identical() && !is_uncleaned && copy.is_uncompacted())
-      reached<"regression: a repair rejects an uncleaned copy">();
-    if (result == RepairResult::repaired && !is_identical() && !is_complete) result = RepairResult::peer_differs;
-    if (copy.has_failed()) result = RepairResult::postponed;
-    if (result == RepairResult::repaired) {
-      if (copy.finish() && discard_state_after_gap(log, segment, found) && copy.install(SegmentCopy::Content::same))
-        return result;
-      result = RepairResult::postponed;
-    }
-    copy.discard();
-    if (result == RepairResult::postponed) break;
+// Puts the sources' batches between the segment's own `runs`. Only the hash decides whether the result is used.
+RepairResult rebuild_segment(LogState& log, const std::shared_ptr<Segment>& segment, const Examination& found,
+                             std::span<const BatchRun> runs, RepairSources sources) {
+  SegmentCopy copy{log, segment, found.end};
+  RepairResult result = RepairResult::repaired;
+  std::uint64_t position = 0;
+  for (const BatchRun& run : runs) {
+    if (run.from.position > position) result = copy_from_sources(log, sources, run.from.offset, copy);
+    if (result != RepairResult::repaired) break;
+    copy.add_own(run.from.position, run.to.position);
+    position = run.to.position;
   }
-  return result;
+  if (result == RepairResult::repaired && copy.hash() != found.expected_hash)
+    result = copy_from_sources(log, sources, found.end.offset, copy);
+  const bool is_identical = copy.hash() == found.expected_hash;
+  if (is_identical && copy.finish() && copy.install(SegmentCopy::Content::same)) return RepairResult::repaired;
+  copy.discard();
+  if (is_identical || copy.has_failed()) return RepairResult::postponed;
+  if (result != RepairResult::repaired) return result;
+  reached<"regression: a rebuilt segment has another hash">();
+  return RepairResult::peer_differs;
 }
 
-// Replicas compact at different times, so batches of two replicas may not fit together. This takes everything that may have
-// been compacted from one source.
-RepairResult copy_compacted_section(LogState& log, RepairSource& source, Offset to) {
-  std::deque<SegmentCopy> copies;
-  RepairResult result = RepairResult::repaired;
-  for (const std::shared_ptr<Segment>& segment : std::vector{log.segments}) {
-    if (segment->base_offset() >= to || result != RepairResult::repaired) break;
-    SegmentCopy& copy = copies.emplace_back(log, segment, SegmentPoint{segment->size(), end_of_segment(log, *segment)});
-    result = copy_from_source(log, source, copy.end_offset(), copy);
-    if (result != RepairResult::repaired) break;
-    // The log must not end in a gap.
-    if (copy.end_offset() == log.log_end && copy.next_offset() < log.log_end) result = RepairResult::peer_differs;
-    if (!copy.finish()) result = RepairResult::postponed;
-  }
-  if (result == RepairResult::repaired && !copies.empty()) {
-    reached<"log: the compacted section is copied from another replica">();
-    const Damage whole{.kind = DamageKind::outdated, .from = log.log_start, .to = copies.back().end_offset()};
-    log.dir->add_damage(log.partition, whole);
-    distrust_segments(log, whole);
-    log.manifest.note_compacted(whole.to);
-    const auto installs = [](SegmentCopy& copy) { return copy.install(SegmentCopy::Content::other); };
-    if (!note_unknown_cleaning(log, whole.to) || !log.dir->lower_cleaned_end(log.partition, log.log_start) ||
-        !std::ranges::all_of(copies, installs))
-      result = RepairResult::postponed;
-  }
-  for (SegmentCopy& copy : copies) copy.discard();
-  return result;
+RepairResult restore_batches(LogState& log, const std::shared_ptr<Segment>& segment, const Examination& found,
+                             RepairSources sources) {
+  if (!found.expected_hash) return RepairResult::peer_differs;
+  if (!has_room_for_repair(log, missing_bytes(log) + segment->size())) return RepairResult::no_room;
+  const std::span runs{found.runs};
+  const RepairResult result = rebuild_segment(log, segment, found, runs, sources);
+  // No CRC covers a base offset, so the second attempt keeps only the run at the start of the segment.
+  const std::size_t certain = !runs.empty() && runs.front().from == SegmentPoint{0, segment->base_offset()} ? 1 : 0;
+  if (result <= RepairResult::postponed || certain == runs.size()) return result;
+  return rebuild_segment(log, segment, found, runs.first(certain), sources);
 }
 
 // Examines each damaged segment again. Returns the worst result of `handle`.
@@ -207,8 +165,6 @@ std::optional<Damage> finish_repair(LogState& log) {
   if (log.needs_replay) {
     // `replay_from` does not cover the indexes that were discarded before the last restart.
     const auto discarded = std::ranges::find_if(log.segments, &Segment::lacked_transactions_at_start);
-    if (discarded != log.segments.end() && (*discarded)->base_offset() < log.replay_from.value_or(log.log_end))
-      reached<"regression: a repair rebuilds an index that an earlier start discarded">();
     if (discarded != log.segments.end())
       log.replay_from = std::min(log.replay_from.value_or(log.log_end), (*discarded)->base_offset());
     if (auto replayed = replay_producers(log, to_ms(log.world.wall_now()), log.replay_from); !replayed) {
@@ -346,21 +302,6 @@ RepairResult repair_segments(Log& self, RepairSources sources) {
   return result == RepairResult::repaired ? finish_and_report(self) : result;
 }
 
-RepairResult repair_compacted_section(Log& self, RepairSources sources) {
-  LogState& log = self.state();
-  const std::optional<Damage> damage = damage_of(self);
-  if (!damage || !log.usable() || (!may_be_compacted(log) && damage->kind != DamageKind::outdated))
-    return RepairResult::peer_differs;
-  const Offset to = std::max(damage->to, log.manifest.compacted_end());
-  if (damage->from < log.first_offset() && log.config->remote_storage) return RepairResult::no_copy;
-  RepairResult result = RepairResult::no_copy;
-  for (RepairSource* const source : sources) {
-    result = std::min(result, copy_compacted_section(log, *source, to));
-    if (result == RepairResult::repaired) return finish_and_report(self);
-  }
-  return result;
-}
-
 RepairResult accept_loss(Log& self, RepairSources sources, Acceptance acceptance) {
   const bool is_automatic = acceptance == Acceptance::by_unclean_election;
   const std::string_view cause = is_automatic ? "unclean.leader.election.enable is set" : "an operator has accepted the loss";
@@ -375,7 +316,8 @@ RepairResult accept_loss(Log& self, RepairSources sources, Acceptance acceptance
     if (damage->kind == DamageKind::outdated) report_lost_range(log, damage->from, damage->to, damage->kind, cause);
     if (for_damaged_segments(log, salvage) != RepairResult::repaired || !finish_repair(log)) return RepairResult::postponed;
   }
-  if (repair_end(self, sources, Shortfall::accepted) == RepairResult::postponed) return RepairResult::postponed;
+  const RepairResult appended = repair_end(self, sources, Shortfall::accepted);
+  if (appended == RepairResult::postponed || appended == RepairResult::no_room) return appended;
   if (const auto rest = damage_of(self)) {
     if (!rest->is_at_end() || !log.usable()) return RepairResult::postponed;
     report_lost_range(log, std::max(log.log_end, rest->from), rest->may_end_later ? unknown_end : rest->to, rest->kind, cause);

@@ -1,5 +1,5 @@
-// Repairs a damaged log with the records of other replicas, or gives up what it has lost. One fiber at a time uses these
-// functions on a log. All may wait.
+// The steps of a repair that change a damaged log in place (see core/log/damage/repair_plan.h), and the acceptance of a loss.
+// One fiber at a time uses these functions on a log. All may wait.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,7 @@
 #include <span>
 
 #include "core/base/bytes.h"
+#include "core/log/cleaner/coordination.h"
 #include "core/log/log.h"
 
 namespace squall::log {
@@ -18,6 +19,8 @@ enum class RepairResult : std::uint8_t {
   postponed,     // a replica did not answer, or the log changed meanwhile
   peer_differs,  // a replica's log is intact there, but has other records or none
   no_copy,
+  no_room,       // the copy would fill the disk
+  room_for_one,  // the same, but a replica in sync is complete, and would fit in place of this one
 };
 
 // Another replica of the partition.
@@ -36,18 +39,19 @@ class RepairSource {
   // With an epoch, the source must have the records before `from` in that epoch.
   [[nodiscard]] virtual std::expected<Records, RepairResult> fetch(Offset from, LeaderEpoch previous_epoch) = 0;
   [[nodiscard]] virtual std::expected<Bounds, RepairResult> bounds() = 0;
+  // Nothing if the source does not report its cleaning.
+  [[nodiscard]] virtual std::optional<CompactionStatus> compaction() { return std::nullopt; }
 };
 using RepairSources = std::span<RepairSource* const>;
 
-// Writes each damaged segment again. The log may be in use. If that succeeds, only a missing end stays listed.
+// Rebuilds each damaged segment, and installs those that match their recorded hash. The log may be in use.
+// If all do, only a missing end stays listed.
 [[nodiscard]] RepairResult repair_segments(Log& log, RepairSources sources);
-
-// After `peer_differs` in a compacted log: takes all that may have been compacted from one source. Nobody else may use the log.
-[[nodiscard]] RepairResult repair_compacted_section(Log& log, RepairSources sources);
 
 // Whether a source is used that may not have all that was lost. The damage stays listed then.
 enum class Shortfall : std::uint8_t { rejected, accepted };
-// Appends the missing end from the most advanced source. Nobody else may append.
+// Appends the missing end from the most advanced source. Nobody else may append. If the source has compacted records that
+// the log still needs, the log is listed as outdated, and needs a refill.
 [[nodiscard]] RepairResult repair_end(Log& log, RepairSources sources, Shortfall shortfall);
 
 // A follower needs no record from `leader_end` on. Ends its repair if it has all others.

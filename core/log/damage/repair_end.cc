@@ -6,6 +6,7 @@
 #include "core/base/reached.h"
 #include "core/log/cleaner/coordination.h"
 #include "core/log/damage/repair.h"
+#include "core/log/damage/repair_room.h"
 #include "core/log/partition/log_state.h"
 
 namespace squall::log {
@@ -40,6 +41,7 @@ RepairResult skip_to_source_start(Log& log, const SourceEnd& best) {
     protocol::BatchCursor cursor{records->bytes};
     if (protocol::RecordBatchView batch; cursor.next(batch)) first = std::clamp(batch.base_offset(), Offset{0}, first);
   }
+  if (first == log.log_end_offset()) return RepairResult::repaired;  // which keeps the state at the log start
   return log.truncate_fully_and_start_at(first) ? RepairResult::repaired : RepairResult::postponed;
 }
 
@@ -83,6 +85,7 @@ RepairResult append_from_source(Log& log, SourceEnd best, bool& is_mixed) {
     protocol::BatchCursor cursor{records->bytes};
     for (protocol::RecordBatchView batch; cursor.next(batch) && batch.validate();) whole += batch.size_bytes();
     if (whole == 0) return RepairResult::no_copy;
+    if (!has_room_for_repair(log.state(), whole)) return RepairResult::no_room;
     const Offset gaps_end = end_of_copied_gaps(ByteView{records->bytes}.first(whole), log.log_end_offset());
     if (gaps_end != no_offset && has_compaction(log) && !note_copied_gaps(log.state(), gaps_end, !is_empty && !skips, is_mixed))
       return RepairResult::postponed;
@@ -99,7 +102,7 @@ RepairResult copy_missing_end(Log& log, const SourceEnd& best) {
   const RepairResult appended = append_from_source(log, best, is_mixed);
   if (!is_mixed) return appended;
   list_damage(log, {.kind = DamageKind::outdated, .from = log.log_start_offset(), .to = log.log_end_offset()});
-  return appended == RepairResult::repaired ? repair_compacted_section(log, RepairSources{&best.source, 1}) : appended;
+  return appended == RepairResult::repaired ? RepairResult::peer_differs : appended;
 }
 
 }  // namespace

@@ -6,9 +6,10 @@
 #include <utility>
 
 #include "core/base/assert.h"
-#include "core/log/cleaner/batch_rewrite.h"
 #include "core/log/cleaner/pass.h"
 #include "core/log/damage/examine.h"
+#include "core/log/damage/intact_records.h"
+#include "core/log/directory/headroom.h"
 #include "core/log/files.h"
 #include "core/log/partition/log_state.h"
 
@@ -37,8 +38,6 @@ void SegmentCopy::add(const protocol::RecordBatchView& batch) {
   SQUALL_ASSERT(batch.base_offset() >= next_, "the offsets of a segment rise");
   has_failed_ = has_failed_ || !copy_->fits(batch.last_offset()) || copy_->size() + batch.size_bytes() > size_max;
   if (has_failed_) return;
-  const bool skips_offsets = batch.base_offset() > std::max(next_, log_.log_start);
-  if (skips_offsets || batch.record_count() <= batch.last_offset_delta() || delete_horizon_ms(batch)) is_uncompacted_ = false;
   copy_->note(describe(batch, copy_->size()), log_.config->index_interval_bytes);
   next_ = batch.next_offset();
   pending_.insert(pending_.end(), batch.bytes().begin(), batch.bytes().end());
@@ -48,26 +47,23 @@ void SegmentCopy::add(const protocol::RecordBatchView& batch) {
 }
 
 void SegmentCopy::add_own(std::uint64_t from, std::uint64_t to) {
-  constexpr std::uint64_t piece_bytes = std::uint64_t{256} << 10U;
-  ByteBuffer buffer;
-  for (std::uint64_t wanted = piece_bytes; from < to && !has_failed_;) {
-    buffer.resize(static_cast<std::size_t>(std::min(wanted, to - from)));
-    has_failed_ = runtime::pread_full(*original_->file(), buffer, from).value_or(0) < buffer.size();
-    const std::uint64_t before = from;
-    protocol::BatchCursor cursor{buffer};
-    for (protocol::RecordBatchView batch; !has_failed_ && cursor.next(batch); from += batch.size_bytes()) {
-      has_failed_ = !batch.validate() || batch.base_offset() < next_;
+  while (from < to && !has_failed_) {
+    const ByteBuffer bytes = read_whole_batches(*original_, from, to);
+    has_failed_ = bytes.empty();
+    from += bytes.size();
+    protocol::BatchCursor cursor{bytes};
+    for (protocol::RecordBatchView batch; !has_failed_ && cursor.next(batch);) {
+      has_failed_ = batch.base_offset() < next_;
       if (!has_failed_) add(batch);
     }
-    if (from > before) continue;
-    has_failed_ = has_failed_ || wanted >= to - from;
-    wanted *= 2;  // the next batch is larger
   }
 }
 
 void SegmentCopy::write_pending() {
   if (has_failed_ || pending_.empty()) return;
-  has_failed_ = !runtime::pwrite_all(*copy_->file(), pending_, copy_->size() - pending_.size());
+  const std::uint64_t position = copy_->size() - pending_.size();
+  has_failed_ = !leaves_headroom(log_.world, log_.path, position, pending_.size()) ||
+                !runtime::pwrite_all(*copy_->file(), pending_, position);
   pending_.clear();
 }
 
@@ -86,13 +82,11 @@ bool SegmentCopy::install(Content content) {
   const std::lock_guard turn{log_.writing};
   const std::lock_guard no_swap{log_.swapping};
   if (!is_unchanged()) return false;
+  SQUALL_ASSERT(content != Content::same || original_->size() != end_.position || original_->integrity.checksums.hash == hash(),
+                "a rebuilt segment is installed only if it has the recorded hash");
   add_own(end_.position, original_->size());
   if (!finish() || !log_.dir->store_damage(Shortage::returns_error)) return false;
-  if (content == Content::other) {
-    copy_->lose_transactions();
-  } else if (!copy_->take_transactions_of(*original_)) {
-    return false;
-  }
+  if (!copy_->take_transactions_of(*original_)) return false;
   // A flush and the fiber of a roll write the index files without these locks.
   if (!log_.flush_until(log_.log_end)) return false;
   while (log_.usable() && (log_.flushing || original_->is_closing())) {
@@ -136,7 +130,8 @@ runtime::Result<void> SegmentCopy::keep_original(const std::string& path) {
   ByteBuffer buffer(std::size_t{256} << 10U);
   for (std::uint64_t at = 0; done && at < original_->size(); at += buffer.size()) {
     const std::size_t read = runtime::pread_full(*original_->file(), buffer, at).value_or(0);  // it may have unreadable parts
-    if (read > 0) done = runtime::pwrite_all(**file, ByteView{buffer}.first(read), at);
+    if (!leaves_headroom(log_.world, log_.path, at, read)) done = std::unexpected(runtime::IoError::no_space);
+    if (done && read > 0) done = runtime::pwrite_all(**file, ByteView{buffer}.first(read), at);
     yield_to_requests(log_.world);
   }
   if (done) done = (*file)->sync();

@@ -25,8 +25,6 @@ class SegmentCopy {
   [[nodiscard]] Offset end_offset() const { return end_.offset; }
   [[nodiscard]] std::uint64_t hash() const;
   [[nodiscard]] bool has_failed() const { return has_failed_; }
-  // Whether the batches have every offset that they span, and no cleaner has changed one.
-  [[nodiscard]] bool is_uncompacted() const { return is_uncompacted_; }
 
   // The batch is intact, and begins at or after `next_offset`.
   void add(const protocol::RecordBatchView& batch);
@@ -36,8 +34,7 @@ class SegmentCopy {
   void discard();
 
   enum class Content : std::uint8_t {
-    same,      // as the original had
-    other,     // so the transaction index is rebuilt
+    same,      // it has the original's recorded hash
     salvaged,  // the original is kept as `<name>.damaged`
   };
   // A crash leaves the old file or the whole new one. False if the log has changed since the construction.
@@ -58,7 +55,6 @@ class SegmentCopy {
   ByteBuffer pending_;
   Offset next_;
   bool has_failed_ = false;
-  bool is_uncompacted_ = true;
 };
 
 }  // namespace squall::log

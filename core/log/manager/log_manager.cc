@@ -383,7 +383,7 @@ std::set<TopicPartition> LogManager::damaged_logs() const {
   return names;
 }
 
-std::expected<void, LogError> LogManager::set_aside_for_repair(const TopicPartition& partition) {
+std::expected<void, LogError> LogManager::set_aside_for_repair(const TopicPartition& partition, bool deletes) {
   const std::shared_ptr<Log> log = find(partition);
   if (log == nullptr) return std::unexpected(LogError::not_found);
   const Offset end = log->log_end_offset();
@@ -396,9 +396,14 @@ std::expected<void, LogError> LogManager::set_aside_for_repair(const TopicPartit
   log->state().dir->set_damage(partition, missing);
   (void)log->state().dir->store_damage(Shortage::keeps_old);
   missing.kind = DamageKind::directory_missing;
-  const auto stray = state_->take_out(partition, "stray", true);
+  auto stray = state_->take_out(partition, deletes ? "delete" : "stray", true);
   if (!stray) return std::unexpected(stray.error());
   log->state().dir->set_damage(partition, missing);
+  if (deletes && !stray->empty()) {
+    // A reader that still has a file open must not hold its space.
+    for (const auto& segment : log->state().segments) (void)segment->file()->truncate(0);
+    log->state().dir->delete_later({std::exchange(*stray, {})}, 0);
+  }
   state_->world.emit(
       runtime::EventName::log_removed,
       {{"partition", directory_name(partition)}, {"stray", *stray}, {"remedy", stray->empty() ? "none" : stray_log_remedy}});

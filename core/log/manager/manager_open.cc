@@ -332,10 +332,14 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
     (void)dir->fail(entries.error(), "list");
     return {};
   }
+  // With several directories, `resolve_duplicates` has done this.
+  if (const auto marker = std::ranges::find_if(*entries, is_move_marker); dirs.size() == 1 && marker != entries->end()) {
+    resolve_switch(*dir, marker->name);
+    return dir->online() ? load_dir(dir) : std::expected<void, OpenError>{};
+  }
   std::vector<TopicPartition> found;
   std::set<TopicPartition> here;
   for (const auto& entry : *entries) {
-    if (dirs.size() == 1 && is_move_marker(entry)) remove_move_marker(*dir, entry.name);  // there is no other copy
     if (entry.name == disk_reserve_name && options.reserve_bytes == 0) release_reserve(*dir);
     if (!entry.is_directory) continue;
     if (entry.name.ends_with("-future")) futures_.emplace_back(dir, entry.name);

@@ -53,6 +53,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   std::expected<std::string, LogError> take_out(const TopicPartition& partition, std::string_view kind,
                                                 bool keeps_damage = false);
   [[nodiscard]] std::unique_ptr<LogMove> move_log(std::shared_ptr<Log> log, std::string_view dir);
+  [[nodiscard]] Uuid new_id() { return Uuid::random(ids_); }
 
   runtime::World& world;
   LogManagerOptions options;

@@ -93,9 +93,9 @@ void ManagerState::resolve_switch(LogDir& dir, const std::string& marker) {
   }
   const auto content = read_file(world, dir.path() + "/" + marker);
   if (!content) (void)dir.fail(content.error(), "resolve move");
-  if (!dir.online() || !*content) return;
+  if (!dir.online()) return;
   // Without a readable marker, the copy counts as unfinished or as a second log.
-  const auto moved = parse_move_marker(as_text(**content));
+  const auto moved = parse_move_marker(as_text(content->value_or(ByteBuffer{})));
   if (!moved) return remove_move_marker(dir, marker);
   const std::string name = directory_name(moved->partition);
   const std::string future = with_kind(marker, "future");

@@ -36,6 +36,7 @@ struct StoredFault {
   bool is_clean = true;
   bool loses_records = false;
   bool is_repairing = false;
+  bool loses_deleted_batches = false;
 };
 
 inline constexpr Uuid first_topic_id{2, 2};
@@ -65,7 +66,7 @@ struct SearchState {
 class LogDriver {
  public:
   LogDriver(SearchState& state, runtime::World& world, log::LogManager& manager, log::Log& log);
-  // Returns true if the topic was deleted, so that the operations continue on a new log.
+  // Returns true if the topic was deleted or the log refilled, so that the operations continue on a new log.
   bool run_operations();
 
  private:

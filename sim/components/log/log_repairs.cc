@@ -2,10 +2,12 @@
 // again after its repair (docs/reference/storage-faults.md).
 #include <algorithm>
 
-#include "core/log/damage/repair.h"
+#include "core/log/damage/repair_plan.h"
 #include "core/log/damage/scrub.h"
 #include "core/log/files.h"
 #include "core/log/partition/log_state.h"
+#include "core/log/producers/producer_snapshot.h"
+#include "core/log/tiering/tiering.h"
 #include "core/log/verify/verify.h"
 #include "sim/components/log/log_driver.h"
 
@@ -48,10 +50,25 @@ bool flips_last_base_offset(const LogModel& model, const StoredFault& fault) {
          fault.operation->index("byte", last.bytes.size()) < sizeof last.base;
 }
 
-bool repair_from_peers(log::Log& log, const std::vector<log::RepairSource*>& peers) {
-  RepairResult result = log::repair_segments(log, peers);
-  if (result == RepairResult::peer_differs) result = log::repair_compacted_section(log, peers);
-  return result == RepairResult::repaired && log::repair_end(log, peers, log::Shortfall::rejected) == RepairResult::repaired;
+bool repair_from_peers(log::LogManager& logs, log::Log& log, const std::vector<log::RepairSource*>& peers) {
+  return log::repair_log(logs, log, {.replicas = peers, .is_offline = true}) == RepairResult::repaired;
+}
+
+// No peer serves deleted batches. If the fault may have destroyed some, a transaction that began in them may be known only from
+// its first remaining batch on.
+void accept_lost_transaction_starts(LogModel& model, log::Log& log) {
+  const Offset base = log.state().segments.front()->base_offset();
+  const auto known = log::decode_producer_snapshot(log::producer_snapshot_at(log, base).value_or(ByteBuffer{}), base)
+                         .value_or(std::vector<log::ProducerEntry>{});
+  for (Transaction& one : model.transactions) {
+    if (one.first >= base.value() ||
+        std::ranges::count(known, Offset{one.first}, &log::ProducerEntry::current_txn_first_offset) > 0)
+      continue;
+    const auto batches = model.from(base.value());
+    const auto next = std::ranges::find(batches, one.producer, [](const Batch& batch) { return batch.writer.producer; });
+    one.first = next == batches.end() ? never : next->base;
+  }
+  std::erase_if(model.transactions, [](const Transaction& one) { return one.first >= one.marker; });
 }
 
 }  // namespace
@@ -70,10 +87,8 @@ void LogDriver::stop_for_fault(const Operation& operation) {
     fault.loses_records = is_whole || operation.word("file") == "log";
     // After a crash, the remains of a moved or deleted log explain a missing directory.
     if (is_whole && (has_second_directory || state_.topic_id != first_topic_id)) fault.is_clean = true;
-    // No peer has the deleted start of a transaction.
-    const auto spans_start = [&](const Transaction& one) { return one.first < model_.start && one.marker >= model_.start; };
-    if (fault.loses_records && (is_whole || base <= model_.start) && std::ranges::any_of(model_.transactions, spans_start))
-      return run_.result("skipped");
+    const bool hits_start = operation.word("how") == "remove" || &batch == batches.data();
+    fault.loses_deleted_batches = is_whole || (fault.loses_records && base < model_.start && hits_start);
   }
   state_.machine.disarm();
   finish_move();
@@ -135,7 +150,7 @@ void LogDriver::try_insufficient_peers(const StoredFault& fault) {
   if (peers == "complete" || (peer.has_diverged && log::damage_of(log_)->lacks_end(log_.log_end_offset()))) return;
   // After a crash, the peer that is down may have records that this replica had acknowledged.
   if (peers == "one_down") peer.is_down = !is_at_end || fault.is_clean;
-  const bool is_repaired = repair_from_peers(log_, {&peer, peers == "one_down" ? &down : &peer});
+  const bool is_repaired = repair_from_peers(manager_, log_, {&peer, peers == "one_down" ? &down : &peer});
   run_.expect(!is_repaired && log::damage_of(log_), "repair-too-early", "the repair ends with the peers `{}`", peers);
 }
 
@@ -158,8 +173,9 @@ void LogDriver::repair(StoredFault& fault) {
     manager_.shutdown();
     state_.machine.stop(NodeStop::crash);
   }
-  const auto scrub = [this] {
-    log::scrub_log(log_, {.on_read = [](std::uint64_t) {}, .on_finding = [](const log::ScrubFinding&) {}});
+  const auto current = [this] { return manager_.find(log_.partition()); };  // a refill replaces the log
+  const auto scrub = [&] {
+    log::scrub_log(*current(), {.on_read = [](std::uint64_t) {}, .on_finding = [](const log::ScrubFinding&) {}});
   };
   scrub();
   if (is_first_attempt) {
@@ -170,12 +186,17 @@ void LogDriver::repair(StoredFault& fault) {
   }
   ModelPeer lagging{model_, fault.batch};
   ModelPeer complete{model_, model_.end};
-  const bool is_repaired = repair_from_peers(log_, {&lagging, &complete, &lagging});
+  const std::vector<log::RepairSource*> peers{&lagging, &complete, &lagging};
+  // Some repairs begin as a follower's. The broker leaves its missing end to replication.
+  if (operation.index("bit", 8) >= 4)
+    (void)log::repair_log(manager_, *current(), {.replicas = peers, .in_sync = {&peers[1], 1}, .leader = &complete});
+  const bool is_repaired = repair_from_peers(manager_, *current(), peers);
   scrub();  // must find nothing
   manager_.checkpoint();
   world_.yield();  // unwinds if the node has stopped
   run_.expect(is_repaired, "repair-fails", "a complete peer does not repair batch {}", fault.batch);
   run_.result("repaired batch {}", fault.batch);
+  if (is_repaired && fault.loses_deleted_batches) accept_lost_transaction_starts(model_, *current());
   model_.stored_high_watermark.least = 0;
   if (operation.word("then") == "clean") sleep(std::chrono::milliseconds{100});  // the backoff after the failed pass
 }

@@ -1,0 +1,301 @@
+#include "core/log/damage/refill.h"
+
+#include <algorithm>
+#include <limits>
+#include <mutex>
+#include <set>
+#include <utility>
+
+#include "core/base/assert.h"
+#include "core/base/reached.h"
+#include "core/log/cleaner/batch_rewrite.h"
+#include "core/log/damage/intact_records.h"
+#include "core/log/damage/repair_room.h"
+#include "core/log/log_manager.h"
+#include "core/log/move/log_copy.h"
+
+namespace squall::log {
+namespace {
+
+using RefillStep = std::expected<void, RepairResult>;
+
+class Refill {
+ public:
+  // `others` continue where `first` cannot, once the log is paused.
+  Refill(LogManager& logs, Log& log, const RepairPlan& plan, IntactRecords& own, RepairSource& first, RepairSources others)
+      : logs_{logs}, log_{log}, plan_{plan}, own_{own}, first_{first}, others_{others}, is_paused_{plan.is_offline} {
+    SQUALL_ASSERT(leads() || (&first == plan.leader && others.empty()), "a follower is refilled only from its leader");
+  }
+
+  RepairResult run(std::span<const Offset> holes) {
+    RefillStep done = prepare(holes);
+    if (done) done = copy_log();
+    if (done && drop_ended_transactions()) done = copy_log();
+    if (done) done = finish_copy();
+    if (done) done = switch_to_copy();
+    return done ? RepairResult::repaired : done.error();
+  }
+
+ private:
+  [[nodiscard]] bool leads() const { return plan_.leader == nullptr; }
+  [[nodiscard]] Offset next_offset() const { return std::max(copy_->end(), start_); }
+
+  // The store's failure does not change what the replicas' results mean.
+  [[nodiscard]] std::expected<RepairSource::Records, RepairResult> fetch(RepairSource& source, Offset from) const {
+    auto records = source.fetch(from, no_epoch);
+    if (!records && &source == plan_.store) return std::unexpected(RepairResult::no_copy);
+    return records;
+  }
+
+  [[nodiscard]] RepairResult probe(RepairSource& source, Offset from) const {
+    const auto records = fetch(source, from);
+    return records ? RepairResult::repaired : records.error();
+  }
+
+  // Finds most failures before anything is written.
+  RefillStep prepare(std::span<const Offset> holes) {
+    Offset end = log_.log_end_offset();
+    if (!leads()) {
+      const auto bounds = first_.bounds();
+      if (!bounds) return std::unexpected(bounds.error());
+      if (bounds->start > end || bounds->end < start_) return std::unexpected(RepairResult::peer_differs);
+      leader_start_ = bounds->start;
+      start_ = std::max(start_, leader_start_);
+      end = bounds->end;
+    }
+    for (const Offset hole : holes) {
+      if (hole < start_ || hole >= end) continue;
+      RepairResult result = probe(first_, hole);
+      for (RepairSource* const source : is_paused_ ? others_ : RepairSources{}) {
+        if (result != RepairResult::repaired) result = std::min(result, probe(*source, hole));
+      }
+      if (result != RepairResult::repaired && !ends_in_gap(hole, end)) return std::unexpected(result);
+    }
+    if (has_compaction(log_)) compaction_ = first_.compaction();
+    return {};
+  }
+
+  RefillStep copy_log() {
+    constexpr int rounds_in_use = 3;
+    copy_ = logs_.begin_copy(log_.shared_from_this());
+    is_mixed_ = false;
+    for (int round = 0; round < rounds_in_use && !is_paused_; ++round) {
+      if (auto done = catch_up(); !done) return done;
+      copy_->sync();
+    }
+    if (!is_paused_ && !plan_.pause()) return std::unexpected(RepairResult::postponed);
+    is_paused_ = true;
+    {
+      const std::scoped_lock last_write{log_.state().writing};
+      original_end_ = log_.log_end_offset();
+    }
+    if (auto done = catch_up(); !done) return done;
+    return copy_->has_begun() ? RefillStep{} : begin_at(start_);
+  }
+
+  RefillStep catch_up() {
+    if (leads()) return copy_until(is_paused_ ? original_end_ : log_.high_watermark());
+    const auto bounds = first_.bounds();
+    return bounds ? copy_until(bounds->end) : std::unexpected(bounds.error());
+  }
+
+  RefillStep copy_until(Offset end) {
+    while (next_offset() < end) {
+      RefillStep done = copy_from(first_, end);
+      for (RepairSource* const source : is_paused_ && copy_->has_begun() ? others_ : RepairSources{}) {
+        if (done || copy_->error()) break;
+        is_mixed_ = true;
+        const RefillStep other = copy_from(*source, end);
+        if (other) reached<"log: a refill continues from another copy">();
+        if (other || other.error() < done.error()) done = other;
+      }
+      if (auto healthy = check_copy(); !healthy) return healthy;
+      if (!done) return done;
+    }
+    return {};
+  }
+
+  // A truncation can leave an empty segment after a gap that is too wide for one segment.
+  [[nodiscard]] bool ends_in_gap(Offset from, Offset end) const {
+    return end - from > std::numeric_limits<std::int32_t>::max() && log_.state().active().base_offset() == end;
+  }
+
+  // Succeeds if one fetch has extended the copy.
+  RefillStep copy_from(RepairSource& source, Offset end) {
+    SQUALL_ASSERT(&source == &first_ || (is_mixed_ && is_paused_ && leads()), "only an offline partition uses several copies");
+    const Offset from = next_offset();
+    const auto records = fetch(source, from);
+    const bool has_none = records ? records->bytes.empty() : records.error() == RepairResult::peer_differs;
+    if (has_none && ends_in_gap(from, end)) {
+      const auto bounds = source.bounds();
+      if (!bounds || bounds->start > from || bounds->end < end) return std::unexpected(RepairResult::peer_differs);
+      if (auto begun = copy_->has_begun() ? RefillStep{} : begin_at(start_); !begun) return begun;
+      copy_->roll(end);
+      return {};
+    }
+    if (!records) return std::unexpected(records.error());
+    RefillStep done;
+    protocol::BatchCursor cursor{records->bytes};
+    for (protocol::RecordBatchView batch; done && next_offset() < end && cursor.next(batch) && batch.validate();) {
+      if (!accepts(batch, source)) done = std::unexpected(RepairResult::peer_differs);
+      if (done && !copy_->has_begun()) done = begin_at(std::min(start_, batch.base_offset()));
+      if (done) copy_->add(batch);
+    }
+    return next_offset() > from ? RefillStep{} : std::unexpected(done ? RepairResult::no_copy : done.error());
+  }
+
+  [[nodiscard]] bool accepts(const protocol::RecordBatchView& batch, const RepairSource& source) {
+    const Offset next = next_offset();
+    if (batch.base_offset() < std::max(copy_->end(), Offset{0}) || batch.last_offset() < next) return false;
+    // Batches with the same offsets and epoch follow the same history. So the first one confirms the state at the log start.
+    const bool must_match = leads() || (!copy_->has_begun() && start_ > Offset{0} && start_ < log_.log_end_offset());
+    if (must_match && &source != &own_ && !has_expected_epoch(batch, log_.state().epochs)) return false;
+    const bool has_gaps = batch.base_offset() > next || batch.record_count() <= batch.last_offset_delta();
+    if (is_mixed_) return !has_gaps && !delete_horizon_ms(batch);
+    return !has_gaps || !leads() || &source == &own_ || has_compaction(log_) || !has_more_records_than(batch);
+  }
+
+  // Another replica's accepted loss must not remove records that this leader still has.
+  [[nodiscard]] bool has_more_records_than(const protocol::RecordBatchView& batch) {
+    const auto records = own_.fetch(next_offset(), no_epoch);
+    if (!records || records->bytes.empty()) return false;
+    const protocol::RecordBatchView own{records->bytes};
+    return own.base_offset() < batch.base_offset() ||
+           (own.base_offset() == batch.base_offset() && own.record_count() > batch.record_count());
+  }
+
+  RefillStep begin_at(Offset base) {
+    if (!has_room_for_repair(log_.state(), repaired_bytes(log_.state()))) return std::unexpected(RepairResult::no_room);
+    std::optional<ProducerEntries> producers = producers_at_start(log_.state(), base);
+    if (!producers) return std::unexpected(RepairResult::postponed);
+    for (auto& [id, entry] : *producers) {
+      if (ended_transactions_.contains(id)) entry.current_txn_first_offset = no_offset;
+    }
+    base_ = base;
+    copy_->begin(base, *producers);
+    return check_copy();
+  }
+
+  // The source's cleaner may have removed the marker of a transaction that is open at the log start. If so, this returns true,
+  // and the copy must be written again, because its snapshots would keep that transaction open for ever.
+  [[nodiscard]] bool drop_ended_transactions() {
+    const ProducerEntry* const oldest = copy_->producers().oldest_open_transaction();
+    if (oldest == nullptr || oldest->current_txn_first_offset >= base_ || copy_->gaps_end() == Offset{0}) return false;
+    const std::optional<ProducerEntries> newest = newest_producers(log_.state(), base_);
+    if (!newest) return false;
+    for (const auto& [id, entry] : copy_->producers().producers()) {
+      const Offset first = entry.current_txn_first_offset;
+      const auto known = newest->find(id);
+      if (first != no_offset && first < base_ && (known == newest->end() || known->second.current_txn_first_offset != first))
+        ended_transactions_.insert(id);
+    }
+    return !ended_transactions_.empty();
+  }
+
+  [[nodiscard]] RefillStep check_copy() const {
+    if (copy_->error() == runtime::IoError::no_space) return std::unexpected(RepairResult::no_room);
+    const bool has_changed = !log_.state().usable() || log_.state().truncations != truncations_;
+    return copy_->error() || has_changed ? std::unexpected(RepairResult::postponed) : RefillStep{};
+  }
+
+  RefillStep finish_copy() {
+    std::optional<CompactionHistory> history;
+    if (has_compaction(log_)) {
+      const CompactionStatus source = first_.compaction().value_or(CompactionStatus{});
+      // The copy may have a record whose tombstone or marker the source has removed since.
+      if (compaction_ && source.removals != compaction_->removals) return std::unexpected(RepairResult::postponed);
+      const Offset gaps_end = copy_->gaps_end();
+      const bool is_explained = source.compacted_end > Offset{0};
+      const Offset cleaned_end = is_explained ? source.compacted_end : log_.state().manifest.compacted_end();
+      if (is_explained || gaps_end > Offset{0}) {
+        history = {.cleaned_end = std::clamp(cleaned_end, gaps_end, copy_->end()),
+                   .removed_end = is_explained ? source.removed_end : gaps_end};
+      }
+    }
+    // A source that has lost its leadership may have sent records of two histories.
+    if ((!leads() && !first_.bounds()) || copy_->end() < log_.local_log_start_offset())
+      return std::unexpected(RepairResult::postponed);
+    copy_->finish(leader_start_, history);
+    return check_copy();
+  }
+
+  RefillStep switch_to_copy() {
+    SQUALL_ASSERT(is_paused_, "nobody uses a log during its switch");
+    SQUALL_ASSERT(!leads() || copy_->end() >= original_end_, "a leader's refill reuses no offset");
+    const Damage damage = damage_of(log_).value_or(Damage{});
+    std::shared_ptr<Log> log;
+    plan_.exclusively([&] { log = logs_.switch_to_copy(*copy_, original_end_); });
+    if (log == nullptr || !damage_of(*log).value_or(Damage{}).is_at_end()) return std::unexpected(RepairResult::postponed);
+    SQUALL_ASSERT(log->topic_id() == log_.topic_id() && log->log_start_offset() >= log_.log_start_offset(),
+                  "a refill brings back no deleted record");
+    reached<"log: a log is refilled into a new directory">();
+    log->state().world.metrics().counter("squall_broker_log_refills_total").add();
+    if (!leads() || !damage.lacks_end(log->log_end_offset())) forget_damage(*log);
+    if (log->is_offline()) return std::unexpected(RepairResult::postponed);
+    report_repaired(*log, damage);
+    return {};
+  }
+
+  LogManager& logs_;
+  Log& log_;
+  const RepairPlan& plan_;
+  IntactRecords& own_;
+  RepairSource& first_;
+  RepairSources others_;
+  bool is_paused_;
+  bool is_mixed_ = false;  // `first_` has failed to continue the copy
+  std::uint64_t truncations_ = log_.state().truncations;
+  Offset start_ = log_.local_log_start_offset();
+  Offset base_{0};  // of the first batch, which may begin below `start_`
+  Offset leader_start_{0};
+  Offset original_end_ = no_offset;
+  std::optional<CompactionStatus> compaction_;
+  std::set<ProducerId> ended_transactions_;
+  std::unique_ptr<LogCopy> copy_;
+};
+
+// The sources with which a leader's copy may begin. The longest replicas come first, so one complete replica is preferred.
+std::vector<RepairSource*> order_by_end(RepairSources replicas) {
+  std::multimap<Offset, RepairSource*, std::greater<>> by_end;
+  for (RepairSource* const source : replicas) by_end.emplace(source->bounds().value_or(RepairSource::Bounds{}).end, source);
+  std::vector<RepairSource*> sources;
+  for (const auto& [end, source] : by_end) sources.push_back(source);
+  return sources;
+}
+
+RepairResult refill_from_best_source(LogManager& logs, Log& log, RepairSources replicas, const RepairPlan& plan) {
+  const Damage damage = damage_of(log).value_or(Damage{});
+  if (log.quarantined()) return replicas.empty() ? RepairResult::no_copy : RepairResult::peer_differs;
+  if (damage.is_at_end() || log.lacks_files() || !log.state().usable()) return RepairResult::postponed;
+  // An outdated log has nothing worth keeping, and replication also restores the state of remote records.
+  if (damage.kind == DamageKind::outdated && !plan.is_offline) return RepairResult::peer_differs;
+  if (damage.kind == DamageKind::outdated && damage.from < log.log_start_offset() && log.config().remote_storage)
+    return RepairResult::no_copy;
+  IntactRecords own{log};
+  const std::optional<std::vector<Offset>> holes = own.holes();
+  if (!holes) return RepairResult::postponed;
+  if (plan.leader != nullptr) return Refill{logs, log, plan, own, *plan.leader, {}}.run(*holes);
+  std::vector<RepairSource*> sources = order_by_end(replicas);
+  sources.insert(holes->empty() ? sources.begin() : sources.end(), &own);
+  if (plan.store != nullptr && plan.is_offline) sources.push_back(plan.store);
+  RepairResult result = RepairResult::no_copy;
+  for (RepairSource* const first : sources) {
+    std::vector<RepairSource*> others = sources;
+    std::erase(others, first);
+    const RepairResult refilled = Refill{logs, log, plan, own, *first, others}.run(*holes);
+    if (refilled == RepairResult::repaired || refilled == RepairResult::no_room || !log.state().usable()) return refilled;
+    result = std::min(result, refilled);
+  }
+  return result;
+}
+
+}  // namespace
+
+RepairResult refill_log(LogManager& logs, Log& log, RepairSources replicas, const RepairPlan& plan) {
+  const RepairResult result = refill_from_best_source(logs, log, replicas, plan);
+  // A follower that is replicated again keeps its old copy too.
+  const bool needs_room = result == RepairResult::peer_differs && plan.leader != nullptr;
+  return needs_room && !has_room_for_repair(log.state(), repaired_bytes(log.state())) ? RepairResult::no_room : result;
+}
+
+}  // namespace squall::log

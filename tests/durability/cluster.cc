@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <optional>
 
+#include "broker/partition/partition.h"
 #include "broker/storage/format.h"
 #include "broker/storage/repair_metadata.h"
 #include "raft/metadata/metadata_image.h"
@@ -171,6 +172,12 @@ bool Cluster::victim_leads(std::string_view topic) const {
   const Server& server = servers_.at(victim);
   return server.started &&
          std::ranges::any_of(server.process->replicas(), [&](const auto& one) { return one.topic == topic && one.leads; });
+}
+
+const log::Log* Cluster::log_of(std::int32_t id, const std::string& topic) const {
+  const Server& server = servers_.at(id);
+  const broker::Partition* const partition = server.started ? server.process->partition(topic, 0) : nullptr;
+  return partition != nullptr && partition->online() ? &partition->log() : nullptr;
 }
 
 bool Cluster::victim_refuses_to_start() const { return servers_.at(victim).failures >= failures_max; }

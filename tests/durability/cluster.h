@@ -14,6 +14,10 @@
 #include "sim/world/simulation.h"
 #include "tests/support/broker_host.h"
 
+namespace squall::log {
+class Log;
+}
+
 namespace squall::durability {
 
 inline constexpr std::int32_t victim = 1;
@@ -64,6 +68,8 @@ class Cluster {
   [[nodiscard]] client::ClusterOptions bootstrap() const;
   [[nodiscard]] sim::Disk& victim_disk() { return servers_.at(victim).node->disk(); }
   [[nodiscard]] bool victim_leads(std::string_view topic) const;
+  // Of partition 0. Null unless the node runs and has it online.
+  [[nodiscard]] const log::Log* log_of(std::int32_t id, const std::string& topic) const;
   [[nodiscard]] bool victim_refuses_to_start() const;
   [[nodiscard]] const std::string& victim_error() const { return servers_.at(victim).error; }
   // Whether all nodes serve, and each of them sees every replica in the ISR.

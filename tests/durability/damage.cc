@@ -88,7 +88,7 @@ void add_single_files(const Files& files, const Files& older, std::vector<Damage
     }
     if (!is_segment(path)) continue;
     all.push_back(removal("remove-with-indexes:" + path, files, path.substr(0, path.rfind('.') + 1)));
-    all.back().gets_power_cuts = path == closed;
+    all.back().gets_power_cuts = path == closed || path == segments.front();  // the latter needs a refill
   }
 }
 
@@ -139,6 +139,28 @@ std::vector<Damage> enumerate_damage(const Files& files, const Files& older, con
   add_whole_log(files, older, log, all);
   add_pairs(files, older, mixes_pairs, all);
   return all;
+}
+
+Loss loss_of(const Damage& damage, const Files& files, const std::string& log, Offset log_start) {
+  if (damage.changes.contains(log)) return Loss::other;
+  Loss loss = Loss::none;
+  bool is_oldest = true;
+  for (const auto& [path, bytes] : files) {
+    if (!is_segment(path)) continue;
+    const bool was_oldest = std::exchange(is_oldest, false);
+    const auto change = damage.changes.find(path);
+    if (change == damage.changes.end()) continue;
+    const ByteBuffer left = change->second.value_or(ByteBuffer{});
+    std::size_t deleted = 0;
+    protocol::BatchCursor cursor{bytes};
+    for (protocol::RecordBatchView batch; cursor.next(batch) && batch.next_offset() <= log_start;)
+      deleted += batch.size_bytes();
+    if (change->second && left.size() == bytes.size() &&
+        std::ranges::equal(ByteView{left}.subspan(deleted), ByteView{bytes}.subspan(deleted)))
+      continue;
+    loss = was_oldest && left.empty() ? Loss::oldest_segment : Loss::other;
+  }
+  return loss;
 }
 
 void apply_damage(const Damage& damage, sim::Disk& disk) {

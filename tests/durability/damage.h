@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/base/bytes.h"
+#include "core/base/types.h"
 #include "sim/world/disk.h"
 
 namespace squall::durability {
@@ -24,6 +25,13 @@ struct Damage {
 // A rollback restores the content in `older`. Both files of a pair get the same kind of damage, unless `mixes_pairs` is set.
 [[nodiscard]] std::vector<Damage> enumerate_damage(const Files& files, const Files& older, const std::string& log,
                                                    bool mixes_pairs);
+// The records of a log that a damage destroys.
+enum class Loss : std::uint8_t {
+  none,
+  oldest_segment,  // its file is gone or empty
+  other,
+};
+[[nodiscard]] Loss loss_of(const Damage& damage, const Files& files, const std::string& log, Offset log_start);
 // The changes are durable, and keep the files' modification times.
 void apply_damage(const Damage& damage, sim::Disk& disk);
 

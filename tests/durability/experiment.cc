@@ -2,10 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <tuple>
 #include <utility>
 
 #include "core/client/admin.h"
+#include "core/log/log.h"
 #include "core/runtime/events.h"
 #include "sim/world/s3_bucket.h"
 
@@ -59,6 +61,20 @@ broker::ConfigValues server_settings(const Group& group) {
   values["rsm.config.storage.aws.access.key.id"] = sim::store_access_key;
   values["rsm.config.storage.aws.secret.access.key"] = "simulated-secret";
   return values;
+}
+
+// A replica that was copied from an empty log knows no producer whose records are all deleted.
+std::string transactional_state(const log::Log* log) {
+  if (log == nullptr) return "no log";
+  std::string text = fmt::format("stable offset {} of {}", log->last_stable_offset().value(), log->log_end_offset().value());
+  for (const auto& [id, entry] : log->producers().producers()) {
+    const bool has_record = entry.last_offset() >= log->log_start_offset();
+    if (!has_record && entry.current_txn_first_offset == no_offset) continue;
+    text +=
+        fmt::format("; producer {} epoch {} sequence {} at {}, transaction from {}", id.value(), entry.producer_epoch.value(),
+                    entry.last_sequence(), entry.last_offset().value(), entry.current_txn_first_offset.value());
+  }
+  return text;
 }
 
 }  // namespace
@@ -217,7 +233,38 @@ bool Experiment::recovers() {
     return false;
   }
   cluster_.run_for(background_time);
-  return read_until_complete(recovery_limit);
+  if (!read_until_complete(recovery_limit)) return false;
+  if (group_.peers != Peers::none) compare_with_peer();
+  return true;
+}
+
+void Experiment::compare_with_peer() {
+  const auto state_of = [this](std::int32_t id) { return transactional_state(cluster_.log_of(id, orders)); };
+  if (cluster_.run_until([&] { return state_of(victim) == state_of(2); }, 5s)) return;
+  cluster_.fail(fmt::format("the victim has [{}], but its peer has [{}]", state_of(victim), state_of(2)));
+}
+
+// The victim has not served every record by itself.
+void Experiment::require_reason_for_outage(const Damage& damage, Loss loss) {
+  const auto changes = [&](std::string_view name) {
+    return std::ranges::count_if(damage.changes, [&](const auto& change) { return change.first.contains(name); });
+  };
+  if (cluster_.victim_refuses_to_start()) {
+    return cluster_.require(
+        group_.topic == cluster_metadata || changes("meta.properties") + changes("bootstrap.checkpoint") > 0,
+        "needless outage: " + cluster_.victim_error());
+  }
+  // Only its manifest shows that a compacted log is complete, or where a tiered log starts.
+  const bool needs_manifest = group_.kind == TopicKind::compacted || group_.kind == TopicKind::tiered;
+  if (needs_manifest && changes("/log-manifest") == 2) return;
+  cluster_.require(group_.peers == Peers::none, "needless outage, although the peers have every record: " + reading_.detail);
+  cluster_.require(loss != Loss::none, "needless outage, although no record is lost: " + reading_.detail);
+  if (loss != Loss::oldest_segment || needs_manifest || group_.topic != orders) return;
+  const log::Log* const log = cluster_.log_of(victim, orders);
+  cluster_.require(log != nullptr, "needless outage, although only the oldest segment is lost");
+  history_.committed.erase(history_.committed.begin(), history_.committed.lower_bound(log->log_start_offset()));
+  reading_ = {};
+  if (history_.committed.empty() || !recovers()) cluster_.fail("the later segments are not served: " + reading_.detail);
 }
 
 void Experiment::follow_manual() {
@@ -242,6 +289,9 @@ bool Experiment::is_damage_named() const {
 }
 
 Outcome Experiment::run(const Damage& damage, std::uint64_t cut, sim::PowerCut fates) {
+  const bool has_deleted = group_.topic == orders && group_.kind != TopicKind::compacted;
+  const Loss loss = loss_of(damage, read_files(cluster_.victim_disk(), group_.log()), group_.log(),
+                            has_deleted ? history_.committed.begin()->first : Offset{0});
   apply_damage(damage, cluster_.victim_disk());
   cluster_.count_disk_calls(cut, fates);
   group_.is_live() ? change_live_log(cut == 0) : restart_nodes();
@@ -257,6 +307,7 @@ Outcome Experiment::run(const Damage& damage, std::uint64_t cut, sim::PowerCut f
     return Outcome::loss_named;
   }
   cluster_.require(is_damage_named(), "unreported: " + problem());
+  require_reason_for_outage(damage, loss);
   if (group_.peers == Peers::none) return Outcome::loss_named;
   cluster_.require(is_sole || cluster_.victim_refuses_to_start(), "not repaired: " + problem());
   follow_manual();

@@ -50,6 +50,8 @@ class Experiment {
   [[nodiscard]] bool recovers();
   void follow_manual();
   [[nodiscard]] bool is_damage_named() const;
+  void compare_with_peer();
+  void require_reason_for_outage(const Damage& damage, Loss loss);
 
   Group group_;
   Cluster cluster_;

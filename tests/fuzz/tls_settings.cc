@@ -12,7 +12,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   namespace runtime = squall::runtime;
   const std::string text{squall::as_text({data, size})};
   const runtime::TlsStore store{.origin = "store", .content = text};
-  if (const auto keys = runtime::open_key_store(store, std::nullopt); keys && keys->chain.empty()) std::abort();
+  if (const auto keys = runtime::open_key_store(store, std::nullopt); keys && keys->at(0).chain.empty()) std::abort();
   if (const auto trusted = runtime::open_trust_store(store)) {
     if (runtime::describe_chain(*trusted).subject.contains('\0')) std::abort();
   } else if (!trusted.error().starts_with("store ")) {

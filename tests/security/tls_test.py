@@ -74,6 +74,23 @@ class SingleNode(BrokerTest):
         self.assertNotIn(PASSWORD, run.stderr)
         return run.stderr
 
+    def test_a_client_gets_the_first_key_of_the_store_that_it_can_verify(self):
+        pairs = {"ec": self.ca.issue("CN=ec"), "rsa": self.ca.issue("CN=rsa", use_rsa=True)}
+        for kind, order in (("JKS", ["ec", "rsa"]), ("PKCS12", ["rsa", "ec"])):
+            store = self.directory / f"two.{kind}"
+            for name in order:
+                keytool("-importkeystore", "-srckeystore", pairs[name].pkcs12(PASSWORD), "-srcstorepass", PASSWORD, "-srcalias", "key",
+                        "-destkeystore", store, "-deststoretype", kind, "-deststorepass", PASSWORD, "-destalias", order.index(name))
+            broker = self.secured({"ssl.keystore.type": kind, "ssl.keystore.location": store, "ssl.keystore.password": PASSWORD,
+                                   "ssl.client.auth": "none"}).start()
+            for options, expected in (("-tls1_2 -cipher aRSA", "rsa"), ("-tls1_2 -cipher aECDSA", "ec"),
+                                      ("-tls1_3 -sigalgs rsa_pss_rsae_sha256", "rsa"), ("-tls1_3 -sigalgs ECDSA+SHA256", "ec"),
+                                      *([("-tls1_2", "rsa"), ("-tls1_3", "rsa")] if kind == "PKCS12" else [])):  # JKS has no fixed order
+                run = subprocess.run(["openssl", "s_client", "-connect", broker.address, *options.split()], input="", capture_output=True,
+                                     text=True, timeout=60, check=False)
+                self.assertRegex(run.stdout, f"subject=CN ?= ?{expected}\n", (kind, options))
+            broker.stop()
+
     def test_librdkafka_and_python_produce_and_fetch(self):
         values = records(60, 200_000) + records(500, 100)
         for settings in ({"squall.ssl.kernel.enable": "false"}, {"squall.ssl.kernel.enable": "true", "squall.io.offload": "always"}):

@@ -9,6 +9,7 @@
 #include "core/runtime/job.h"
 #include "core/runtime/linux/tls/certificate.h"
 #include "core/runtime/linux/tls/connection.h"
+#include "core/runtime/linux/tls/key_choice.h"
 #include "core/runtime/linux/tls/session.h"
 #include "core/runtime/linux/tls/stores.h"
 #include "core/runtime/linux/tls/trust_roots.h"
@@ -50,18 +51,20 @@ ContextStep choose_tls_suites(SSL_CTX* context, const TlsSettings& settings) {
 }
 
 ContextStep use_key_store(OpenSslContext& into, const TlsStore& store, const std::optional<std::string>& key_password) {
-  const auto opened = open_key_store(store, key_password);
-  if (!opened) return std::unexpected{opened.error()};
+  auto keys = open_key_store(store, key_password);
+  if (!keys) return std::unexpected{keys.error()};
+  const KeyAndChain& first = keys->front();
   SSL_CTX* const context = into.context.get();
-  bool accepted = SSL_CTX_use_certificate(context, opened->chain.front().get()) == 1 &&
-                  SSL_CTX_use_PrivateKey(context, opened->key.get()) == 1;
-  for (const CertificatePtr& issuer : std::span{opened->chain}.subspan(1)) {
+  bool accepted =
+      SSL_CTX_use_certificate(context, first.chain.front().get()) == 1 && SSL_CTX_use_PrivateKey(context, first.key.get()) == 1;
+  for (const CertificatePtr& issuer : std::span{first.chain}.subspan(1)) {
     accepted = accepted && SSL_CTX_ctrl(context, SSL_CTRL_CHAIN_CERT, 1, issuer.get()) == 1;
   }
   if (!accepted)
     return std::unexpected{
         fmt::format("{} has a key or certificate that OpenSSL rejects: {}", store.origin, take_openssl_error())};
-  into.certificate = describe_chain(opened->chain);
+  into.certificate = describe_chain(first.chain);
+  if (keys->size() > 1) choose_key_by_peer(*context, *std::move(keys));
   return {};
 }
 

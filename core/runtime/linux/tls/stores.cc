@@ -17,7 +17,7 @@ namespace squall::runtime {
 namespace {
 
 struct StoreContent {
-  PrivateKeyPtr key;
+  std::vector<PrivateKeyPtr> keys;
   bool has_key = false;  // also if it was not wanted
   std::vector<CertificatePtr> certificates;
   std::vector<const X509*> issuers_only;  // in a PKCS#12 file: neither a key's own certificate nor marked as trusted
@@ -27,6 +27,13 @@ using KeyWanted = std::optional<std::string>;
 using StoreStep = std::expected<void, std::string>;
 
 constexpr std::string_view undecryptable_key = "has a private key that cannot be decrypted; check ssl.key.password";
+
+// Only the first key must be readable, because the others may have other passwords.
+StoreStep add_store_key(StoreContent& into, EVP_PKEY* key, std::string_view problem) {
+  if (key != nullptr) into.keys.emplace_back(key);
+  if (into.keys.empty()) return std::unexpected{std::string{problem}};
+  return {};
+}
 
 // ---- PEM ----
 
@@ -56,10 +63,9 @@ StoreStep read_pem_block(std::string_view label, const std::string& block, KeyWa
     CertificatePtr certificate{PEM_read_bio_X509_AUX(source.get(), nullptr, give_pem_password, &no_password)};
     if (!certificate) return std::unexpected{"has a malformed certificate: " + take_openssl_error()};
     into.certificates.push_back(std::move(certificate));
-  } else if (label.ends_with("PRIVATE KEY") && password && !into.key) {
-    into.key.reset(PEM_read_bio_PrivateKey(source.get(), nullptr, give_pem_password, &*password));
-    if (!into.key)
-      return std::unexpected{std::string{block.contains("ENCRYPTED") ? undecryptable_key : "has a malformed private key"}};
+  } else if (label.ends_with("PRIVATE KEY") && password) {
+    return add_store_key(into, PEM_read_bio_PrivateKey(source.get(), nullptr, give_pem_password, &*password),
+                         block.contains("ENCRYPTED") ? undecryptable_key : "has a malformed private key");
   }
   return {};
 }
@@ -115,13 +121,11 @@ StoreStep read_pkcs12_bag(const PKCS12_SAFEBAG* bag, const KeyWanted& password, 
   }
   if (type != NID_keyBag && type != NID_pkcs8ShroudedKeyBag) return {};
   into.has_key = true;
-  if (!password || into.key) return {};
+  if (!password) return {};
   const OpenSslPtr<PKCS8_PRIV_KEY_INFO, PKCS8_PRIV_KEY_INFO_free> decrypted{
       type == NID_keyBag ? nullptr : PKCS12_decrypt_skey(bag, password->c_str(), -1)};
   const PKCS8_PRIV_KEY_INFO* const key = type == NID_keyBag ? PKCS12_SAFEBAG_get0_p8inf(bag) : decrypted.get();
-  if (key != nullptr) into.key.reset(EVP_PKCS82PKEY(key));
-  if (!into.key) return std::unexpected{std::string{undecryptable_key}};
-  return {};
+  return add_store_key(into, key == nullptr ? nullptr : EVP_PKCS82PKEY(key), undecryptable_key);
 }
 
 StoreStep read_pkcs12_store(const TlsStore& store, const KeyWanted& key_password, StoreContent& into) {
@@ -156,7 +160,7 @@ StoreStep read_jks_store(const TlsStore& store, const KeyWanted& key_password, S
   if (!entries) return std::unexpected{entries.error()};
   for (const jks::Entry& entry : *entries) {
     // A key store presents the chain of its key. A trust store trusts the first certificate of each entry.
-    if (key_password && (into.key || !entry.protected_key)) continue;
+    if (key_password && !entry.protected_key) continue;
     for (const std::string_view der : entry.certificates) {
       const unsigned char* bytes = as_bytes(der).data();
       into.certificates.emplace_back(d2i_X509(nullptr, &bytes, static_cast<long>(der.size())));
@@ -166,10 +170,11 @@ StoreStep read_jks_store(const TlsStore& store, const KeyWanted& key_password, S
     if (!key_password) continue;
     std::string key = jks::decrypt_key(*entry.protected_key, *key_password);
     const unsigned char* bytes = as_bytes(key).data();
-    if (!key.empty()) into.key.reset(d2i_AutoPrivateKey(nullptr, &bytes, static_cast<long>(key.size())));
+    StoreStep added =
+        add_store_key(into, key.empty() ? nullptr : d2i_AutoPrivateKey(nullptr, &bytes, static_cast<long>(key.size())),
+                      key_password->empty() ? "needs a store password; set ssl.keystore.password" : undecryptable_key);
     OPENSSL_cleanse(key.data(), key.size());
-    if (!into.key && key_password->empty()) return std::unexpected{"needs a store password; set ssl.keystore.password"};
-    if (!into.key) return std::unexpected{std::string{undecryptable_key}};
+    if (!added) return added;
   }
   return {};
 }
@@ -197,20 +202,33 @@ bool extend_chain(std::vector<CertificatePtr>& chain, std::vector<CertificatePtr
   return true;
 }
 
+// Empty if the key has no certificate.
+std::vector<CertificatePtr> chain_of_key(const EVP_PKEY& key, const std::vector<CertificatePtr>& certificates) {
+  std::vector<CertificatePtr> others;
+  for (const CertificatePtr& one : certificates) {
+    if (X509_up_ref(one.get()) == 1) others.emplace_back(one.get());
+  }
+  std::vector<CertificatePtr> chain;
+  if (!extend_chain(chain, others, [&](X509* one) { return X509_check_private_key(one, &key) == 1; })) return chain;
+  // A store may also hold unrelated certificates, and a root twice.
+  const auto is_next = [&](X509* one) { return X509_check_issued(one, chain.back().get()) == X509_V_OK; };
+  while (!is_next(chain.back().get()) && extend_chain(chain, others, is_next)) {
+  }
+  return chain;
+}
+
 }  // namespace
 
-std::expected<KeyAndChain, std::string> open_key_store(const TlsStore& store, const std::optional<std::string>& key_password) {
+std::expected<std::vector<KeyAndChain>, std::string> open_key_store(const TlsStore& store,
+                                                                    const std::optional<std::string>& key_password) {
   auto content = read_tls_store(store, key_password.value_or(store.password.value_or("")));
   if (!content) return std::unexpected{content.error()};
-  if (!content->key) return std::unexpected{store.origin + " has no private key; is it a trust store?"};
-  KeyAndChain opened{.key = std::move(content->key), .chain = {}};
-  const auto is_leaf = [&](X509* one) { return X509_check_private_key(one, opened.key.get()) == 1; };
-  if (!extend_chain(opened.chain, content->certificates, is_leaf)) {
-    return std::unexpected{store.origin + " has no certificate for its private key"};
-  }
-  // A store may also hold unrelated certificates, and a root twice.
-  const auto is_next = [&](X509* one) { return X509_check_issued(one, opened.chain.back().get()) == X509_V_OK; };
-  while (!is_next(opened.chain.back().get()) && extend_chain(opened.chain, content->certificates, is_next)) {
+  if (content->keys.empty()) return std::unexpected{store.origin + " has no private key; is it a trust store?"};
+  std::vector<KeyAndChain> opened;
+  for (PrivateKeyPtr& key : content->keys) {
+    std::vector<CertificatePtr> chain = chain_of_key(*key, content->certificates);
+    if (!chain.empty()) opened.push_back({.key = std::move(key), .chain = std::move(chain)});
+    if (opened.empty()) return std::unexpected{store.origin + " has no certificate for its private key"};
   }
   return opened;
 }

@@ -16,9 +16,9 @@ struct KeyAndChain {
   std::vector<CertificatePtr> chain;  // the key's certificate, then its issuers
 };
 
-// Uses the first key of a store that has several.
-[[nodiscard]] std::expected<KeyAndChain, std::string> open_key_store(const TlsStore& store,
-                                                                     const std::optional<std::string>& key_password);
+// Returns at least one key, in the order of the store. After the first, it omits those that cannot be used.
+[[nodiscard]] std::expected<std::vector<KeyAndChain>, std::string> open_key_store(
+    const TlsStore& store, const std::optional<std::string>& key_password);
 // Returns at least one certificate.
 [[nodiscard]] std::expected<std::vector<CertificatePtr>, std::string> open_trust_store(const TlsStore& store);
 

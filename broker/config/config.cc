@@ -504,7 +504,7 @@ struct ConfigBuilder {
     if (invalid_keys.empty()) collect(check_times());
     collect(resolve_dirs());
     if (const auto wrong = is_resolved && invalid_keys.empty() && !parsed.config.log_dirs.empty()
-                               ? resolve_tiered_storage(parsed.config, source)
+                               ? resolve_tiered_storage(parsed.config, source, parsed.advice)
                                : std::nullopt) {
       errors.push_back(wrong->key.empty() ? wrong->message : problem(wrong->key, wrong->message));
     }

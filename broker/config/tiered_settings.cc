@@ -144,7 +144,8 @@ std::string TieredPrefixes::standard_key(const std::string& key) const {
 
 std::string default_store_root(const BrokerConfig& config) { return config.log_dirs.front() + "-remote"; }
 
-std::optional<TieredSettingsError> resolve_tiered_storage(BrokerConfig& config, const ConfigSource& source) {
+std::optional<TieredSettingsError> resolve_tiered_storage(BrokerConfig& config, const ConfigSource& source,
+                                                          std::vector<std::string>& warnings) {
   config.tiered_storage = config.boolean(tiered_storage_key);
   if (!config.tiered_storage) return std::nullopt;
   if (config.uses_znodes() || config.boolean("zookeeper.metadata.migration.enable")) {
@@ -156,7 +157,8 @@ std::optional<TieredSettingsError> resolve_tiered_storage(BrokerConfig& config, 
   StoreSettingsSource from{.property_prefix = config.text("remote.log.storage.manager.impl.prefix").value_or(""),
                            .environment = source.environment,
                            .default_root = default_store_root(config),
-                           .working_dir = source.working_dir};
+                           .working_dir = source.working_dir,
+                           .read_file = source.read_file};
   if (from.property_prefix.empty()) from.property_prefix = default_store_prefix;
   for (const auto& [key, value] : config.given()) {
     if (find_store_key(key) != nullptr) from.properties.emplace(key.substr(default_store_prefix.size()), value);
@@ -164,6 +166,7 @@ std::optional<TieredSettingsError> resolve_tiered_storage(BrokerConfig& config, 
   auto store = parse_store_settings(from);
   if (!store) return TieredSettingsError{{}, std::move(store.error())};
   if (auto wrong = store->backend == StoreBackend::directory ? check_store_root(*store, config) : std::nullopt) return wrong;
+  warnings.insert(warnings.end(), store->warnings.begin(), store->warnings.end());
   config.object_store = std::make_shared<const StoreSettings>(*std::move(store));
   return std::nullopt;
 }

@@ -79,7 +79,8 @@ struct TieredSettingsError {
   std::string message;
 };
 // Sets `config.tiered_storage` and `config.object_store`. The roles and directories are resolved already.
-[[nodiscard]] std::optional<TieredSettingsError> resolve_tiered_storage(BrokerConfig& config, const ConfigSource& source);
+[[nodiscard]] std::optional<TieredSettingsError> resolve_tiered_storage(BrokerConfig& config, const ConfigSource& source,
+                                                                        std::vector<std::string>& warnings);
 // The directory store of a single-node cluster that names no store.
 [[nodiscard]] std::string default_store_root(const BrokerConfig& config);
 

@@ -55,9 +55,9 @@ class RoleRequest(Handler):
         if not form:
             return self.reply(200, json.dumps(fields))
         content = "".join(f"<{name}>{value}</{name}>" for name, value in fields.items())
-        return self.reply(200, '<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/">'
-                               f"<AssumeRoleWithWebIdentityResult><Credentials>{content}</Credentials>"
-                               "</AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>")
+        action = form["Action"]
+        return self.reply(200, f'<{action}Response xmlns="https://sts.amazonaws.com/doc/2011-06-15/">'
+                               f"<{action}Result><Credentials>{content}</Credentials></{action}Result></{action}Response>")
 
     do_GET = do_PUT = do_POST = respond
 

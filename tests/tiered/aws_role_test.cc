@@ -165,6 +165,20 @@ TEST_F(AwsRoleRefresh, NeitherACheckNorAnInvalidVariableCausesARequest) {
   EXPECT_EQ(world_.requests, 0U);
 }
 
+// The values are those of botocore's endpoint rules.
+TEST(AwsRoleVariables, EndpointsFollowThePartitionAndFips) {
+  const auto endpoints = [](const char* region, const char* fips) {
+    const S3Settings s3 =
+        settings_of({{"AWS_REGION", region}, {"AWS_USE_FIPS_ENDPOINT", fips}, {"AWS_WEB_IDENTITY_TOKEN_FILE", "/t"}}).s3;
+    return s3.endpoint + " " + s3.role.url;
+  };
+  EXPECT_EQ(endpoints("eusc-de-east-1", ""), "https://s3.eusc-de-east-1.amazonaws.eu https://sts.eusc-de-east-1.amazonaws.eu/");
+  EXPECT_EQ(endpoints("us-east-2", "true"),
+            "https://s3-fips.us-east-2.amazonaws.com https://sts-fips.us-east-2.amazonaws.com/");
+  EXPECT_EQ(endpoints("us-gov-west-1", "true"),
+            "https://s3-fips.us-gov-west-1.amazonaws.com https://sts.us-gov-west-1.amazonaws.com/");
+}
+
 TEST(AwsRoleVariables, TheDefaultAddressesAreThoseOfTheSdks) {
   const auto url = [](const Values& variables) {
     const AwsRoleSettings role = settings_of(variables).s3.role;

@@ -149,6 +149,76 @@ class Roles(AwsTest):
         self.assertNotIn("hunter2", broker.output())
 
 
+class Profiles(AwsTest):
+    KEY = "aws_access_key_id = BASE\naws_secret_access_key = the-secret\n"
+    ROLE = "role_arn = arn:aws:iam::123456789012:role/kafka\nrole_session_name = broker-1\n"
+
+    def home(self, config, credentials=""):
+        (self.directory / ".aws").mkdir(exist_ok=True)
+        (self.directory / ".aws/config").write_text(config)
+        (self.directory / ".aws/credentials").write_text(credentials)
+        return {"HOME": str(self.directory), "AWS_ENDPOINT_URL_STS": self.roles.url}
+
+    def take_requests(self):
+        seen, self.roles.seen, self.roles.issued = self.roles.seen, [], 0
+        return [(path, form, re.findall(r"Credential=(\w+)/\d+/(.*?),", headers.get("authorization", "")), headers.get("x-amz-security-token"))
+                for _, path, headers, form in seen]
+
+    def check_config(self, variables, code=0):
+        broker = Broker(self.directory, **{f"rsm.config.{name}": value for name, value in self.properties.items()})
+        broker.properties["remote.log.storage.system.enable"] = "true"
+        run = subprocess.run([PROGRAM, "--config", broker.write_properties(), "--check-config"], env=on_loopback(variables),
+                             capture_output=True, text=True, check=False, timeout=60)
+        self.assertEqual(run.returncode, code, run.stderr)
+        return run.stderr
+
+    def test_a_profile_gives_the_identity_and_the_requests_of_botocore(self):
+        self.properties["storage.aws.config.enabled"] = "true"
+        for config, credentials in ((self.KEY, ""),
+                                    (self.KEY, "[default]\n" + self.KEY.replace("BASE", "SHARED")),
+                                    (self.ROLE + "source_profile = default\nexternal_id = a/b\n", "[default]\n" + self.KEY),
+                                    (f"{self.ROLE}source_profile = a\n[profile a]\n{self.ROLE}source_profile = b\n[profile  b]\n{self.KEY}", ""),
+                                    (f"{self.ROLE}source_profile = a\n[profile a]\n{self.ROLE}web_identity_token_file = {self.token}\n", ""),
+                                    (self.ROLE + "credential_source = EcsContainer\n", ""),
+                                    (self.ROLE + "credential_source = Ec2InstanceMetadata\n", "")):
+            with self.subTest(config):
+                variables = self.home("[default]\n" + config, credentials) | self.container | self.instance
+                with self.botocore_environment(variables):
+                    expected = botocore_session().get_credentials().get_frozen_credentials()
+                reference = self.take_requests()
+                self.expect("remove k", environment=variables)
+                self.assertEqual((self.take_requests(), self.last_key()), (reference, (expected.access_key, expected.token)))
+
+    def test_a_named_profile_gives_the_region_and_signs_for_sts_as_botocore_does(self):
+        from botocore import auth, awsrequest, credentials
+
+        config = f"[profile ops]\r\nregion = eu-west-1 # Ireland\r\ns3 =\r\n  region = wrong\r\n{self.ROLE}source_profile = base\n"
+        self.expect("remove k", environment=self.home(config, "[base]\n" + self.KEY) | {"AWS_PROFILE": "ops"})
+        self.assertRegex(self.requests[-1][1]["authorization"], r"Credential=ROLE1/\d+/eu-west-1/s3/")
+        ((_, path, headers, _),) = self.roles.seen
+        request = awsrequest.AWSRequest("POST", self.roles.url + path, {name: headers[name] for name in headers if name.startswith("x-amz")})
+        request.context["timestamp"] = headers["x-amz-date"]
+        signer = auth.SigV4Auth(credentials.Credentials("BASE", "the-secret"), "sts", "eu-west-1")
+        self.assertIn(signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request), headers["authorization"])
+
+    def test_an_upgraded_node_keeps_its_identity_and_warns(self):
+        variables = self.home(f"[default]\nregion = eu-west-1\n{self.ROLE}source_profile = default\n", "[default]\n" + self.KEY)
+        self.expect("remove k", environment=variables)
+        self.assertRegex(self.requests[-1][1]["authorization"], r"Credential=BASE/\d+/us-east-1/")
+        self.assertRegex(self.check_config(variables), "has region and role_arn, .* set rsm.config.storage.aws.config.enabled")
+        self.properties["storage.aws.config.enabled"] = "false"
+        self.assertNotIn("AWS", self.check_config(variables))
+        self.assertIn("release 0.2.0 used the key", self.check_config(variables | self.web))
+        self.assertNotIn("0.2.0", self.check_config(self.home("") | self.web))
+
+    def test_an_unusable_profile_is_an_error_and_selects_no_other_identity(self):
+        self.properties["storage.aws.config.enabled"] = "true"
+        for config, phrase in (("sso_session = a", "sso_session, which is not supported"), (self.ROLE, "needs either source_profile"),
+                               (self.ROLE + "source_profile = default", "its own source"), (self.ROLE + "source_profile = a", "'a' is a source"),
+                               (self.ROLE + "credential_source = Ec2InstanceMetadata", "not available")):
+            self.assertIn(phrase, self.check_config(self.home("[default]\n" + config) | self.container, code=2))
+
+
 class Routes(AwsTest):
     def use_proxy(self, password="p%40ss"):
         proxy = self.enterContext(LoopbackServer(ProxyRequest))
@@ -183,6 +253,15 @@ class Routes(AwsTest):
         self.assertNotIn("proxy-authorization", self.requests[0][1])
         self.use_proxy("hunter2")
         self.assertNotIn("hunter2", self.expect("list", "unavailable", "the proxy returned HTTP status 407", environment=self.keys))
+
+    def test_an_https_proxy_is_trusted_by_the_ca_file_or_by_the_system(self):
+        authority, other, proxy = Identity(self.directory), Identity(self.directory, "CN=other"), self.use_proxy()
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(authority.issue("CN=proxy").key_store)
+        proxy.get_request = lambda accept=proxy.get_request: (context.wrap_socket(accept()[0], server_side=True), ("", 0))
+        self.properties["storage.s3.proxy.url"] = self.properties["storage.s3.proxy.url"].replace("http:", "https:")
+        for own, system, result in ((authority, other, "ok"), (other, authority, "ok"), (other, other, "unknown_outcome")):
+            self.expect("remove k", result, environment=self.keys | {"AWS_CA_BUNDLE": str(own.trust_store), "SSL_CERT_FILE": str(system.trust_store)})
 
     def test_the_variables_of_openssl_name_the_authorities_unless_a_file_is_configured(self):
         trusted, hashed = self.use_tls(), self.directory / "hashed"

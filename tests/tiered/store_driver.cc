@@ -119,6 +119,10 @@ int main(int argc, char** argv) {
   };
   for (int index = 1; index < argc; ++index) add(source.properties, argv[index]);
   for (char** entry = environ; *entry != nullptr; ++entry) add(source.environment, *entry);
+  source.read_file = [](const std::string& path) {
+    std::ifstream file{path};
+    return std::string{std::istreambuf_iterator<char>{file}, {}};
+  };
   const auto settings = squall::broker::parse_store_settings(source);
   if (!settings) {
     std::cerr << settings.error() << '\n';

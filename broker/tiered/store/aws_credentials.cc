@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/tiered/store/aws_profiles.h"
 #include "broker/tiered/store/role_requests.h"
 #include "broker/tiered/store/store_io.h"
-#include "core/base/config_text.h"
 #include "core/base/quote.h"
 #include "core/runtime/world.h"
 
@@ -26,31 +26,14 @@ bool has_credentials_file(runtime::World& world, const std::string& path) {
 }  // namespace
 
 std::expected<AwsCredentials, std::string> parse_aws_credentials(std::string_view text, std::string_view profile) {
-  AwsCredentials credentials;
-  bool has_profile = false;
-  bool is_in_profile = false;
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = config_text::trim(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-    if (line.starts_with('[')) {
-      is_in_profile = line.contains(']') && config_text::trim(line.substr(1, line.find(']') - 1)) == profile;
-      has_profile = has_profile || is_in_profile;
-      continue;
-    }
-    const std::size_t equals = line.find('=');
-    if (!is_in_profile || equals == std::string_view::npos) continue;
-    std::string name{config_text::trim(line.substr(0, equals))};
-    for (char& letter : name) letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
-    // No credential contains white space, so a comment may follow it.
-    std::string_view value = config_text::trim(line.substr(equals + 1));
-    value = value.substr(0, value.find_first_of(" \t\r"));
-    if (name == "aws_access_key_id") credentials.access_key_id = value;
-    if (name == "aws_secret_access_key") credentials.secret_access_key = value;
-    if (name == "aws_session_token") credentials.session_token = value;
-  }
-  if (!has_profile) return std::unexpected(fmt::format("{} '{}'", no_aws_profile, quote(profile)));
+  AwsSections sections = parse_aws_sections(text);
+  const auto section = sections.find(profile);
+  if (section == sections.end()) return std::unexpected(fmt::format("{} '{}'", no_aws_profile, quote(profile)));
+  // No credential contains white space, so any comment may follow it.
+  const auto word = [&](const char* key) {
+    return section->second[key].substr(0, section->second[key].find_first_of(" \t\r"));
+  };
+  AwsCredentials credentials{word("aws_access_key_id"), word("aws_secret_access_key"), word("aws_session_token")};
   if (credentials.access_key_id.empty() || credentials.secret_access_key.empty()) {
     return std::unexpected(fmt::format("profile '{}' needs aws_access_key_id and aws_secret_access_key", quote(profile)));
   }
@@ -59,7 +42,7 @@ std::expected<AwsCredentials, std::string> parse_aws_credentials(std::string_vie
 
 StoreResult<AwsCredentials> AwsCredentialsProvider::get() {
   // The file is still read while a role is in use, because another program may write it after the start.
-  if (!role_ || world_.now() >= expires_at_) {
+  if (settings_.s3.assumed_roles.empty() && (!role_ || world_.now() >= expires_at_)) {
     auto local = get_local();
     if (local || (is_file_broken_ && !role_) || settings_.s3.role.source == AwsRoleSource::none) {
       (void)std::exchange(role_, nullptr);  // its destructor may wait

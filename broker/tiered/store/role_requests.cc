@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/tiered/store/aws_credentials.h"
 #include "broker/tiered/store/s3_files.h"
 #include "broker/tiered/store/s3_xml.h"
 #include "broker/tiered/store/sigv4.h"
@@ -70,22 +71,54 @@ std::expected<std::string, std::string> send(runtime::World& world, const StoreS
   return std::unexpected(fmt::format("HTTP {}{}{}", response->status, code.empty() ? "" : " ", code));
 }
 
-SessionResult from_sts(runtime::World& world, const StoreSettings& settings, const std::string& token) {
+// Without `signer`, the request is not signed.
+SessionResult from_sts(runtime::World& world, const StoreSettings& settings, S3Fields form, const AwsCredentials* signer) {
   const AwsRoleSettings& role = settings.s3.role;
-  const auto body = send(world, settings,
-                         {.method = "POST",
-                          .url = role.url,
-                          .headers = {{"Content-Type", "application/x-www-form-urlencoded; charset=utf-8"}},
-                          .body = s3_encoded_query({{"Action", "AssumeRoleWithWebIdentity"},
-                                                    {"Version", "2011-06-15"},
-                                                    {"RoleArn", role.arn},
-                                                    {"RoleSessionName", role.session_name},
-                                                    {"WebIdentityToken", token}}),
-                          .proxy = role.sts_proxy});
+  form.insert({{"Version", "2011-06-15"}, {"RoleArn", role.arn}, {"RoleSessionName", role.session_name}});
+  runtime::HttpRequest request{.method = "POST",
+                               .url = role.url,
+                               .headers = {{"Content-Type", "application/x-www-form-urlencoded; charset=utf-8"}},
+                               .body = s3_encoded_query(form),
+                               .proxy = role.sts_proxy};
+  if (signer != nullptr) {
+    const StoreUrl url = StoreUrl::parse(role.url).value();
+    const std::string origin = url.origin();
+    SigV4Request to_sign{
+        .method = "POST",
+        .path = s3_encoded_path(url.path),
+        .headers = {{"host", origin.substr(origin.find("//") + 2)}, {"x-amz-content-sha256", s3_payload_hash(request.body)}},
+        .service = "sts"};
+    sign_s3_request(to_sign, *signer, settings.s3.region, world.wall_now());
+    request.headers.insert(request.headers.end(), to_sign.headers.begin(), to_sign.headers.end());
+  }
+  const auto body = send(world, settings, std::move(request));
   if (!body) return std::unexpected(body.error());
-  const S3Element result = child_of(parse_s3_xml(*body).value_or(S3Element{}), "AssumeRoleWithWebIdentityResult");
+  const S3Element result = child_of(parse_s3_xml(*body).value_or(S3Element{}), form.at("Action") + "Result");
   const S3Element fields = child_of(result, "Credentials");
   return session_of([&](std::string_view name) { return config_text::trim(fields.value(name)); }, "SessionToken");
+}
+
+SessionResult from_assumed_roles(runtime::World& world, StoreSettings settings) {
+  const std::vector<AwsRoleSettings> roles = std::exchange(settings.s3.assumed_roles, {});
+  SessionResult session;
+  if (settings.s3.role.source != AwsRoleSource::none) {
+    session = request_aws_session(world, settings);
+  } else {
+    const auto key = AwsCredentialsProvider{world, settings}.get();
+    session = key ? SessionResult{{.credentials = *key}} : std::unexpected(key.error().message);
+  }
+  for (const AwsRoleSettings& role : roles) {
+    if (!session) break;
+    settings.s3.role = role;
+    S3Fields form{{"Action", "AssumeRole"}};
+    if (!role.external_id.empty()) form.emplace("ExternalId", role.external_id);
+    session = from_sts(world, settings, std::move(form), &session->credentials);
+    if (!session) {
+      session.error() = fmt::format("role_arn {}: {}; check the role's trust policy and the route to STS", printable(role.arn),
+                                    session.error());
+    }
+  }
+  return session;
 }
 
 SessionResult from_container(runtime::World& world, const StoreSettings& settings, const std::string& token) {
@@ -136,6 +169,7 @@ std::expected<std::string, std::string> read_aws_role_token(runtime::World& worl
 }
 
 std::expected<AwsSession, std::string> request_aws_session(runtime::World& world, const StoreSettings& settings) {
+  if (!settings.s3.assumed_roles.empty()) return aws_role::from_assumed_roles(world, settings);
   const AwsRoleSettings& role = settings.s3.role;
   SQUALL_ASSERT(role.source != AwsRoleSource::none, "only a configured role is requested");
   const auto token = read_aws_role_token(world, role);
@@ -147,8 +181,9 @@ std::expected<AwsSession, std::string> request_aws_session(runtime::World& world
     return session;
   };
   if (role.source == AwsRoleSource::web_identity) {
-    return explained(aws_role::from_sts(world, settings, *token), "web identity",
-                     "check AWS_ROLE_ARN, the role's trust policy and the route to STS");
+    return explained(
+        aws_role::from_sts(world, settings, {{"Action", "AssumeRoleWithWebIdentity"}, {"WebIdentityToken", *token}}, nullptr),
+        "web identity", "check AWS_ROLE_ARN, the role's trust policy and the route to STS");
   }
   if (role.source == AwsRoleSource::container) {
     return explained(aws_role::from_container(world, settings, *token), "container role",

@@ -20,6 +20,17 @@ class AwsRoleSelector {
     return role_;
   }
 
+  const AwsRoleSettings& select_sts(std::string_view region, std::string_view arn, std::string_view token_file) {
+    role_.source = token_file.empty() ? AwsRoleSource::assumed : AwsRoleSource::web_identity;
+    role_.token_file = token_file;
+    role_.arn = arn;
+    role_.session_name = value("AWS_ROLE_SESSION_NAME", "squall-broker");
+    role_.timeout = std::chrono::seconds{10};
+    take_endpoint(value("AWS_ENDPOINT_URL_STS").empty() ? "AWS_ENDPOINT_URL" : "AWS_ENDPOINT_URL_STS",
+                  aws_service_endpoint("sts", region, value("AWS_USE_FIPS_ENDPOINT")));
+    return role_;
+  }
+
  private:
   [[nodiscard]] std::string value(std::string_view name, std::string_view fallback = {}) const {
     const auto found = environment_.find(name);
@@ -35,14 +46,9 @@ class AwsRoleSelector {
   }
 
   bool take_web_identity(std::string_view region) {
-    role_.token_file = value("AWS_WEB_IDENTITY_TOKEN_FILE");
-    if (role_.token_file.empty()) return false;
-    role_.source = AwsRoleSource::web_identity;
-    role_.arn = value("AWS_ROLE_ARN");
-    role_.session_name = value("AWS_ROLE_SESSION_NAME", "squall-broker");
-    role_.timeout = std::chrono::seconds{10};
-    take_endpoint(value("AWS_ENDPOINT_URL_STS").empty() ? "AWS_ENDPOINT_URL" : "AWS_ENDPOINT_URL_STS",
-                  aws_service_endpoint("sts", region));
+    const std::string token_file = value("AWS_WEB_IDENTITY_TOKEN_FILE");
+    if (token_file.empty()) return false;
+    select_sts(region, value("AWS_ROLE_ARN"), token_file);
     if (role_.arn.empty()) role_.problem = "AWS_ROLE_ARN is required with AWS_WEB_IDENTITY_TOKEN_FILE";
     return true;
   }
@@ -95,6 +101,11 @@ class AwsRoleSelector {
 
 AwsRoleSettings select_aws_role(const StoreSettingsSource::Values& environment, std::string_view region) {
   return AwsRoleSelector{environment}.select(region);
+}
+
+AwsRoleSettings sts_role(const StoreSettingsSource::Values& environment, std::string_view region, std::string_view arn,
+                         std::string_view token_file) {
+  return AwsRoleSelector{environment}.select_sts(region, arn, token_file);
 }
 
 }  // namespace squall::broker

@@ -10,4 +10,8 @@ namespace squall::broker {
 // Pure. Prefers web identity to a container role, and that to the instance role. Sets no proxy, and leaves paths relative.
 [[nodiscard]] AwsRoleSettings select_aws_role(const StoreSettingsSource::Values& environment, std::string_view region);
 
+// A role that STS grants: to the token in `token_file`, or to a signed request if that is empty.
+[[nodiscard]] AwsRoleSettings sts_role(const StoreSettingsSource::Values& environment, std::string_view region,
+                                       std::string_view arn, std::string_view token_file);
+
 }  // namespace squall::broker

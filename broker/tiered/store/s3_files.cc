@@ -10,7 +10,8 @@ namespace squall::broker {
 
 StoreResult<std::string> read_s3_ca_file(runtime::World& world, const StoreSettings& settings, std::string_view url) {
   const std::string& path = settings.s3.ca_file;
-  if (path.empty() || !url.starts_with("https:")) return std::string{};
+  const bool uses_tls = url.starts_with("https:") || settings.s3.proxy.starts_with("https:");
+  if (path.empty() || !uses_tls) return std::string{};
   const auto text = read_store_setting_file(world, path);
   if (text && text->contains("-----BEGIN ")) return *text;
   return std::unexpected(

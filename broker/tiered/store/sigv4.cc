@@ -68,11 +68,12 @@ void sign_s3_request(SigV4Request& request, const AwsCredentials& credentials, s
   }
   const std::string canonical = fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, request.path, request.query, lines, names,
                                             request.headers.at("x-amz-content-sha256"));
-  const std::string scope = fmt::format("{}/{}/s3/aws4_request", date, region);
+  const std::string scope = fmt::format("{}/{}/{}/aws4_request", date, region, request.service);
   const std::string to_sign = fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", timestamp, scope, s3_payload_hash(canonical));
   const std::string secret = "AWS4" + credentials.secret_access_key;
   ByteBuffer chained(secret.begin(), secret.end());
-  for (const std::string_view step : std::initializer_list<std::string_view>{date, region, "s3", "aws4_request", to_sign}) {
+  for (const std::string_view step :
+       std::initializer_list<std::string_view>{date, region, request.service, "aws4_request", to_sign}) {
     chained = protocol::sasl::hmac(protocol::sasl::Hash::sha_256, chained, as_bytes(step));
   }
   request.headers["authorization"] = fmt::format("AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",

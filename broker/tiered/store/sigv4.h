@@ -20,6 +20,7 @@ struct SigV4Request {
   std::string path{};   // from `s3_encoded_path`
   std::string query{};  // from `s3_encoded_query`
   S3Fields headers{};   // with host and x-amz-content-sha256; all are signed
+  std::string_view service = "s3";
 };
 
 [[nodiscard]] std::string s3_encoded_path(std::string_view path);

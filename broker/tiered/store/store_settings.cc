@@ -8,11 +8,13 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/tiered/store/aws_profiles.h"
 #include "broker/tiered/store/role_settings.h"
 #include "broker/tiered/store/store_io.h"
 #include "broker/tiered/store/store_urls.h"
 #include "core/base/config_text.h"
 #include "core/base/quote.h"
+#include "core/base/text.h"
 
 namespace squall::broker {
 namespace {
@@ -26,10 +28,15 @@ bool is_store_proxy_url(std::string url) {
   return parsed && parsed->path.size() <= 1;
 }
 
+bool is_complete_web_identity(const AwsRoleSettings& role) {
+  return role.source == AwsRoleSource::web_identity && role.problem.empty();
+}
+
 // Consumes the properties one by one, and keeps the first error.
 class StoreSettingsParser {
  public:
-  explicit StoreSettingsParser(const StoreSettingsSource& source) : source_{source}, unread_{source.properties} {}
+  explicit StoreSettingsParser(const StoreSettingsSource& source)
+      : source_{source}, unread_{source.properties}, environment_{source.environment} {}
 
   std::expected<StoreSettings, std::string> parse() {
     StoreSettings settings{.property_prefix = source_.property_prefix};
@@ -47,8 +54,7 @@ class StoreSettingsParser {
     if (uses_s3_ && !bucket) fail(bucket, "is required for an S3 store");
     if (bucket && (!is_store_name(bucket.value) || bucket.value.starts_with('.'))) reject(bucket, "the name of a bucket");
     settings.s3.bucket = bucket.value;
-    take_address(settings.s3);
-    take_credentials(settings.s3);
+    take_profile(settings);
     take_proxies(settings.s3);
     take_encryption(settings.s3);
     take_storage_class(settings.s3);
@@ -83,8 +89,8 @@ class StoreSettingsParser {
   }
 
   [[nodiscard]] Setting variable(std::string_view name) const {
-    const auto found = source_.environment.find(name);
-    const bool is_set = uses_s3_ && found != source_.environment.end();
+    const auto found = environment_.find(name);
+    const bool is_set = uses_s3_ && found != environment_.end();
     return {.name = std::string{name}, .value = is_set ? std::string{config_text::trim(found->second)} : ""};
   }
 
@@ -131,7 +137,7 @@ class StoreSettingsParser {
       s3.region = region.value;
     }
     const Setting endpoint = take("storage.s3.endpoint.url", {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
-    s3.endpoint = aws_service_endpoint("s3", s3.region);
+    s3.endpoint = aws_service_endpoint("s3", s3.region, variable("AWS_USE_FIPS_ENDPOINT").value);
     if (endpoint) {
       const auto url = StoreUrl::parse(endpoint.value);
       // The value is not repeated, because a URL can contain a password.
@@ -149,7 +155,8 @@ class StoreSettingsParser {
     s3.ca_file = absolute(take("storage.s3.ca.file", {"AWS_CA_BUNDLE"}).value);
   }
 
-  void take_credentials(S3Settings& s3) {
+  // Returns whether a role of the machine may stand in for a missing key.
+  bool take_credentials(S3Settings& s3) {
     Setting id = take("storage.aws.access.key.id");
     Setting secret = take("storage.aws.secret.access.key");
     Setting token = take("storage.aws.session.token");
@@ -166,16 +173,80 @@ class StoreSettingsParser {
       if (!is_visible_ascii(part->value)) fail(*part, "must be printable ASCII without spaces");
     }
     s3.credentials = {.access_key_id = id.value, .secret_access_key = secret.value, .session_token = token.value};
-    if (uses_s3_ && !id && !file && !profile) s3.role = select_aws_role(source_.environment, s3.region);
-    s3.role.token_file = absolute(s3.role.token_file);
-    if (s3.role.source == AwsRoleSource::web_identity && s3.role.problem.empty()) return;  // it precedes the file
+    const bool allows_role = uses_s3_ && !id && !file && !profile;
     if (!file) file = variable("AWS_SHARED_CREDENTIALS_FILE");
     if (const Setting home = variable("HOME"); !file && home) file.value = home.value + "/.aws/credentials";
     s3.credentials_file = absolute(file.value);
     if (!profile) profile = variable("AWS_PROFILE");
     if (profile) s3.profile = profile.value;
-    // The machine's role must not replace an identity that the user has named.
-    if (s3.profile != "default") s3.role = {};
+    return allows_role;
+  }
+
+  // A complete web identity precedes every profile. No other role replaces an identity that the user has named.
+  [[nodiscard]] AwsRoleSettings machine_role(const S3Settings& s3) const {
+    const AwsRoleSettings role = select_aws_role(environment_, s3.region);
+    return s3.profile == "default" || is_complete_web_identity(role) ? role : AwsRoleSettings{};
+  }
+
+  // Returns the keys of the profile that no property or variable overrides.
+  std::vector<std::string_view> take_profile_defaults(const AwsProfiles& profiles, const std::string& profile, bool applies) {
+    std::vector<std::string_view> keys;
+    const auto take_default = [&](std::string_view key, std::string_view property, std::initializer_list<const char*> names) {
+      const std::string value = profiles.value(profile, key);
+      const auto is_set = [&](const char* name) { return static_cast<bool>(variable(name)); };
+      if (value.empty() || unread_.contains(property) || std::ranges::any_of(names, is_set)) return;
+      keys.push_back(key);
+      if (applies) environment_[*names.begin()] = value;
+    };
+    take_default("region", "storage.s3.region", {"AWS_REGION", "AWS_DEFAULT_REGION"});
+    take_default("endpoint_url", "storage.s3.endpoint.url", {"AWS_ENDPOINT_URL"});
+    take_default("ca_bundle", "storage.s3.ca.file", {"AWS_CA_BUNDLE"});
+    take_default("use_fips_endpoint", "", {"AWS_USE_FIPS_ENDPOINT"});
+    return keys;
+  }
+
+  // Releases up to 0.3.0 ignore the config file. So that an upgrade changes no node's identity or region, the file applies
+  // only on request, or if there is no other source of credentials.
+  void take_profile(StoreSettings& settings) {
+    S3Settings& s3 = settings.s3;
+    const bool allows_role = take_credentials(s3);
+    const Setting wanted = take("storage.aws.config.enabled");
+    const auto is_wanted = config_text::parse_boolean(wanted.value);
+    if (wanted && !is_wanted) reject(wanted, "true or false");
+    std::string file = absolute(variable("AWS_CONFIG_FILE").value);
+    if (const Setting home = variable("HOME"); file.empty() && home) file = absolute(home.value + "/.aws/config");
+    const AwsProfiles profiles{source_, file, s3.credentials_file};
+    const std::string profile = s3.profile;
+    const bool has_key = !s3.credentials.access_key_id.empty();
+    const bool has_role = allows_role && machine_role(s3).source != AwsRoleSource::none;
+    const std::string_view identity = profiles.identity_key(profile);
+    const bool applies = is_wanted.value_or(!identity.empty() && !has_key && !has_role && !profiles.has_shared_key(profile));
+    std::vector<std::string_view> keys = take_profile_defaults(profiles, profile, applies);
+    take_address(s3);
+    if (allows_role) s3.role = machine_role(s3);
+    if (is_complete_web_identity(s3.role)) {
+      if (profiles.has_shared_key(profile)) settings.warnings.push_back(replaced_key_warning(s3));
+      s3.credentials_file.clear();
+    } else if (!has_key && !identity.empty()) {
+      keys.push_back(identity);
+      const auto resolved = applies ? profiles.with_identity(s3, environment_) : s3;
+      s3 = resolved.value_or(s3);
+      if (!resolved && is_wanted) fail(wanted, resolved.error());
+      if (!resolved) settings.warnings.push_back("AWS " + resolved.error());
+    }
+    s3.role.token_file = absolute(s3.role.token_file);
+    if (applies || is_wanted || keys.empty()) return;
+    settings.warnings.push_back(fmt::format(
+        "AWS profile '{}' in {} has {}, which the AWS SDKs would use and this node ignores; set {}storage.aws.config.enabled "
+        "to true to use the profile, or to false to confirm",
+        quote(profile), printable(file), fmt::join(keys, " and "), source_.property_prefix));
+  }
+
+  [[nodiscard]] std::string replaced_key_warning(const S3Settings& s3) const {
+    return fmt::format(
+        "this node signs as the web identity {}, where release 0.2.0 used the key in {}; to use the key, set "
+        "{}storage.aws.credentials.file, and otherwise remove the key",
+        printable(s3.role.arn), printable(s3.credentials_file), source_.property_prefix);
   }
 
   void take_proxies(S3Settings& s3) {
@@ -196,6 +267,7 @@ class StoreSettingsParser {
     if (store && !s3.path_style) store->host.insert(0, s3.bucket + ".");
     s3.proxy = proxy_for(store);
     if (s3.role.source == AwsRoleSource::web_identity) s3.role.sts_proxy = proxy_for(StoreUrl::parse(s3.role.url));
+    for (AwsRoleSettings& role : s3.assumed_roles) role.sts_proxy = proxy_for(StoreUrl::parse(role.url));
   }
 
   void take_encryption(S3Settings& s3) {
@@ -245,6 +317,7 @@ class StoreSettingsParser {
 
   const StoreSettingsSource& source_;
   StoreSettingsSource::Values unread_;
+  StoreSettingsSource::Values environment_;  // with the defaults from the profile
   bool uses_s3_ = false;
   std::string error_;
 };

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "core/base/time.h"
 
@@ -20,7 +21,7 @@ struct AwsCredentials {
   bool operator==(const AwsCredentials&) const = default;
 };
 
-enum class AwsRoleSource : std::uint8_t { none, web_identity, container, instance };
+enum class AwsRoleSource : std::uint8_t { none, web_identity, container, instance, assumed };
 
 struct AwsRoleSettings {
   AwsRoleSource source = AwsRoleSource::none;
@@ -29,6 +30,7 @@ struct AwsRoleSettings {
   std::string token{};       // if there is no file
   std::string arn{};
   std::string session_name{};
+  std::string external_id{};
   std::string sts_proxy{};
   Duration timeout{};  // to connect, and again to respond
   std::int64_t attempts = 3;
@@ -51,7 +53,8 @@ struct S3Settings {
   std::string credentials_file{};  // read again when it may have changed
   std::string profile = "default";
   AwsRoleSettings role{};
-  std::string proxy{};  // for the endpoint; may contain a password
+  std::vector<AwsRoleSettings> assumed_roles{};  // the identity above assumes the first, and each the next
+  std::string proxy{};                           // for the endpoint; may contain a password
   // The headers of a new object. Each is omitted if it is empty.
   std::string encryption{};
   std::string kms_key{};
@@ -78,6 +81,7 @@ struct StoreSettings {
   Duration directory_timeout = std::chrono::seconds{30};  // of one system call
   S3Settings s3{};
   std::string property_prefix = "rsm.config.";  // for messages
+  std::vector<std::string> warnings{};
   bool operator==(const StoreSettings&) const = default;
 };
 
@@ -88,9 +92,10 @@ struct StoreSettingsSource {
   Values environment{};
   std::string default_root{};  // absolute
   std::string working_dir = "/";
+  std::function<std::expected<std::string, std::string>(const std::string& path)> read_file{};  // for AWS's profiles
 };
 
-// Pure. The error is one line that starts with the full name of the property or variable. Unknown properties are errors.
+// The error is one line that starts with the full name of the property or variable. Unknown properties are errors.
 [[nodiscard]] std::expected<StoreSettings, std::string> parse_store_settings(const StoreSettingsSource& source);
 
 }  // namespace squall::broker

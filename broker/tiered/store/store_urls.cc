@@ -71,8 +71,15 @@ bool StoreUrl::is_in(std::string_view list) const {
                              [&](const std::string& pattern) { return matches_host_pattern(*this, pattern); });
 }
 
-std::string aws_service_endpoint(std::string_view service, std::string_view region) {
-  return fmt::format("https://{}.{}.amazonaws.com{}", service, region, region.starts_with("cn-") ? ".cn" : "");
+std::string aws_service_endpoint(std::string_view service, std::string_view region, std::string_view use_fips) {
+  constexpr std::pair<std::string_view, std::string_view> partitions[] = {
+      {"cn-", "amazonaws.com.cn"},    {"eusc-", "amazonaws.eu"},      {"us-iso-", "c2s.ic.gov"}, {"us-isob-", "sc2s.sgov.gov"},
+      {"us-isof-", "csp.hci.ic.gov"}, {"eu-isoe-", "cloud.adc-e.uk"}, {"", "amazonaws.com"}};
+  const auto* partition = std::ranges::find_if(partitions, [&](const auto& one) { return region.starts_with(one.first); });
+  // In GovCloud, the ordinary endpoint of STS is its FIPS endpoint.
+  const bool has_suffix =
+      config_text::parse_boolean(use_fips).value_or(false) && !(service == "sts" && region.starts_with("us-gov-"));
+  return fmt::format("https://{}{}.{}.{}", service, has_suffix ? "-fips" : "", region, partition->second);
 }
 
 }  // namespace squall::broker

@@ -28,6 +28,7 @@ struct StoreUrl {
 // Whether `text` is printable ASCII without spaces, and so is safe in a URL or a header.
 [[nodiscard]] bool is_visible_ascii(std::string_view text);
 
-[[nodiscard]] std::string aws_service_endpoint(std::string_view service, std::string_view region);
+// `use_fips` is the value of AWS_USE_FIPS_ENDPOINT.
+[[nodiscard]] std::string aws_service_endpoint(std::string_view service, std::string_view region, std::string_view use_fips);
 
 }  // namespace squall::broker

@@ -14,7 +14,9 @@
 #include <algorithm>
 #include <atomic>
 #include <cstring>
+#include <fstream>
 #include <optional>
+#include <sstream>
 #include <string_view>
 #include <system_error>
 #include <type_traits>
@@ -227,6 +229,14 @@ class CurlTransfer {
     }
   }
 
+  // A proxy may have a certificate of the request's authorities or of the system's. The blob replaces the system's file.
+  void add_proxy_trust() {
+    static const std::string system = (std::ostringstream{} << std::ifstream{curl_.roots.file}.rdbuf()).str();
+    std::string pem = request_.trusted_certificates + "\n" + system;
+    curl_blob blob{.data = pem.data(), .len = pem.size(), .flags = CURL_BLOB_COPY};
+    (void)try_set(CURLOPT_PROXY_CAINFO_BLOB, &blob);
+  }
+
   void set_trust() {
     const auto path = [](const std::string& text) { return text.empty() ? nullptr : text.c_str(); };
     const bool uses_system = request_.trusted_certificates.empty();
@@ -236,6 +246,7 @@ class CurlTransfer {
     set(CURLOPT_CAINFO, uses_system ? path(curl_.roots.file) : nullptr);
     (void)try_set(CURLOPT_CAPATH, uses_system ? path(curl_.roots.directory) : nullptr);  // not every TLS backend has one
     if (uses_system) return;
+    if (request_.proxy.starts_with("https:")) add_proxy_trust();
     std::string pem = request_.trusted_certificates;
     curl_blob blob{.data = pem.data(), .len = pem.size(), .flags = CURL_BLOB_COPY};
     if (try_set(CURLOPT_CAINFO_BLOB, &blob)) return;

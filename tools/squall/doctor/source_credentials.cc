@@ -5,6 +5,8 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <fstream>
+#include <sstream>
 
 #include "broker/tiered/store/aws_credentials.h"
 #include "broker/tiered/store/sigv4.h"
@@ -110,10 +112,11 @@ std::expected<void, std::string> add_environment_credentials(doctor::SourceOptio
   environment.erase("AWS_ENDPOINT_URL_S3");
   std::error_code ignored;
   // Only the settings of an S3 store have credentials, and they need a bucket.
-  auto settings =
-      broker::parse_store_settings({.properties = {{"storage.s3.bucket.name", "unused"}, {"storage.s3.region", region}},
-                                    .environment = std::move(environment),
-                                    .working_dir = std::filesystem::current_path(ignored).string()});
+  auto settings = broker::parse_store_settings(
+      {.properties = {{"storage.s3.bucket.name", "unused"}, {"storage.s3.region", region}},
+       .environment = std::move(environment),
+       .working_dir = std::filesystem::current_path(ignored).string(),
+       .read_file = [](const std::string& path) { return (std::ostringstream{} << std::ifstream{path}.rdbuf()).str(); }});
   if (!settings) return std::unexpected{"--prometheus-sigv4: " + settings.error()};
   options.prometheus_access.signer = std::make_shared<AwsChainSigner>(*std::move(settings), region);
   return {};

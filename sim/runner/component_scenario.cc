@@ -48,6 +48,7 @@ RunResult component_result(const Scenario& scenario, const components::Sequence&
   if (const auto& mismatch = run.mismatch()) {
     details->mismatch_code = mismatch->code;
     result.findings.push_back({matches_model_check.name, mismatch->what, {}, details->mismatch_code});
+    result.findings.back().subject.item = mismatch->pattern;
   }
   if (!result.findings.empty()) {
     result.verdict = Verdict::failed;

@@ -357,6 +357,8 @@ TEST(Shrink, TheSameFailureHasTheSameCheckAndCodeInAnyWords) {
   EXPECT_FALSE(same_failure(one, other));
   other.check = one.check;
   EXPECT_FALSE(same_failure(one, other)) << "another event";
+  one.check = other.check = "matches_model";
+  EXPECT_FALSE(same_failure(one, other)) << "another comparison";
   other = one;
   other.code = "no_controller";
   EXPECT_FALSE(same_failure(one, other));

@@ -81,7 +81,7 @@ void ComponentRun::add_result(fmt::string_view text, fmt::format_args arguments)
 }
 
 void ComponentRun::fail(std::string_view code, fmt::string_view message, fmt::format_args arguments) {
-  if (!mismatch_) mismatch_ = {std::string{code}, fmt::vformat(message, arguments)};
+  if (!mismatch_) mismatch_ = {std::string{code}, fmt::vformat(message, arguments), {message.data(), message.size()}};
 }
 
 }  // namespace squall::components

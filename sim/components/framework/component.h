@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include "sim/components/framework/operation.h"
@@ -36,6 +37,7 @@ struct Sequence {
 struct Mismatch {
   std::string code;
   std::string what;
+  std::string pattern;  // `what` without its values, which tells the comparisons of one rule apart
 };
 
 class ComponentRun {
@@ -64,6 +66,9 @@ class ComponentRun {
   }
   template <class Actual, class Expected>
   bool expect_equal(const Actual& server, const Expected& model, std::string_view code, std::string_view subject) {
+    if constexpr (std::is_integral_v<Actual> && std::is_integral_v<Expected>) {
+      if (server < model) return expect(false, code, "{}: the server has {}, less than the model's {}", subject, server, model);
+    }
     return expect(server == model, code, "{}: the server has {}, and the model {}", subject, server, model);
   }
 

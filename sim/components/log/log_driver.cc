@@ -210,8 +210,8 @@ void LogDriver::fail(log::LogError error) {
 }
 
 void LogDriver::expect_within(std::int64_t server, Range legal, std::string_view code) {
-  run_.expect(legal.least <= server && server <= legal.most, code, "the server has {}, and the model allows {} to {}", server,
-              legal.least, legal.most);
+  run_.expect(server >= legal.least, code, "{} is {}, below the model's {} to {}", code, server, legal.least, legal.most);
+  run_.expect(server <= legal.most, code, "{} is {}, above the model's {} to {}", code, server, legal.least, legal.most);
 }
 
 std::vector<std::int64_t> LogDriver::segment_bases() const {

@@ -25,9 +25,11 @@ struct Failure {
   std::string report{};                     // of a run with applications, as JSON: in real time it cannot be made again
 };
 
-// Whether both broke the same rule of the same check. Each expected event is a rule of its own.
+// Whether both broke the same rule of the same check. Each expected event is a rule of its own, and so is each
+// comparison with a model, in each direction.
 [[nodiscard]] inline bool same_failure(const Failure& one, const Failure& other) {
-  return one.check == other.check && one.code == other.code && (one.check != "expected_events" || one.item == other.item);
+  const bool item_is_rule = one.check == "expected_events" || one.check == "matches_model";
+  return one.check == other.check && one.code == other.code && (!item_is_rule || one.item == other.item);
 }
 
 }  // namespace squall::scenarios

@@ -7,6 +7,7 @@ import pathlib
 import sqlite3
 import subprocess
 import sys
+import time
 import unittest
 import xml.etree.ElementTree
 
@@ -113,6 +114,16 @@ class FuzzTest(CommandCase):
         self.assertEqual(self.result("run", failure["file"])["trace"], trace)
         replay = subprocess.run(failure["replay"] + " --json", shell=True, cwd=self.folder, capture_output=True, text=True)
         self.assertEqual(json.loads(replay.stdout)["replay"]["trace"], "matches")
+
+    def test_a_killed_search_has_written_its_failures(self):
+        failing = pathlib.Path(__file__).resolve().parents[1] / "compatibility/scenarios/failed.toml"
+        command = [PROGRAM, "sweep", failing, "--vary", "run.heal=30s,31s", "--seeds", "1..1000000", "--budget", "2m", "--jobs", "1"]
+        with subprocess.Popen(command, cwd=self.folder, stdout=subprocess.PIPE) as search:
+            while search.poll() is None and not any(self.folder.glob("squall-bundles/*.json")):
+                time.sleep(0.02)
+            search.kill()
+            self.assertEqual(search.stdout.read(), b"")
+        self.assertEqual(self.result("replay", next(self.folder.glob("squall-bundles/*.json")))["verdict"], "failed")
 
     def test_bad_usage_names_the_remedy(self):
         (self.folder / "file").write_text("kept")

@@ -13,16 +13,34 @@
 namespace squall::tools {
 
 FindingsCollector::FindingsCollector(SweepResults& results, const SweepSettings& settings, const SweepArguments& arguments)
-    : reader_{results.database()},
-      bundle_folder_{sweep_output_folder(arguments)},
-      findings_{summarize(results.runs()), Json::array(), reports::group_failures(results.runs()), arguments.command, {}} {
-  findings_.real_target = settings.real_target;
-  findings_.target_option = arguments.target;
-  findings_.server_programs = settings.server_programs;
-  findings_.programs = results.programs();
+    : results_{results},
+      settings_{settings},
+      arguments_{arguments},
+      reader_{results.database()},
+      bundle_folder_{sweep_output_folder(arguments)} {}
+
+std::string FindingsCollector::write_failure(const SweepScenario& one, const reports::RunRow& run) {
+  if (run.held()) return {};
+  if (settings_.generated) {
+    write_generated_failure(run);
+  } else if (!settings_.real_target.empty()) {
+    if (one.variant) write_scenario_file(run, one.scenario.text);
+  } else if (one.variant || runs_programs(one.scenario)) {
+    write_bundle_file(run, bundle_of(one.scenario, run));
+  }
+  const auto& files = settings_.real_target.empty() ? findings_.bundle_files : findings_.scenario_files;
+  return files.contains(run.key.id) ? files.at(run.key.id) : "";
+}
+
+void FindingsCollector::collect() {
+  findings_ = {summarize(results_.runs()), Json::array(), reports::group_failures(results_.runs()), arguments_.command, {}};
+  findings_.real_target = settings_.real_target;
+  findings_.target_option = arguments_.target;
+  findings_.server_programs = settings_.server_programs;
+  findings_.programs = results_.programs();
   std::map<std::int64_t, std::string> worst_bundles;
-  for (const SweepScenario& one : settings.scenarios) {
-    const auto own = std::ranges::equal_range(results.runs(), one.scenario.name, {},
+  for (const SweepScenario& one : settings_.scenarios) {
+    const auto own = std::ranges::equal_range(results_.runs(), one.scenario.name, {},
                                               [](const reports::RunRow& run) { return run.key.scenario; });
     Json summary = Json::object({{"scenario", one.scenario.name}});
     if (one.variant) summary.add({{"base", one.variant->base}, {"variant", Json::parse(one.variant->settings).value()}});
@@ -30,22 +48,15 @@ FindingsCollector::FindingsCollector(SweepResults& results, const SweepSettings&
     for (const auto& [key, value] : impact.members()) summary.add(key, value);
     const std::int64_t worst = reports::integer_of(summary["worst_run"], "run");
     for (const reports::RunRow& run : own) {
-      if (settings.generated) {
-        if (!run.held()) write_generated_failure(run);
-        continue;
-      }
-      if (!settings.real_target.empty()) {
-        if (one.variant && !run.held()) write_scenario_file(run, one.scenario.text);
-        continue;
-      }
+      write_failure(one, run);
+      if (settings_.generated || !settings_.real_target.empty()) continue;
       if (worst != 0 && run.number == worst) worst_bundles[worst] = bundle_of(one.scenario, run);
-      if ((one.variant || runs_programs(one.scenario)) && !run.held()) write_bundle_file(run, bundle_of(one.scenario, run));
     }
     findings_.by_scenario.push_back(std::move(summary));
   }
   // Stored last, so that other sweeps do not wait for the write lock during the queries above.
-  for (const auto& [run, bundle] : worst_bundles) results.add_bundle(run, bundle);
-  results.commit();
+  for (const auto& [run, bundle] : worst_bundles) results_.add_bundle(run, bundle);
+  results_.commit();
 }
 
 Json FindingsCollector::summarize(std::span<const reports::RunRow> runs) {

@@ -1,4 +1,4 @@
-// Collects the impact and failure groups of a finished sweep, and saves the replay bundles that its report refers to.
+// Collects the impact and failure groups of a sweep, and saves the replay bundles that its report refers to.
 #pragma once
 
 #include <filesystem>
@@ -16,10 +16,13 @@ namespace squall::tools {
 
 class FindingsCollector {
  public:
-  // The runs of `results` must be sorted by scenario. Stores the bundle of each scenario's worst run, and writes a bundle file
-  // for each run of a variant that did not pass. Of generated scenarios it writes only the failures, as bundles and scenario
-  // files.
   FindingsCollector(SweepResults& results, const SweepSettings& settings, const SweepArguments& arguments);
+
+  // Writes the files of a run that did not pass, unless its id alone repeats it. Returns the path of one, or nothing.
+  std::string write_failure(const SweepScenario& one, const reports::RunRow& run);
+  // Call it at the end, with the runs sorted by scenario. Writes all failures, and stores the bundle of each scenario's worst
+  // run.
+  void collect();
 
   [[nodiscard]] const reports::SweepFindings& findings() const { return findings_; }
   [[nodiscard]] reports::Reader& reader() { return reader_; }
@@ -35,6 +38,9 @@ class FindingsCollector {
   // Returns the file's path, or nothing after an error.
   std::optional<std::string> write_file(const std::string& name, const std::string& text);
 
+  SweepResults& results_;
+  const SweepSettings& settings_;
+  const SweepArguments& arguments_;
   reports::Reader reader_;
   std::filesystem::path bundle_folder_;
   reports::SweepFindings findings_;

@@ -221,12 +221,21 @@ class Sweep {
     return folder.keep_if_failed(scenario_of(run), last_report_of(ended, key.id));
   }
 
+  // A long search may be killed before its report.
+  void write_failure(const PlannedRun& run, const reports::RunRow& row) {
+    const std::string path = collector_.write_failure(settings_.scenarios[run.scenario], row);
+    if (path.empty() || !settings_.generated) return;
+    fmt::print(stderr, "{}found a failure: {}\n", shows_progress_ ? "\r\x1b[K" : "", printable(path));
+  }
+
   void take(EndedRun ended) {
     const Running running = std::move(running_.extract({ended.job.subject, ended.job.seed, ended.job.input}).mapped());
     RunFeedback feedback{.coverage = take_coverage(ended.output)};
     if (const auto saved = save_files(running.run, ended); !saved) cannot_start_ = saved.error();
     const std::uint64_t not_passed = results_.failed() + results_.skipped();
+    const std::size_t earlier = results_.runs().size();
     results_.take(scenario_of(running.run), key_of(running.run), std::move(ended));
+    for (const reports::RunRow& row : std::span{results_.runs()}.subspan(earlier)) write_failure(running.run, row);
     feedback.wall = Clock::now() - running.begun;
     feedback.passed = results_.failed() + results_.skipped() == not_passed;
     // A probe that only a component search has reached is still new for a cluster.
@@ -333,19 +342,19 @@ class Sweep {
                                         .states = counts_.states(),
                                         .cpu = children_.cpu_time(),
                                         .aborted = source_failed_};
-    FindingsCollector collector{results_, settings_, arguments_};
-    reports::SweepFindings findings = collector.findings();
+    collector_.collect();
+    reports::SweepFindings findings = collector_.findings();
     if (differential_) findings.differences = differential_->differences().to_json();
     const reports::SweepTextOptions options{.varied = !arguments_.vary.empty(),
                                             .fault_statistics = arguments_.faults,
                                             .github_annotations = std::getenv("GITHUB_ACTIONS") != nullptr,
                                             .explored = arguments_.explore};
-    fmt::print("{}", arguments_.json ? reports::sweep_json(outcome, findings, collector.reader())
-                                     : reports::sweep_text(outcome, findings, collector.reader(), options));
+    fmt::print("{}", arguments_.json ? reports::sweep_json(outcome, findings, collector_.reader())
+                                     : reports::sweep_text(outcome, findings, collector_.reader(), options));
     if (differential_ && !arguments_.json) fmt::print("{}", differential_->differences().to_text());
     const bool written =
-        arguments_.junit.empty() || write_whole(arguments_.junit, reports::sweep_junit(outcome, findings, collector.reader()));
-    const std::string& problem = error().empty() ? collector.error() : error();
+        arguments_.junit.empty() || write_whole(arguments_.junit, reports::sweep_junit(outcome, findings, collector_.reader()));
+    const std::string& problem = error().empty() ? collector_.error() : error();
     if (!written) complain(printable(arguments_.junit) + " cannot be written", false, exit_usage);
     if (!problem.empty()) complain(printable(problem), false, exit_usage);
     if (source_failed_) return exit_harness;
@@ -359,6 +368,7 @@ class Sweep {
   const SweepSettings& settings_;
   RunSource& source_;
   SweepResults results_;
+  FindingsCollector collector_{results_, settings_, arguments_};
   reports::ShardProgress shard_{fmt::format("{:08x}", crc32c(as_bytes(settings_.identity))),
                                 settings_.description,
                                 settings_.shard.index,

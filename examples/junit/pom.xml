@@ -22,6 +22,13 @@
       <version>0.3.0</version>
       <scope>test</scope>
     </dependency>
+    <!-- Only for example/SquallCluster.java, the fixture to copy into a project without squall-junit. -->
+    <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
+      <version>2.19.0</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>

@@ -50,7 +50,7 @@ class Pytest(Example):
         self.assertIn(" 4 passed", output)
 
     def test_a_copy_of_the_released_conftest_still_works_beside_the_plugin(self):
-        copy = shutil.copytree(EXAMPLES.parent / "tests/compatibility/copied_fixture", pathlib.Path(self.folder) / "copy")
+        copy = shutil.copytree(EXAMPLES / "pytest", pathlib.Path(self.folder) / "copy")
         (copy / "test_orders.py").write_text(FLAWED)
         output = self.output_of(copy, "env", f"PYTHONPATH={EXAMPLES.parent}/tools/bindings/python", sys.executable, "-m", "pytest",
                                 "-p", "squall_kafka.pytest_plugin", f"--basetemp={self.folder}/tests", code=1)

@@ -45,7 +45,7 @@ class Project(unittest.TestCase):
         repository = shutil.copytree(BUILD / cls.download / "maven/repository", cls.folder / "repository")
         cls.temporary = cls.folder / "tmp"
         cls.temporary.mkdir()
-        cls.environment = {**os.environ, "XDG_CACHE_HOME": str(cls.folder / "my cache"),
+        cls.environment = {**os.environ, "XDG_CACHE_HOME": str(cls.folder / "my cache"), "SQUALL": str(BUILD / "tools/squall"),
                            "MAVEN_OPTS": " ".join([*QUICK_JVM, f"-Dmaven.repo.local={repository}"])}
         cls.archive = built_archive.archive_of(BUILD, cls.folder)
         cls.jar = cls.execute(BUILD_JAR, cls.archive, "--out", cls.folder, "--install", "--offline").stdout.strip()
@@ -73,7 +73,7 @@ class Plain(Project):
         return ["java", *self.jvm_options, *options, "-cp", self.class_path, "squall.junit.StartAndWait"]
 
     def test_only_flawed_tests_fail_and_the_cause_comes_first(self):
-        self.assert_results(11, {
+        self.assert_results(12, {
             "PerTestTest.duplicate": '^retry_duplicates: client "orders"',
             "PerTestTest.noClient": "^inconclusive: ",
             "PerTestTest.badFault": "there is no broker.7",

@@ -1,4 +1,7 @@
-"""The fixture `kafka`: a simulated cluster for each test. It runs `squall` from PATH, or the program that SQUALL names."""
+"""The fixture `kafka`: a simulated cluster for each test. It runs `squall` from PATH, or the program that SQUALL names.
+
+Copy it with cluster.toml into a project that does not install the plugin. test_orders.py uses the plugin instead.
+"""
 
 import json
 import os

@@ -7,6 +7,7 @@
 #include "core/base/reached.h"
 #include "core/log/damage/damage.h"
 #include "core/log/log_manager.h"
+#include "core/log/recovery/opening.h"
 #include "core/runtime/cost.h"
 #include "core/runtime/events.h"
 #include "core/runtime/together.h"
@@ -221,7 +222,7 @@ void PartitionTable::put(Topic& held, const TopicImage& topic, std::size_t index
   if (partition == nullptr && ours) {
     partition = opened(topic, index, age);
     partition->configure(held.config);
-    const auto in_doubt = partition->online() ? log::check_tail_gap(partition->log()) : std::nullopt;
+    const auto in_doubt = partition->online() ? log::take_doubtful_tail(partition->log()) : std::nullopt;
     if (in_doubt) doubtful_tails_[partition->name()] = {.topic_id = topic.id, .from = *in_doubt};
   }
   if (ours && !doubtful_tails_.empty()) partition = drop_doubtful_tail(held, topic, index, std::move(partition));

@@ -117,7 +117,7 @@ class PartitionTable {
     TopicConfig config{};
   };
   using TopicRef = std::shared_ptr<Topic>;
-  struct DoubtfulTail {  // see log::check_tail_gap
+  struct DoubtfulTail {  // see log::take_doubtful_tail
     Uuid topic_id;
     Offset from{0};
   };

@@ -45,7 +45,7 @@ struct LogManagerOptions {
   // Disk space to set aside in each directory for a start on a full disk; 0: none. Such a start applies retention at once, to
   // the topics for which `knows_topic` is true.
   std::uint64_t reserve_bytes = 0;
-  std::function<bool(std::string_view topic)> knows_topic{};
+  std::function<bool(std::string_view topic)> knows_topic{};        // false while `config_of` returns only defaults
   std::function<void(const TopicPartition&)> on_log_start_moved;    // by retention; may be empty
   std::function<void()> on_tick;                                    // called about every 5 s, or more often; may be empty
   std::int64_t retention_check_interval_ms = 300'000;               // log.retention.check.interval.ms
@@ -94,6 +94,8 @@ class LogManager {
 
   // Locks the directories, reads or writes meta.properties, removes the clean-shutdown marks (KAFKA-10471), loads and recovers
   // every log. A directory that fails goes offline; an error only when none is left or a directory is somebody else's.
+  // It ends with a commit of what recovery has changed. A log with offset gaps needs its topic's configuration for that, so
+  // `create_log` checks and commits it.
   std::expected<void, OpenError> open();
   // Starts the background fibers.
   void start();

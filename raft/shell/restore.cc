@@ -9,6 +9,7 @@
 #include "core/base/reached.h"
 #include "core/log/damage/damage.h"
 #include "core/log/files.h"
+#include "core/log/recovery/opening.h"
 #include "core/protocol/record_batch.h"
 #include "core/runtime/events.h"
 #include "raft/metadata/metadata_topic.h"
@@ -292,9 +293,7 @@ MetadataLogResult<FoundOnDisk> restore(runtime::World& world, log::Log& log, con
                     options.dir, log.quarantined_why(), restore_or_format));
   }
   // This log is never compacted. A raised base offset in its last batch could pass the later checks if a snapshot covers it.
-  const auto known_damage = log::damage_of(log);
-  log::check_tail_gap(log);
-  if (log::damage_of(log) != known_damage) {
+  if (log::take_doubtful_tail(log)) {
     return std::unexpected(fmt::format("{}: the last batches have corrupt offsets; {}", options.dir, restore_or_format));
   }
   // A crash may have come between a rename and the sync of the directory: what is read below must not be lost again.

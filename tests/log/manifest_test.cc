@@ -21,10 +21,7 @@ class ManifestTest : public ScrubTest {
   }
   std::optional<Damage> damage_at_start() {
     std::optional<Damage> damage;
-    with_log([&](Log& log) {
-      (void)check_tail_gap(log);
-      damage = damage_of(log);
-    });
+    with_log([&](Log& log) { damage = damage_of(log); });
     return damage;
   }
 

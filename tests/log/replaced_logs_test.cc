@@ -331,14 +331,26 @@ TEST_F(ReplacedLogsTest, LongestOfDivergedCopiesWithOneEpochIsKept) {
   expect_unconfirmed_log("/d1", 0, 7);
 }
 
-TEST_F(ReplacedLogsTest, LogsOfTwoTopicsThatWereBothUsedAloneAreLeftToTheOperator) {
+TEST_F(ReplacedLogsTest, TopicIdChoosesBetweenLogsOfTwoTopicsThatWereBothUsedAlone) {
   dirs_ = {"/d1", "/d2"};
-  boot([](LogManager&) {});
-  boot_without({"/d2"}, [&](LogManager& manager) { create_in(manager, "/d1", 1); });
-  boot_without({"/d1"}, [&](LogManager& manager) {
-    ASSERT_TRUE(append(*manager.create_log(orders, Uuid{7, 7}, PartitionAge::made_now).value()).has_value());
-  });
-  expect_rejected_start();
+  for (const auto& [topic, end] : {std::pair{orders_id, 2}, {Uuid{7, 7}, 1}, {Uuid{8, 8}, 0}}) {
+    disk_ = {};
+    boot([](LogManager&) {});
+    boot_without({"/d2"}, [&](LogManager& manager) { create_in(manager, "/d1", 2); });
+    boot_without({"/d1"}, [&](LogManager& manager) {
+      ASSERT_TRUE(append(*manager.create_log(orders, Uuid{7, 7}, PartitionAge::made_now).value()).has_value());
+    });
+    for (const End stop : {End::clean, End::crash}) boot([](LogManager&) {}, stop);  // before the metadata is known
+    for (const End stop : {End::crash, End::clean, End::clean}) {
+      const auto work = [&](LogManager& manager) {
+        EXPECT_EQ(manager.create_log(orders, topic).value()->log_end_offset(), Offset{end});
+        EXPECT_TRUE(manager.damaged_logs().empty());
+      };
+      boot(work, stop);
+      EXPECT_FALSE(open_error_.has_value());
+    }
+    EXPECT_EQ(disk_.directories("/d1").size() + disk_.directories("/d2").size(), end == 0 ? 3U : 2U) << "no log is deleted";
+  }
 }
 
 TEST_F(ReplacedLogsTest, FullDirectoryStaysOnlineAndStillRecordsThatItWasUsedAlone) {

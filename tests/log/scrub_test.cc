@@ -4,6 +4,7 @@
 
 #include "core/log/damage/damage.h"
 #include "core/log/directory/log_dir.h"
+#include "core/log/recovery/opening.h"
 #include "core/log/verify/verify.h"
 #include "core/runtime/events.h"
 #include "tests/log/scrub_fixture.h"
@@ -139,9 +140,8 @@ TEST_F(ScrubTest, GapAtTheEndIsFoundAfterAStopThatPrecedesItsCheck) {
   with_log(fill);
   disk_.file(segment(12))->flip((2 * batch_bytes_) + 6);
   disk_.erase(dirs_.front() + "/" + std::string{clean_shutdown_name});
-  with_log([](Log& log) { EXPECT_EQ(damage_of(log), std::nullopt); });
+  boot([](LogManager& manager) { EXPECT_EQ(damage_of(*manager.find(orders)), std::nullopt); });
   with_log([](Log& log) {
-    check_tail_gap(log);
     EXPECT_EQ(damage_of(log), (Damage{.kind = DamageKind::corrupt_batch, .from = Offset{16}, .to = Offset{274}}));
   });
 }
@@ -151,12 +151,12 @@ TEST_F(ScrubTest, GapAtTheEndOfACompactedLogIsInDoubtUnlessACheckpointConfirmsIt
   with_log(fill, End::crash);
   disk_.file(segment(12))->flip((2 * batch_bytes_) + 7);
   with_log([](Log& log) {
-    EXPECT_EQ(check_tail_gap(log), Offset{16});
+    EXPECT_EQ(take_doubtful_tail(log), Offset{16});
     EXPECT_EQ(damage_of(log), std::nullopt);
     EXPECT_EQ(log.update_high_watermark(log.log_end_offset()), Offset{19});
   });
   disk_.erase(dirs_.front() + "/" + std::string{clean_shutdown_name});
-  with_log([](Log& log) { EXPECT_EQ(check_tail_gap(log), std::nullopt); });
+  with_log([](Log& log) { EXPECT_EQ(take_doubtful_tail(log), std::nullopt); });
 }
 
 TEST_F(ScrubTest, TruncationAfterACorruptBaseOffsetKeepsTheBatchForItsRepair) {

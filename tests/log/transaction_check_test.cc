@@ -116,9 +116,11 @@ TEST_F(TransactionIndexTest, ReadFailsWhileALostIndexCannotBeRebuiltAndTheNextRu
   create();
   with_table([&](Log& log) {
     erase_segment_files({transaction_index_suffix});
-    ++log.state().moves_in_progress;
+    world_->fault = [](std::string_view, const std::string& file) {
+      return file.ends_with(snapshot_suffix) ? std::optional{runtime::IoError::too_many_open} : std::nullopt;
+    };
     const auto aborted = log.aborted_transactions(Offset{0}, Offset{6});
-    --log.state().moves_in_progress;
+    world_->fault = {};
     ASSERT_FALSE(aborted.has_value());
     EXPECT_EQ(aborted.error(), LogError::storage_error);
     EXPECT_FALSE(log.is_offline());
@@ -238,7 +240,7 @@ class UnlistedSegmentLossTest : public TransactionIndexTest {
       put(log, "a=1", by(7, 0));
       ASSERT_TRUE(append_marker(log, ProducerId{7}, true).has_value());
       put(log, "a=aborted", by(7, 1));
-      ASSERT_TRUE(log.flush() && log.state().manifest.store(Shortage::fails));
+      ASSERT_TRUE(log.flush() && log.state().commit(edit::CurrentState{}));
       world_->fault = [](std::string_view call, const std::string& file) {
         return call == "open" && file.contains(log_manifest_name) ? std::optional{runtime::IoError::no_space} : std::nullopt;
       };
@@ -264,7 +266,6 @@ class UnlistedSegmentLossTest : public TransactionIndexTest {
     disk_.put("/d1/recovery-point-offset-checkpoint", as_bytes("0\n1\norders 0 5\n"));
   }
   void repair_and_read(Log& log) {
-    (void)check_tail_gap(log);
     Log& repaired = repaired_log(*booted_, log, peer_);
     repaired.update_high_watermark(repaired.log_end_offset());
     EXPECT_EQ(contents(repaired), "0:a=1 6:c=1");
@@ -275,7 +276,6 @@ class UnlistedSegmentLossTest : public TransactionIndexTest {
       lose_segment(is_adopted, n % 2 == 0);
       const End end = n / 2 % 2 == 0 ? End::clean : End::crash;
       const auto find_damage = [&](Log& log) {
-        (void)check_tail_gap(log);
         EXPECT_EQ(damage_of(log), (Damage{.kind = DamageKind::segment_missing, .from = Offset{3}, .to = Offset{5}}));
         EXPECT_FALSE(log.aborted_transactions(Offset{0}, Offset{3}).has_value());
       };
@@ -300,7 +300,6 @@ TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordThatAnAcceptedLossCopiesFr
   config_.cleanup_compact = false;
   lose_segment(true, true);
   with_table([&](Log& log) {
-    (void)check_tail_gap(log);
     ASSERT_EQ(accept_loss(log, MemorySource{lost_}.alone(), Acceptance::by_unclean_election), RepairResult::repaired);
     repair_and_read(log);
   });
@@ -319,9 +318,9 @@ TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordAfterTheRepairOfAnAdoptedL
 TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordIfOtherDamageWasListedFirst) {
   config_.cleanup_compact = false;
   lose_segment(true, false);
-  with_table([&](Log& log) {
-    list_damage(log, {.kind = DamageKind::corrupt_batch, .from = Offset{6}, .to = Offset{7}});
-    (void)check_tail_gap(log);
+  boot([&](LogManager& manager) {
+    list_damage(*manager.find(orders), {.kind = DamageKind::corrupt_batch, .from = Offset{6}, .to = Offset{7}});
+    Log& log = *manager.create_log(orders, orders_id).value();
     EXPECT_FALSE(log.aborted_transactions(Offset{0}, Offset{3}).has_value());
     repair_and_read(log);
   });
@@ -332,7 +331,7 @@ TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordAfterAnOperatorRestoresThe
     SCOPED_TRACE(n);
     config_.cleanup_compact = n >= 4;
     lose_segment(n < 2, n % 2 == 0);
-    with_table([](Log& log) { (void)check_tail_gap(log); });
+    with_table([](Log&) {});
     const std::string file = path(segment_file_name(Offset{3}, log_suffix));
     const std::size_t first_batch = protocol::RecordBatchView{lost_}.size_bytes();
     for (const ByteView part : {ByteView{lost_}.first(first_batch), ByteView{lost_}.subspan(first_batch)}) {
@@ -353,7 +352,7 @@ TEST_F(UnlistedSegmentLossTest, IsRepairedFromAPeerAfterAWrongFileWasRestored) {
   config_.cleanup_compact = false;
   for (const Offset base : {Offset{1}, Offset{3}}) {
     lose_segment(true, false);
-    with_table([](Log& log) { (void)check_tail_gap(log); });
+    with_table([](Log&) {});
     disk_.put(path(segment_file_name(base, log_suffix)), {});
     with_table([&](Log& log) { repair_and_read(log); });
   }
@@ -368,8 +367,7 @@ TEST_F(UnlistedSegmentLossTest, ExposesNoAbortedRecordAfterAPowerCutInItsRepair)
       lose_segment(is_adopted, true);
       const auto work = [&](LogManager& manager) {
         const auto log = manager.find(orders);
-        if (log == nullptr) return;
-        (void)check_tail_gap(*log);
+        if (log == nullptr || !manager.create_log(orders, orders_id)) return;
         (void)repair_log(manager, *log, {.replicas = MemorySource{peer_}.alone(), .is_offline = true});
       };
       has_completed = boot(work, End::crash, call, [&](tests::DiskWorld& world) { world.cut_after = call; });

@@ -185,14 +185,13 @@ CleaningResult<std::shared_ptr<Segment>> CleanedWriter::finish(Offset end) {
   auto segment = std::make_shared<Segment>(log_.world, log_.path, first_->base_offset(), file_, size_);
   segment->integrity.checksums.hash = hash_;
   segment->set_cleaned(std::move(indexes_), std::move(transactions_), index_interval_bytes_);
-  log_.manifest.begin_swap(segment->record(end));
-  if (!log_.manifest.store(Shortage::returns_error))
+  if (!log_.commit(edit::BeginSwap{segment->record(end)}, Shortage::returns_error))
     return std::unexpected(log_.dir->online() ? CleaningError::disk_full : CleaningError::write_error);
   return segment;
 }
 
 void CleanedWriter::discard() {
-  log_.manifest.end_swap();
+  (void)log_.commit(edit::CancelSwap{});
   file_.reset();
   for (const std::string& path : paths_) {
     if (!log_.dir->online()) return;  // the next start removes them

@@ -74,14 +74,9 @@ class SegmentSwap {
     const auto first = std::ranges::find(log_.segments, group_.front().segment);
     SQUALL_ASSERT(log_.segments.end() - first > std::ssize(group_), "the active segment is never replaced");
     SQUALL_ASSERT(first[std::ssize(group_)]->base_offset() == group_.back().end, "a swap replaces exactly the cleaned range");
-    *first = cleaned_;
-    log_.segments.erase(first + 1, first + std::ssize(group_));
-    for (const SourceSegment& source : group_) {
-      source.segment->set_replaced();
-      log_.not_in_use(source.segment);
-    }
+    (void)log_.commit(edit::ReplaceSegments{cleaned_, group_.size()});
+    for (const SourceSegment& source : group_) source.segment->set_replaced();
     ++log_.swaps;
-    log_.manifest.end_swap();
     log_.check_invariants();
   }
 
@@ -124,7 +119,7 @@ std::expected<void, LogError> swap_segments(LogState& log, std::span<const Sourc
   if (auto done = SegmentSwap{log, group, cleaned, index_suffixes}.run(); !done) {
     return std::unexpected(log.dir->fail(done.error(), "swap segments"));
   }
-  (void)log.manifest.store(Shortage::returns_error);  // the old one still describes the log
+  (void)log.commit(edit::Progress{});
   return {};
 }
 

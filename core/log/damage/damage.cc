@@ -121,28 +121,6 @@ void list_damage(Log& log, const Damage& damage) {
   if (!damage.is_refill) (void)dir.store_damage(Shortage::keeps_old);
 }
 
-std::optional<Offset> check_tail_gap(Log& log) {
-  LogDir& dir = *log.state().dir;
-  LogState& state = log.state();
-  const std::vector<Offset> suspects = *state.suspects;
-  state.suspects.reset();
-  for (const Offset base : suspects) {
-    const std::shared_ptr<Segment> segment = state.segment_of(base);
-    if (segment != nullptr && !may_be_compacted(state)) (void)examine_for_use(state, segment);
-  }
-  const auto gap = dir.take_tail_gap(log.partition());
-  if (!gap || gap->to != log.log_end_offset()) return std::nullopt;
-  if (!log.config().cleanup_compact) {
-    if (const auto segment = state.segment_of(gap->to - 1))
-      segment->integrity.checksums.hash.reset();  // recovery has computed it
-    list_damage(log, *gap);
-    return std::nullopt;
-  }
-  // The checkpoints show that the log did reach these offsets.
-  const Offset confirmed = std::max({gap->from, log.high_watermark(), dir.cleaned_end(log.partition()).value_or(Offset{0})});
-  return confirmed < gap->to ? std::optional{confirmed} : std::nullopt;
-}
-
 void report_damage(const Log& log, std::string_view remedy) { log.state().dir->report_damage(log.partition(), remedy); }
 
 void forget_damage(Log& log) {

@@ -85,10 +85,6 @@ class RetiredLogs {
 [[nodiscard]] std::optional<Damage> damage_of(const Log& log);
 // Lists the log as damaged, and reports it. Refills come in thousands, so the caller stores them together. May wait.
 void list_damage(Log& log, const Damage& damage);
-// Call once the log has its topic's configuration. Lists the gaps that no manifest vouches for, unless compaction explains
-// them. May wait if there are any. A compacted log may have copied the gap from its leader, or have a corrupt base offset
-// there. Returns the offset from which its batches are in doubt.
-std::optional<Offset> check_tail_gap(Log& log);
 // Emits `log-damaged` for a log that has damage.
 void report_damage(const Log& log, std::string_view remedy);
 void report_repaired(const Log& log, const Damage& damage);

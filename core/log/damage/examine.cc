@@ -126,7 +126,6 @@ class SegmentExaminer {
     segment_->integrity.trust = SegmentTrust::verified;
     if (result_.expected_hash || segment_->size() != result_.end.position) return;
     segment_->integrity.checksums.hash = hash_;
-    log_.manifest.mark_incomplete();
   }
 
   // The metadata log is repaired from the state in memory, by its own scrubber.

@@ -77,7 +77,7 @@ bool discard_state_after_gap(LogState& log, const std::shared_ptr<Segment>& segm
     later->lose_transactions();
     later->integrity.checksums.transactions = crc32c(lost_transaction_index());
   }
-  return remove_snapshots_above(log, base) && log.manifest.store(Shortage::returns_error);
+  return remove_snapshots_above(log, base) && log.commit(edit::CurrentState{}, Shortage::returns_error);
 }
 
 // Puts the sources' batches between the segment's own `runs`. Only the hash decides whether the result is used.
@@ -135,7 +135,6 @@ RepairResult trust_again(LogState& log, const std::shared_ptr<Segment>& segment,
     return RepairResult::postponed;
   segment->integrity.trust = SegmentTrust::unverified;
   segment->integrity.recorded_size.reset();
-  log.manifest.mark_contradicted();
   return RepairResult::repaired;
 }
 
@@ -144,7 +143,6 @@ bool store_replayed_indexes(LogState& log) {
   for (const std::shared_ptr<Segment>& segment : log.segments) {
     if (!segment->sealed() || end_of_segment(log, *segment) > log.recovery_point) break;
     if (!segment->lacked_transactions_at_start() || segment->indexes_durable() || segment->is_closing()) continue;
-    log.manifest.mark_contradicted();
     const auto written = segment->write_indexes(true);
     if (written) continue;
     if (written.error() != runtime::IoError::no_space && written.error() != runtime::IoError::too_many_open)
@@ -176,7 +174,9 @@ std::optional<Damage> finish_repair(LogState& log) {
     log.needs_replay = false;
     log.replay_from.reset();
   }
-  if (!store_replayed_indexes(log) || !log.manifest.store_if_contradicted(Shortage::returns_error)) return std::nullopt;
+  if (!store_replayed_indexes(log) ||
+      (log.manifest.has_changed() && !log.commit(edit::CurrentState{}, Shortage::returns_error)))
+    return std::nullopt;
   const std::optional<Damage> damage = log.dir->damage_of(log.partition);
   if (!damage || std::ranges::any_of(log.segments, &Segment::is_damaged)) return std::nullopt;
   log.next_index_rebuild = {};

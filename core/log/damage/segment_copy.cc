@@ -107,8 +107,7 @@ bool SegmentCopy::replace_files(Content content) {
     if (!is_active) copy_->seal();
     copy_->integrity.is_recorded = original_->integrity.is_recorded;
     original_->set_replaced();
-    log_.not_in_use(original_);
-    std::ranges::replace(log_.segments, original_, copy_);
+    (void)log_.commit(edit::ReplaceSegments{copy_});
     ++log_.swaps;
     log_.tail_dirty = log_.tail_dirty && !is_active;
     log_.check_invariants();
@@ -118,8 +117,7 @@ bool SegmentCopy::replace_files(Content content) {
     (void)log_.failed(done.error(), "repair");
   if (!original_->is_replaced()) return false;
   copy_->drop_indexes();
-  log_.manifest.mark_contradicted();
-  return log_.manifest.store(Shortage::returns_error).has_value();
+  return log_.commit(edit::CurrentState{}, Shortage::returns_error).has_value();
 }
 
 // A rename would leave the segment without a file for a moment, and a crash would then lose its intact batches too.

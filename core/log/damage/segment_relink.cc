@@ -119,8 +119,7 @@ class SegmentRelinker {
   // Does not wait. Reads, flushes and cleaner passes that began on the old file start again.
   std::shared_ptr<Segment> adopt_copy() {
     std::shared_ptr<Segment> moved = segment_->moved_to(std::move(copy_));
-    log_.not_in_use(segment_);
-    std::ranges::replace(log_.segments, segment_, moved);
+    (void)log_.commit(edit::ReplaceSegments{moved});
     ++log_.truncations;
     ++log_.swaps;
     log_.check_invariants();

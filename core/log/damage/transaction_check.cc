@@ -87,7 +87,6 @@ IndexRebuild replace_transaction_index(LogState& log, Segment& segment, const Tr
   } else if (const auto synced = log.world.sync_dir(log.path); !synced) {
     log.names_dirty = true;
   }
-  log.manifest.mark_incomplete();
   if (!is_damage) return IndexRebuild::replaced;
   log.world.emit(
       runtime::EventName::log_repaired,
@@ -169,7 +168,7 @@ IndexRebuild rebuild_transaction_index(LogState& log, const std::shared_ptr<Segm
                                        const std::function<void(std::uint64_t bytes)>& on_read) {
   const auto is_unchanged = [&, swaps = log.swaps, truncations = log.truncations] {
     return log.usable() && !log.truncating && log.swaps == swaps && log.truncations == truncations &&
-           log.moves_in_progress == 0 && log.segment_of(segment->base_offset()) == segment;
+           log.segment_of(segment->base_offset()) == segment;
   };
   if (!is_unchanged()) return IndexRebuild::postponed;
   const std::vector<std::shared_ptr<Segment>> segments{log.segments.begin(), std::ranges::find(log.segments, segment) + 1};
@@ -191,6 +190,13 @@ IndexRebuild rebuild_transaction_index(LogState& log, const std::shared_ptr<Segm
     if (check->flaws.empty()) continue;
     (void)examine_for_use(log, source);
     return IndexRebuild::corrupt_batch;
+  }
+  // The switch of a move copies the index files under `writing`. The wait is bounded, because a removal of the log holds that
+  // lock while it waits for the cleaner, which may be the caller.
+  std::unique_lock<runtime::Mutex> no_switch;
+  if (log.moves_in_progress > 0) {
+    if (!log.writing.lock_until(log.world.now() + std::chrono::seconds{1})) return IndexRebuild::postponed;
+    no_switch = std::unique_lock{log.writing, std::adopt_lock};
   }
   const auto inside = log.background.enter();
   if (!inside) return IndexRebuild::postponed;

@@ -93,6 +93,25 @@ std::expected<void, LogError> LogDir::forget_departed(const TopicPartition& part
   return {};
 }
 
+void LogDir::compare_offsets(const LogState& log, std::optional<Offset> recovery_point, std::optional<Offset> log_start,
+                             std::optional<Offset> high_watermark) {
+  for (const auto& [checkpoint, stored] :
+       {std::pair{&recovery_points_, recovery_point}, {&log_starts_, log_start}, {&high_watermarks_, high_watermark}}) {
+    if (stored > checkpoint->value(log)) checkpoint->departed.insert(log.partition);
+  }
+  if (recovery_point < log.durable_point()) note_stale_recovery_point();
+}
+
+std::expected<void, LogError> LogDir::store_recovered_offsets() {
+  const auto is_here = [this](const TopicPartition& name) { return logs_.get(name.topic, name.partition) != nullptr; };
+  for (Checkpoint* one : {&recovery_points_, &log_starts_, &high_watermarks_}) {
+    const bool lags = one == &recovery_points_ && (stale_recovery_points_ > 0 || !unlisted_.empty());
+    if (!lags && std::ranges::none_of(one->departed, is_here)) continue;
+    if (auto written = write(*one, Shortage::returns_error); !written) return written;
+  }
+  return {};
+}
+
 std::optional<Offset> LogDir::cleaned_end(const TopicPartition& partition) const {
   const auto found = cleaned_ends_.find(partition);
   return found == cleaned_ends_.end() ? std::nullopt : std::optional{found->second};

@@ -76,6 +76,13 @@ class LogDir {
   // directory has failed, or `shortage` applies.
   std::expected<void, LogError> forget_departed(const TopicPartition& partition, Shortage shortage = Shortage::fails);
 
+  // Compares a recovered log with its stored entries. One that is too high counts as departed: it would be taken for that of
+  // the records that are appended next.
+  void compare_offsets(const LogState& log, std::optional<Offset> recovery_point, std::optional<Offset> log_start,
+                       std::optional<Offset> high_watermark);
+  // Writes each checkpoint that differs from a recovered log. A shortage returns an error. May wait.
+  std::expected<void, LogError> store_recovered_offsets();
+
   // Writes the file, durably. Calls take turns; each writes what is true when its turn comes. May wait.
   std::expected<void, LogError> checkpoint_recovery_points(Shortage shortage = Shortage::fails);
   std::expected<void, LogError> checkpoint_log_starts(Shortage shortage = Shortage::fails);
@@ -118,12 +125,6 @@ class LogDir {
   std::expected<void, LogError> load_damage(const std::optional<DirectoryManifest>& manifest, bool has_list);
   // Whether an operator has deleted the log's line from the list, which accepts its loss.
   [[nodiscard]] bool was_damage_unlisted(const TopicPartition& partition) const { return unlisted_damage_.contains(partition); }
-  // RecoveryReport::tail_gap, until the topic's cleanup policy is known.
-  void note_tail_gap(const TopicPartition& partition, Damage gap) { tail_gaps_[partition] = gap; }
-  [[nodiscard]] std::optional<Damage> take_tail_gap(const TopicPartition& partition) {
-    auto entry = tail_gaps_.extract(partition);
-    return entry ? std::optional{entry.mapped()} : std::nullopt;
-  }
   void report_damage(const TopicPartition& partition, std::string_view remedy) const;
 
   // ---- deletion after file.delete.delay.ms: files already marked `.deleted`, directories already marked `-delete` ----
@@ -188,7 +189,6 @@ class LogDir {
   std::map<TopicPartition, Offset> cleaned_ends_;
   std::set<TopicPartition> departed_cleaned_;  // the file may still list them
   DamageList damage_;
-  DamageList tail_gaps_;
   DamageList accepted_;
   Instant next_accepted_read_{};
   std::set<TopicPartition> unlisted_damage_;

@@ -29,7 +29,6 @@ std::expected<void, LogError> adopt(LogState& log, Uuid topic_id) {
     if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), partition_metadata_name);
   }
   log.topic_id = topic_id;
-  log.manifest.mark_incomplete();
   return {};
 }
 
@@ -77,20 +76,6 @@ void ManagerState::every(std::string_view name, std::int64_t interval_ms, Work w
   });
 }
 
-// A change of leader touches many logs at once, and each write waits for three syncs.
-void ManagerState::store_manifests(const LogDir& dir) const {
-  constexpr std::size_t logs_per_fiber = 64;
-  constexpr std::size_t fibers_max = 8;
-  std::vector<std::shared_ptr<Log>> due;
-  logs.for_each([&](const std::string&, PartitionIndex, const std::shared_ptr<Log>& log) {
-    if (log->state().dir.get() == &dir && log->state().manifest.is_behind()) due.push_back(log);
-  });
-  std::size_t next = 0;
-  runtime::together(world, "log-manifests", std::min(1 + (due.size() / logs_per_fiber), fibers_max), [&] {
-    while (next < due.size() && !stopping_) due[next++]->state().manifest.catch_up();
-  });
-}
-
 void ManagerState::start() {
   for (const auto& dir : dirs) {
     dir->on_damage = options.on_tick;
@@ -127,7 +112,7 @@ void ManagerState::start() {
       (void)dir->checkpoint_high_watermarks(Shortage::keeps_old);
       (void)dir->list_new_logs();
       if (shares_fiber && !self.stopping_ && self.options.on_tick) self.options.on_tick();
-      self.store_manifests(*dir);
+      self.commit_progress(*dir);
       dir->list_new_generations();
     });
   }
@@ -162,7 +147,7 @@ void ManagerState::run_retention(const LogDir* only_in) {
 
 void ManagerState::checkpoint() {
   for (const auto& dir : dirs) {
-    store_manifests(*dir);
+    commit_progress(*dir);
     if (!dir->checkpoint_recovery_points() || !dir->checkpoint_log_starts()) continue;
     (void)dir->checkpoint_high_watermarks();
   }
@@ -180,7 +165,8 @@ void ManagerState::expire_producers() {
 std::vector<std::shared_ptr<LogDir>> ManagerState::close_logs() {
   constexpr std::size_t fibers_for_a_thread = 16;
   std::vector<std::shared_ptr<LogDir>> unclean;
-  const std::vector<std::shared_ptr<Log>> open = all();
+  std::vector<std::shared_ptr<Log>> open = all();
+  for (const auto& [partition, others] : other_topic_logs_) open.insert(open.end(), others.begin(), others.end());
   std::size_t next = 0;
   const auto work = [&] {
     while (next < open.size()) {
@@ -188,7 +174,7 @@ std::vector<std::shared_ptr<LogDir>> ManagerState::close_logs() {
       LogState& log = held->state();
       log.background.close_and_wait();
       // The topic's cleanup policy never became known. Only a start without the marker finds the gap again.
-      const bool has_unchecked_gap = log.dir->take_tail_gap(log.partition).has_value();
+      const bool has_unchecked_gap = log.tail_gap != nullptr;
       if (!close_cleanly(log) || has_unchecked_gap) unclean.push_back(log.dir);
     }
   };
@@ -260,6 +246,7 @@ std::expected<std::shared_ptr<Log>, LogError> ManagerState::create_log(const Top
                                                                        PartitionAge age, std::string_view only_in,
                                                                        LogFiles files) {
   if (is_partition_log(partition)) online_dirs_.store();
+  choose_log(partition, topic_id);
   if (std::shared_ptr<Log> log = find(partition); log != nullptr && log->topic_id() == topic_id) return log;
   const CreationTurn turn{shared_from_this(), partition};
   if (std::shared_ptr<Log> log = find(partition)) {
@@ -303,27 +290,42 @@ std::expected<std::shared_ptr<Log>, LogError> ManagerState::create_log(const Top
   return made;
 }
 
+void ManagerState::choose_log(const TopicPartition& partition, Uuid topic_id) {
+  auto others = other_topic_logs_.extract(partition);
+  if (!others) return;
+  for (std::shared_ptr<Log>& other : others.mapped()) {
+    if (other->topic_id() != topic_id) continue;
+    other->set_config(find(partition)->shared_config());
+    logs.set(partition.topic, partition.partition, std::exchange(other, find(partition)));
+  }
+  // An error fails only the directory of that log, and the next start chooses again.
+  for (const std::shared_ptr<Log>& other : others.mapped()) (void)retire(other->state(), "stray", false);
+}
+
 std::expected<std::string, LogError> ManagerState::take_out(const TopicPartition& partition, std::string_view kind,
                                                             bool keeps_damage) {
   const std::shared_ptr<Log> log = find(partition);
   if (log == nullptr) return std::unexpected(LogError::not_found);
-  LogState& state = log->state();
+  choose_log(partition, log->topic_id());
+  auto path = retire(log->state(), kind, keeps_damage);
+  if (path) logs.erase(partition.topic, partition.partition);
+  return path;
+}
+
+std::expected<std::string, LogError> ManagerState::retire(LogState& state, std::string_view kind, bool keeps_damage) {
+  const TopicPartition& partition = state.partition;
   if (!state.dir->online()) return std::unexpected(LogError::storage_error);
   const std::lock_guard turn{state.writing};
   state.closed = state.removed = true;
   state.background.close_and_wait();
   while (state.flushing) state.flushed.wait();
   if (!keeps_damage) state.dir->set_damage(partition, std::nullopt);
-  if (state.lacks_files) {
-    logs.erase(partition.topic, partition.partition);
-    return std::string{};
-  }
+  if (state.lacks_files) return std::string{};
   std::string path = state.dir->path() + "/" + retired_directory_name(partition, Uuid::random(ids_), kind);
   auto renamed = world.rename(state.path, path);
   if (renamed) renamed = world.sync_dir(state.dir->path());
   if (!renamed) return std::unexpected(state.dir->fail(renamed.error(), "remove log"));
   state.dir->remove(state);
-  logs.erase(partition.topic, partition.partition);
   return path;
 }
 
@@ -344,7 +346,9 @@ std::vector<std::shared_ptr<Log>> LogManager::logs() const { return state_->all(
 std::expected<std::shared_ptr<Log>, LogError> LogManager::create_log(const TopicPartition& partition, Uuid topic_id,
                                                                      PartitionAge age, std::string_view only_in,
                                                                      LogFiles files) {
-  return state_->create_log(partition, topic_id, age, only_in, files);
+  auto log = state_->create_log(partition, topic_id, age, only_in, files);
+  if (log) state_->check_gaps(**log);
+  return log;
 }
 
 std::expected<void, LogError> LogManager::remove_log(const TopicPartition& partition) {

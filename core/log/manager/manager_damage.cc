@@ -60,7 +60,8 @@ void note_load_damage(LogState& log, const LoadInput& input, const RecoveryRepor
       log.remote_start == no_offset && input.listed->start < log.log_start) {
     add({.kind = DamageKind::outdated, .from = input.listed->start, .to = log.log_end});
   }
-  if (report.tail_gap && !report.damage) dir.note_tail_gap(log.partition, *report.tail_gap);
+  if (report.tail_gap && !report.damage)
+    log.tail_gap = std::make_unique<LogState::TailGap>(*report.tail_gap, input.recovery_point.value_or(Offset{0}));
   if (const auto damage = dir.damage_of(log.partition)) distrust_segments(log, *damage);
   if (const auto lost = lost_end(log, input, report)) add(*lost);
 }
@@ -83,6 +84,7 @@ void ManagerState::note_absent_logs() {
 // An operator may have moved or restored a log since its damage was listed.
 void ManagerState::revise_damage(LogDir& dir) const {
   for (const auto& [partition, damage] : DamageList{dir.damage()}) {
+    if (other_topic_logs_.contains(partition)) continue;  // each directory lists the damage of its own log
     const std::shared_ptr<Log> log = find(partition);
     if (log == nullptr && !damage.is_at_end()) {
       Damage missing = damage;

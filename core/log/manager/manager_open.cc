@@ -126,7 +126,8 @@ void load_stored_log(LogState& log, const Checkpoints& checkpoints, StoredManife
                   .log_start = entry_of(checkpoints.log_starts, log.partition),
                   .high_watermark = entry_of(checkpoints.high_watermarks, log.partition),
                   .manifest = std::move(stored.manifest),
-                  .superseded_start = stored.superseded_start};
+                  .superseded_start = stored.superseded_start,
+                  .has_both_manifests = stored.is_first_intact && stored.is_copy_intact};
   log.topic_id = input.manifest && !input.manifest->topic_id.is_zero() ? input.manifest->topic_id : *id;
   if (log.topic_id != *id && !log.write_topic_id(log.topic_id)) return;
   const DirectoryManifest::Entry* const entry = manifests.entry_of(log.partition);
@@ -134,11 +135,16 @@ void load_stored_log(LogState& log, const Checkpoints& checkpoints, StoredManife
   const std::int64_t listed_generation = input.listed ? input.listed->generation : 0;
   if (!stored.is_first_intact && (input.manifest || listed_generation > 0)) {
     log.world.emit(EventName::checkpoint_ignored, {{"partition", log.name()}, {"file", log_manifest_name}});
-    log.manifest.mark_contradicted();
   }
-  if (!stored.is_copy_intact) log.manifest.mark_incomplete();
-  if (const auto report = load_log(log, input)) note_load_damage(log, input, *report);
-  log.manifest.skip_generations(listed_generation);
+  const auto report = load_log(log, input);
+  if (!report) return;
+  note_load_damage(log, input, *report);
+  if (log.quarantined) return;
+  log.dir->compare_offsets(log,
+                           std::max(entry_of(checkpoints.recovery_points, log.partition),
+                                    input.listed.transform([](const auto& listed) { return listed.flushed; })),
+                           entry_of(checkpoints.log_starts, log.partition),
+                           entry_of(checkpoints.high_watermarks, log.partition));
 }
 
 // It is written before the first log is made, so a directory with logs had one.
@@ -309,6 +315,8 @@ void ManagerState::resolve_duplicates(bool are_switches_resolved) {
     }
     if (left.size() > 1 && !set_replaced_logs_aside(world, left, *parse_directory_name(name), new_logs, ids_)) {
       are_resolved = false;
+      const TopicPartition partition = *parse_directory_name(name);
+      if (are_of_different_topics(world, left, partition, new_logs)) other_topic_logs_.try_emplace(partition);
     }
   }
   // The last process may have died between setting a copy aside and the sync. That copy must not outlast the markers.
@@ -346,7 +354,8 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
     if (entry.name.ends_with(delete_kind)) dir->delete_later({dir->path() + "/" + entry.name}, 0);
     const auto partition = parse_directory_name(entry.name);
     if (!partition) continue;
-    if (find(*partition) != nullptr || skipped.contains(*partition) || !here.insert(*partition).second) {
+    const bool has_copy = find(*partition) != nullptr || skipped.contains(*partition);
+    if ((has_copy && !other_topic_logs_.contains(*partition)) || !here.insert(*partition).second) {
       return std::unexpected(
           wrong(*dir, fmt::format("{} also exists in another log directory; move one of the copies away", entry.name)));
     }
@@ -404,7 +413,12 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
                                               config_of(partition.topic));
       dir->add(*state);
       load_stored_log(*state, *checkpoints, *manifests);
-      logs.set(partition.topic, partition.partition, std::make_shared<Log>(std::move(state)));
+      auto log = std::make_shared<Log>(std::move(state));
+      if (find(partition) == nullptr) {
+        logs.set(partition.topic, partition.partition, std::move(log));
+      } else {
+        other_topic_logs_.at(partition).push_back(std::move(log));
+      }
     }
   };
   runtime::together(world, "log-recovery", std::min(static_cast<std::size_t>(options.recovery_fibers_per_dir), found.size()),
@@ -447,15 +461,7 @@ std::expected<void, OpenError> ManagerState::open() {
   }
   settle_damage();
   resolve_futures();
-  for (const auto& dir : dirs) (void)dir->store_damage(Shortage::keeps_old);
-  // The old checkpoints must not contradict a corrected manifest.
-  const auto is_corrected = [](const auto& log) { return !log->is_offline() && log->state().manifest.is_contradicted(); };
-  if (std::ranges::any_of(all(), is_corrected) && skipped.empty()) {
-    for (const auto& dir : dirs)
-      (void)(dir->checkpoint_recovery_points(Shortage::keeps_old) && dir->checkpoint_log_starts(Shortage::keeps_old));
-  }
-  for (const auto& log : all()) (void)log->state().manifest.store_if_contradicted(Shortage::returns_error);
-  for (const auto& dir : dirs) (void)dir->list_new_logs();
+  for (const auto& dir : dirs) commit_recovered_logs(*dir);
   if (!online()) return std::unexpected(none_usable());
   online_dirs_.prepare(dirs);
   return {};

@@ -49,6 +49,8 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   [[nodiscard]] std::vector<std::shared_ptr<Log>> all() const;
   std::expected<std::shared_ptr<Log>, LogError> create_log(const TopicPartition& partition, Uuid topic_id, PartitionAge age,
                                                            std::string_view only_in, LogFiles files);
+  // Finishes opening a log with gaps, if its topic's configuration is known.
+  void check_gaps(Log& log) const;
   // Renames the log's directory to `<name>.<id>-<kind>`; the log refuses everything from then on. Empty if it has none.
   std::expected<std::string, LogError> take_out(const TopicPartition& partition, std::string_view kind,
                                                 bool keeps_damage = false);
@@ -86,7 +88,6 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   void identify(LogDir& dir, const std::optional<MetaProperties>& theirs);
   std::expected<void, OpenError> take_clean_mark(LogDir& dir);
   std::expected<void, OpenError> load_dir(const std::shared_ptr<LogDir>& dir);
-  void store_manifests(const LogDir& dir) const;
   void resolve_duplicates(bool are_switches_resolved = false);
   // manager_moves.cc; the first before the logs are loaded, the second after.
   void resolve_switch(LogDir& dir, const std::string& marker);
@@ -95,6 +96,9 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   void settle_damage();
   void note_absent_logs();
   void revise_damage(LogDir& dir) const;
+  // manager_commit.cc
+  void commit_recovered_logs(LogDir& dir) const;  // except those that `check_gaps` commits later
+  void commit_progress(const LogDir& dir) const;
   // disk_reserve.cc
   bool release_reserve(const LogDir& dir);  // false if there was none
   void release_reserves();
@@ -105,6 +109,9 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   std::vector<std::shared_ptr<LogDir>> close_logs();
   std::expected<std::shared_ptr<Log>, LogError> make_log(const std::shared_ptr<LogDir>& dir, const TopicPartition& partition,
                                                          Uuid topic_id, LogFiles files);
+  // Keeps the partition's log with this topic id, or else any one, and sets the others aside.
+  void choose_log(const TopicPartition& partition, Uuid topic_id);
+  std::expected<std::string, LogError> retire(LogState& state, std::string_view kind, bool keeps_damage);
   [[nodiscard]] LogConfigRef config_for(const std::string& topic) const;
   template <class Work>
   void every(std::string_view name, std::int64_t interval_ms, Work work);
@@ -118,6 +125,8 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   runtime::Condition stopped_;
   runtime::Gate gate_;
   bool stopping_ = false;
+  // Further logs of a partition in `logs`, from other topics of the same name, until `choose_log`.
+  std::map<TopicPartition, std::vector<std::shared_ptr<Log>>> other_topic_logs_;
 };
 
 }  // namespace squall::log

@@ -164,6 +164,21 @@ bool set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> cop
   return kept.size() == 1;
 }
 
+bool are_of_different_topics(runtime::World& world, std::span<LogDir* const> copies, const TopicPartition& partition,
+                             const std::set<std::string>& markers) {
+  std::set<Uuid> topics;
+  bool is_explained = false;
+  for (LogDir* const dir : copies) {
+    if (!dir->online() || !world.list(fmt::format("{}/{}", dir->path(), directory_name(partition)))) continue;
+    const auto copy = inspect_copy(world, *dir, partition);
+    if (!copy || !topics.insert(copy->topic_id).second) return false;
+    is_explained =
+        is_explained || markers.contains(new_log_marker_name(partition, copy->topic_id)) ||
+        std::ranges::any_of(copies, [&](const LogDir* other) { return other != dir && has_lost_marker(*dir, *other); });
+  }
+  return is_explained && topics.size() > 1;
+}
+
 std::string retired_directory_name(const TopicPartition& partition, Uuid id, std::string_view kind) {
   constexpr std::size_t name_bytes_max = 255;
   const std::string ending =

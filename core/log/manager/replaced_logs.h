@@ -38,6 +38,10 @@ inline constexpr std::string_view new_log_suffix = ".new-log";
 [[nodiscard]] bool set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> copies,
                                            const TopicPartition& partition, const std::set<std::string>& markers, Random& ids);
 
+// Whether each remaining copy has its own topic id, and one is marked. Only the cluster's metadata can choose then.
+[[nodiscard]] bool are_of_different_topics(runtime::World& world, std::span<LogDir* const> copies,
+                                           const TopicPartition& partition, const std::set<std::string>& markers);
+
 // `<name>.<id>-<kind>`, shortened to fit a file name.
 [[nodiscard]] std::string retired_directory_name(const TopicPartition& partition, Uuid id, std::string_view kind);
 

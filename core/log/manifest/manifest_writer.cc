@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <tuple>
 #include <utility>
 
 #include "core/base/assert.h"
@@ -18,38 +19,52 @@ Offset claimed_end_of(const LogManifest& manifest) {
       {manifest.local_start, manifest.tail, manifest.flushed, epochs.empty() ? Offset{0} : epochs.back().start + 1});
 }
 
+// The directory's manifest records a rising recovery point, and `active` counts only with the clean-shutdown marker.
+bool still_describes(const LogManifest& stored, const LogManifest& current) {
+  const auto fields = [](const LogManifest& one) {
+    return std::tie(one.topic_id, one.start, one.local_start, one.tail, one.cleaned, one.is_emptied, one.segments, one.swap);
+  };
+  return fields(stored) == fields(current) && stored.flushed <= current.flushed &&
+         std::ranges::equal(stored.epochs.entries(), current.epochs.entries());
+}
+
 }  // namespace
 
-void ManifestWriter::resume(const LogManifest& stored) {
-  generation_ = stored.generation;
-  claimed_end_ = claimed_end_of(stored);
-  last_epoch_ = stored.epochs.latest();
-  cleaned_ = stored.cleaned;
+void ManifestWriter::begin_recovery(const std::optional<LogManifest>& stored) {
+  SQUALL_ASSERT(generation_ == 0 && log_.segments.empty(), "a log is recovered once, before any edit");
+  is_recovering_ = true;
+  if (!stored) return;
+  stored_ = std::make_unique<LogManifest>(*stored);
+  generation_ = stored->generation;
+  claimed_start_ = stored->local_start;
+  claimed_end_ = claimed_end_of(*stored);
+  cleaned_ = stored->cleaned;
 }
 
-void ManifestWriter::skip_generations(std::int64_t generation) {
-  if (generation <= generation_) return;
-  generation_ = generation;
-  mark_contradicted();
-}
-
-void ManifestWriter::begin_swap(const SegmentRecord& output) {
-  swap_ = std::make_unique<SegmentRecord>(output);
-  note_compacted(output.end);
+void ManifestWriter::end_recovery(std::int64_t listed_generation, bool has_both_copies) {
+  SQUALL_ASSERT(is_recovering_, "recovery ends once");
+  is_recovering_ = false;
+  if (!has_both_copies || generation_ < listed_generation) stored_.reset();
+  generation_ = std::max(generation_, listed_generation);
+  ++pending_edits_;
 }
 
 Offset ManifestWriter::compacted_end() const {
   return std::max(cleaned_, log_.dir->cleaned_end(log_.partition)).value_or(Offset{0});
 }
 
-bool ManifestWriter::is_contradicted() const { return contradictions_ > 0 || log_.log_end < claimed_end_; }
+bool ManifestWriter::has_changed() const {
+  if (log_.lacks_files || log_.quarantined || !log_.dir->online()) return false;
+  if (stored_ != nullptr) return !still_describes(*stored_, describe());
+  // A new log needs no manifest before its first record.
+  return generation_ > 0 || pending_edits_ > 0 || std::max(log_.log_end, claimed_end_) > Offset{0};
+}
 
-LogManifest ManifestWriter::describe() {
+LogManifest ManifestWriter::describe() const {
   LogManifest manifest{.generation = generation_ + 1, .topic_id = log_.topic_id};
-  cleaned_ = std::max(cleaned_, log_.dir->cleaned_end(log_.partition));
+  manifest.cleaned = std::max(cleaned_, log_.dir->cleaned_end(log_.partition));
   // A crash during a truncation can keep the segments above the new log end, with the gaps that compaction left.
-  if (!log_.truncating || emptied_at_) cleaned_ = std::min(cleaned_, std::optional{log_.log_end});
-  manifest.cleaned = cleaned_;
+  if (!log_.truncating || emptied_at_) manifest.cleaned = std::min(manifest.cleaned, std::optional{log_.log_end});
   if (emptied_at_) {
     manifest.is_emptied = true;
     manifest.start = manifest.local_start = manifest.tail = *emptied_at_;
@@ -63,11 +78,10 @@ LogManifest ManifestWriter::describe() {
   (void)manifest.epochs.truncate_from_end(log_.log_end);
   std::size_t tail = 0;
   for (; tail + 1 < log_.segments.size(); ++tail) {
-    Segment& segment = *log_.segments[tail];
+    const Segment& segment = *log_.segments[tail];
     const Offset end = log_.segments[tail + 1]->base_offset();
     if (end <= log_.log_start) continue;
     if (end > log_.recovery_point || (segment.has_unsynced_indexes() && !segment.integrity.is_recorded)) break;
-    segment.integrity.is_recorded = true;
     manifest.segments.push_back(segment.record(end));
   }
   manifest.tail = log_.segments[tail]->base_offset();
@@ -79,8 +93,13 @@ LogManifest ManifestWriter::describe() {
 }
 
 // The copy is not synced: the first file is durable by then, and a start replaces a torn or old copy.
-runtime::Result<void> ManifestWriter::write(const LogManifest& manifest) {
+runtime::Result<void> ManifestWriter::write(LogManifest manifest) {
   SQUALL_ASSERT(turn_.locked(), "manifest writes do not overlap");
+  stored_.reset();
+  cleaned_ = manifest.cleaned;
+  claimed_start_ = std::min(claimed_start_, manifest.local_start);
+  claimed_end_ = std::max(claimed_end_, claimed_end_of(manifest));
+  for (const SegmentRecord& record : manifest.segments) log_.segment_of(record.base)->integrity.is_recorded = true;
   const std::string dir = log_.path;
   const std::string text = to_text(manifest);
   const auto copy = log_.world.open(dir + "/" + std::string{log_manifest_copy_name}, runtime::OpenMode::create);
@@ -88,13 +107,18 @@ runtime::Result<void> ManifestWriter::write(const LogManifest& manifest) {
   auto done = log_.world.sync_dir(dir);  // the files that it lists
   if (done) done = write_file_atomically(log_.world, dir + "/" + std::string{log_manifest_name}, as_bytes(text));
   if (!done) return done;
-  if (!runtime::pwrite_all(**copy, as_bytes(text), 0) || !(*copy)->truncate(text.size())) is_incomplete_ = true;
+  const bool has_copy = runtime::pwrite_all(**copy, as_bytes(text), 0) && (*copy)->truncate(text.size());
+  generation_ = manifest.generation;
+  claimed_start_ = manifest.local_start;
+  claimed_end_ = claimed_end_of(manifest);
+  if (has_copy) stored_ = std::make_unique<LogManifest>(std::move(manifest));
+  log_.dir->note_new_generation();
   return {};
 }
 
-std::expected<void, LogError> ManifestWriter::store(Shortage shortage) {
+ManifestWriter::Result ManifestWriter::store(Write when, Shortage shortage) {
+  SQUALL_ASSERT(!is_recovering_, "the old manifest stays until recovery has ended");
   const std::lock_guard turn{turn_};
-  is_catching_up_ = false;
   if (!log_.dir->online() || log_.quarantined) return std::unexpected(LogError::storage_error);
   if (log_.lacks_files || log_.removed) return {};
   const Shortage required = shortage == Shortage::fails ? shortage : Shortage::returns_error;
@@ -102,46 +126,19 @@ std::expected<void, LogError> ManifestWriter::store(Shortage shortage) {
   if (log_.dir->damage_of(log_.partition)) {
     if (auto stored = log_.dir->store_damage(required); !stored) return stored;
   }
-  // If recovery has emptied the log, only the old manifest overrides the recovery point of the removed records.
+  // The checkpoints may describe records that recovery has not found. Only the old manifest overrides them.
   if (auto written = log_.dir->forget_departed(log_.partition, required); !written) return written;
-  const int contradictions = contradictions_;
-  const LogManifest manifest = describe();
-  claimed_end_ = std::max(claimed_end_, claimed_end_of(manifest));
-  is_incomplete_ = false;
-  if (const auto written = write(manifest); !written) {
-    is_incomplete_ = true;
+  const int edits = pending_edits_;
+  if (const auto written = when == Write::always || has_changed() ? write(describe()) : runtime::Result<void>{}; !written) {
     const bool is_shortage =
         written.error() == runtime::IoError::no_space || written.error() == runtime::IoError::too_many_open;
     if (!is_shortage || shortage == Shortage::fails) return log_.failed(written.error(), log_manifest_name);
     (void)remove_if_exists(log_.world, log_.path + "/" + std::string{log_manifest_name} + std::string{temporary_suffix});
     return std::unexpected(LogError::no_space);
   }
-  generation_ = manifest.generation;
-  log_.dir->note_new_generation();
-  claimed_end_ = claimed_end_of(manifest);
-  last_epoch_ = manifest.epochs.latest();
-  SQUALL_ASSERT(contradictions_ >= contradictions, "each contradiction is resolved once");
-  contradictions_ -= contradictions;
+  SQUALL_ASSERT(pending_edits_ >= edits, "each edit is stored once");
+  pending_edits_ -= edits;
   return {};
-}
-
-std::expected<void, LogError> ManifestWriter::store_if_contradicted(Shortage shortage) {
-  return is_contradicted() ? store(shortage) : std::expected<void, LogError>{};
-}
-
-bool ManifestWriter::is_behind() const {
-  if (log_.lacks_files || !log_.usable() || log_.moves_in_progress > 0) return false;
-  const bool lacks_epoch = log_.log_end > log_.first_offset() && log_.epochs.at(log_.log_end - 1) > last_epoch_;
-  return is_incomplete_ || lacks_epoch || is_contradicted() || log_.dir->cleaned_end(log_.partition) > cleaned_;
-}
-
-void ManifestWriter::catch_up() {
-  // One waiting call covers all changes until its turn.
-  if (is_catching_up_ || !is_behind()) return;
-  const auto inside = log_.background.enter();
-  if (!inside) return;
-  is_catching_up_ = true;
-  (void)store(Shortage::returns_error);
 }
 
 }  // namespace squall::log

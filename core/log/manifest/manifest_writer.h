@@ -1,70 +1,77 @@
-// Keeps a log's manifest in step with the log.
+// Commits the changes of a log. It compares the log with the stored manifest, so callers need not report what has changed.
+//
+// Invariant: nothing is stored during recovery, and a commit follows it before the first append.
+// Invariant: a segment leaves the stored manifest before it leaves the log.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <expected>
 #include <memory>
 #include <optional>
 
 #include "core/log/directory/log_dir.h"
-#include "core/log/segment/segment_record.h"
+#include "core/log/manifest/log_edit.h"
+#include "core/log/manifest/manifest.h"
 #include "core/runtime/mutex.h"
 
 namespace squall::log {
 
-struct LogManifest;
 struct LogState;
 
 class ManifestWriter {
  public:
+  using Result = std::expected<void, LogError>;
+
   ManifestWriter(runtime::World& world, LogState& log) : log_{log}, turn_{world} {}
 
-  // Continues after the manifest that a start has found.
-  void resume(const LogManifest& stored);
-  // Later manifests get a higher generation than this one.
-  void skip_generations(std::int64_t generation);
+  void begin_recovery(const std::optional<LogManifest>& stored);
+  // `listed_generation` is from the directory's manifest. `has_both_copies` says that both files of the manifest are intact.
+  void end_recovery(std::int64_t listed_generation, bool has_both_copies);
 
-  // Describes the log as it is when the call gets its turn, and stores that durably. May wait.
-  std::expected<void, LogError> store(Shortage shortage = Shortage::fails);
-  // Call before removing anything from the log's end. May wait.
-  std::expected<void, LogError> store_if_contradicted(Shortage shortage = Shortage::fails);
-  // Stores what the manifest merely lacks. A shortage postpones that. May wait.
-  void catch_up();
+  // May wait, unless the edit says otherwise.
+  Result commit(const LogEdit& change, Shortage shortage);
 
-  // The manifest lacks something, such as a checksum.
-  void mark_incomplete() { is_incomplete_ = true; }
-  // The manifest must be stored before the next append.
-  void mark_contradicted() { ++contradictions_; }
-  [[nodiscard]] bool is_behind() const;
-  [[nodiscard]] bool is_contradicted() const;
+  // Whether the log differs from the stored manifest by more than a higher recovery point.
+  [[nodiscard]] bool has_changed() const;
   [[nodiscard]] std::int64_t generation() const { return generation_; }
-
   // Records below this offset may have been compacted. Unlike the cleaner checkpoint, only a truncation lowers it.
   [[nodiscard]] Offset compacted_end() const;
-  void note_compacted(Offset end) { cleaned_ = std::max(cleaned_, std::optional{end}); }
-
-  // Changes in progress. See LogManifest.
-  void begin_swap(const SegmentRecord& output);
-  void end_swap() { swap_.reset(); }
-  void begin_emptying(Offset start) { emptied_at_ = start; }
-  void end_emptying() { emptied_at_.reset(); }
+  // Whether the log was ever cleaned, or has copied a gap that compaction left.
+  [[nodiscard]] bool allows_gaps() const { return cleaned_.has_value(); }
 
  private:
-  [[nodiscard]] LogManifest describe();
-  [[nodiscard]] runtime::Result<void> write(const LogManifest& manifest);
+  enum class Write : std::uint8_t { always, if_changed };
+
+  // log_edit.cc
+  Result apply(const edit::AddSegment& change, Shortage shortage);
+  Result apply(const edit::RemoveSegments& change, Shortage shortage);
+  Result apply(const edit::ReplaceSegments& change, Shortage shortage);
+  Result apply(const edit::BeginSwap& change, Shortage shortage);
+  Result apply(const edit::CancelSwap& change, Shortage shortage);
+  Result apply(const edit::BeginEmptying& change, Shortage shortage);
+  Result apply(const edit::EndEmptying& change, Shortage shortage);
+  Result apply(const edit::AllowGaps& change, Shortage shortage);
+  Result apply(const edit::CurrentState& change, Shortage shortage);
+  Result apply(const edit::Correction& change, Shortage shortage);
+  Result apply(const edit::Progress& change, Shortage shortage);
+  Result unlist(const edit::RemoveSegments& change, Shortage shortage);
+
+  Result store(Write when, Shortage shortage);
+  [[nodiscard]] LogManifest describe() const;
+  [[nodiscard]] runtime::Result<void> write(LogManifest manifest);
 
   LogState& log_;
   runtime::Mutex turn_;
+  std::unique_ptr<LogManifest> stored_;  // null unless both files are known to hold it
   std::int64_t generation_ = 0;
-  Offset claimed_end_{0};  // the stored manifest, and one that is being written, say nothing about later offsets
-  LeaderEpoch last_epoch_ = no_epoch;
+  // The stored manifest, and one that is being written, say nothing about offsets outside this range.
+  Offset claimed_start_{0};
+  Offset claimed_end_{0};
   std::optional<Offset> cleaned_;
   std::optional<Offset> emptied_at_;
   std::unique_ptr<SegmentRecord> swap_;
-  bool is_catching_up_ = false;
-  bool is_incomplete_ = false;
-  int contradictions_ = 0;
+  int pending_edits_ = 0;  // they must be stored before the next append
+  bool is_recovering_ = false;
 };
 
 }  // namespace squall::log

@@ -139,11 +139,10 @@ void LogMove::adopt_copy() {
   LogState& log = log_->state();
   SQUALL_ASSERT(is_marked_ && log.writing.locked(), "a log switches to a published copy under the write lock");
   log.path = target() + "/" + directory_name(log.partition);
-  for (std::shared_ptr<Segment>& segment : log.segments) {
+  for (const std::shared_ptr<Segment>& segment : std::vector{log.segments}) {
     const std::shared_ptr<Segment> moved = segment->moved_to(std::move(copies_.at(segment->base_offset()).file));
-    log.not_in_use(segment);
-    segment = moved;
-    segment->drop_indexes();
+    (void)log.commit(edit::ReplaceSegments{moved});
+    moved->drop_indexes();
   }
   copies_.clear();
   ++log.truncations;

@@ -16,6 +16,7 @@
 #include "core/log/manager/manager_state.h"
 #include "core/log/move/log_copy.h"
 #include "core/log/partition/log_state.h"
+#include "core/log/recovery/opening.h"
 #include "core/log/recovery/recovery.h"
 
 namespace squall::log {
@@ -65,15 +66,16 @@ bool exchange_log_directories(LogState& old, const LogCopy& copy) {
 std::shared_ptr<Log> open_refill(const LogState& old, const LogCopy& copy) {
   auto log = std::make_unique<LogState>(old.world, old.dir, old.partition, old.path, old.config);
   log->topic_id = old.topic_id;
+  LogManifest manifest = copy.manifest();
+  manifest.generation = std::max(manifest.generation, old.manifest.generation());
   LoadInput input{.clean = true,
                   .recovery_point = copy.end(),
                   .log_start = copy.manifest().local_start,
                   .high_watermark = copy.high_watermark(),
-                  .manifest = copy.manifest()};
+                  .manifest = std::move(manifest)};
   const auto report = load_log(*log, input);
   if (!report) return nullptr;
   note_load_damage(*log, input, *report);
-  log->manifest.skip_generations(old.manifest.generation());
   log->unflushed_end = old.unflushed_end;
   old.dir->add(*log);
   return std::make_shared<Log>(std::move(log));
@@ -106,6 +108,7 @@ std::shared_ptr<Log> LogManager::switch_to_copy(const LogCopy& copy, Offset orig
     return nullptr;
   }
   state_->logs.set(old.partition.topic, old.partition.partition, log);
+  finish_opening(log->state());
   if (!dir.checkpoint_recovery_points() || !dir.checkpoint_log_starts() || !dir.checkpoint_high_watermarks()) return nullptr;
   remove_move_marker(dir, copy.path_as(move_marker_kind).substr(dir.path().size() + 1));
   log->state().notify_cleaner();

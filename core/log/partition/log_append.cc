@@ -89,6 +89,20 @@ std::expected<void, AppendError> check_producers(const LogState& log, ByteView b
   return {};
 }
 
+// After a change of the cleanup policy, only the manifest tells a copied gap from a corrupt base offset.
+std::expected<void, LogError> commit_before_append(LogState& log) {
+  if (log.config->cleanup_compact && !log.manifest.allows_gaps()) {
+    Offset next = log.log_end;
+    for (const BatchInfo& batch : log.appending->batches) {
+      if (batch.base_offset > std::exchange(next, batch.next_offset())) return log.commit(edit::AllowGaps{});
+    }
+  }
+  const auto committed =
+      log.commit(edit::Correction{}, log.config->survives_full_disk ? Shortage::returns_error : Shortage::fails);
+  if (!committed && log.usable()) return std::unexpected(LogError::no_space);
+  return committed;
+}
+
 // A new epoch is on disk before its first record is.
 std::expected<void, LogError> note_epochs(LogState& log, AppendOrigin origin) {
   // An epoch of a Raft log begins with a record. An entry without one is left over from a failed or lost append.
@@ -103,7 +117,7 @@ std::expected<void, LogError> note_epochs(LogState& log, AppendOrigin origin) {
     if (batch.leader_epoch > log.epochs.latest()) changed = log.epochs.assign(batch.leader_epoch, batch.base_offset) || changed;
   }
   if (stored) changed = log.epochs.to_text() != *stored;  // a retry on a full disk must not rewrite the checkpoint
-  if (auto corrected = log.manifest.store_if_contradicted(); !corrected) return corrected;
+  if (auto committed = commit_before_append(log); !committed) return committed;
   if (!changed && !log.epochs_dirty) return {};
   return log.write_epochs();
 }
@@ -249,7 +263,7 @@ std::expected<AppendInfo, AppendError> append_validated(Log& self, MutableBytes 
   // Recovery takes a gap between segments for a lost write, unless it lies below the stored recovery point.
   if (follows_segment_gap) {
     if (auto flushed = log.flush_until(log.log_end); !flushed) return refuse(flushed.error());
-    if (auto stored = log.manifest.store(); !stored) return refuse(stored.error());
+    if (auto stored = log.commit(edit::CurrentState{}); !stored) return refuse(stored.error());
   }
   return info;
 }
@@ -418,7 +432,6 @@ std::expected<void, LogError> LogState::make_files() {
   if (auto made = world.create_dir(path); !made && made.error() != runtime::IoError::already_exists) {
     return failed(made.error(), "create log");
   }
-  segments.clear();
   // One sync for all names in it. What a power cut leaves of them without it holds no record: such a log is empty, and without
   // a topic's id whoever asks for a log of that name gets it.
   if (auto written = write_topic_id(topic_id); !written) return written;
@@ -429,7 +442,7 @@ std::expected<void, LogError> LogState::make_files() {
       return failed(done.error(), epoch_checkpoint_name);
     }
   }
-  if (auto started = start_segment(Offset{0}); !started) return started;
+  if (auto started = segments.empty() ? start_segment(Offset{0}) : std::expected<void, LogError>{}; !started) return started;
   if (auto synced = world.sync_dir(path); !synced) return failed(synced.error(), "create log");
   if (auto synced = dir->sync_names(); !synced) return failed(synced.error(), "create log");
   lacks_files = names_dirty = false;
@@ -466,7 +479,7 @@ std::expected<void, LogError> LogState::start_segment(Offset base) {
   auto segment = Segment::create(world, path, base, *now);
   if (!segment) return failed(segment.error(), "create segment");
   if (!segments.empty() && !active().sealed()) active().seal();
-  segments.push_back(std::move(*segment));
+  (void)commit(edit::AddSegment{std::move(*segment)});
   names_dirty = true;
   segment_created_ms = to_ms(world.wall_now());
   const std::int64_t jitter_max = std::min(config->segment_jitter_ms, config->segment_ms);
@@ -516,8 +529,7 @@ std::expected<void, LogError> LogState::roll(const std::shared_ptr<Log>& self, O
     if (!has_snapshot) return;
     if (!state.flush_until(std::min(at, state.log_end))) return;
     state.write_rolled_indexes(*sealed);
-    state.manifest.mark_incomplete();
-    state.manifest.catch_up();
+    (void)state.commit(edit::Progress{});
   });
   return {};
 }

@@ -1,7 +1,6 @@
 // Flushing: what is durable, and the recovery point that says so.
 #include <algorithm>
 #include <mutex>
-#include <optional>
 
 #include "core/base/assert.h"
 #include "core/base/reached.h"
@@ -106,11 +105,7 @@ std::expected<void, LogError> LogState::flush_until(Offset end) {
 }
 
 void LogState::write_rolled_indexes(Segment& segment) {
-  // A flush may write the same files.
-  while (flushing && needs_index_sync(segment)) flushed.wait();
   if (!segment.sealed() || segment.indexes_durable()) return;
-  std::optional<FlushRound> round;
-  if (needs_index_sync(segment)) round.emplace(*this);
   if (const auto written = segment.write_indexes(true); !written) {
     (void)failed(written.error(), "flush index");
     return;
@@ -154,7 +149,7 @@ std::expected<void, LogError> LogState::write_epochs() {
 }
 
 std::expected<void, LogError> LogState::store_log_start() {
-  if (auto stored = manifest.store(); !stored) return stored;
+  if (auto stored = commit(edit::CurrentState{}); !stored) return stored;
   return dir->checkpoint_log_starts();
 }
 
@@ -210,7 +205,7 @@ std::expected<void, LogError> close_cleanly(LogState& log) {
     const ByteBuffer snapshot = encode_producer_snapshot(log.producers.producers());
     if (auto written = write_final_snapshot(log, snapshot); !written) return written;
   }
-  return log.manifest.store();  // which syncs the directory
+  return log.commit(edit::CurrentState{});  // which syncs the directory
 }
 
 }  // namespace squall::log

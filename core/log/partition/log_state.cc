@@ -47,7 +47,7 @@ Offset LogState::last_stable() const {
 
 Offset LogState::durable_point() const {
   if (quarantined) return recovery_point;  // its indexes do not matter: nothing of it is used
-  Offset point = recovery_point;
+  Offset point = tail_gap == nullptr ? recovery_point : std::min(recovery_point, tail_gap->recovery_point);
   for (auto segment = segments.rbegin(); segment != segments.rend(); ++segment) {
     if (segment == segments.rbegin()) continue;  // the active one is always checked
     if ((*segment)->has_unsynced_indexes() && !(*segment)->integrity.is_recorded)

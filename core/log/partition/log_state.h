@@ -97,6 +97,13 @@ struct LogState {
 
   Rare<std::vector<std::shared_ptr<Segment>>> indexes_in_memory;  // sealed segments, oldest use first
   Rare<std::vector<Offset>> suspects;                             // segments in which the start saw a gap or a wrong index
+  // RecoveryReport::tail_gap, until `finish_opening`.
+  struct TailGap {
+    Damage range;
+    Offset recovery_point{0};  // as stored; the next start needs it to find the gap again
+  };
+  std::unique_ptr<TailGap> tail_gap;
+  std::optional<Offset> doubtful_from;  // see `take_doubtful_tail`
 
   // The last stable offset during a truncation, while `producers` and the transaction indexes do not match the records.
   Offset frozen_stable = no_offset;
@@ -113,6 +120,7 @@ struct LogState {
   // Up to where a start after a crash need not check anything: the recovery point, but not past a segment whose indexes are
   // not durable. Of a quarantined log: what was flushed before, for ever.
   [[nodiscard]] Offset durable_point() const;
+  [[nodiscard]] bool has_unchecked_gaps() const { return tail_gap != nullptr || !suspects->empty(); }
   // Why it refuses to be used, if it does.
   [[nodiscard]] std::expected<void, LogError> usable() const;
   // An I/O error: the directory goes offline.
@@ -128,6 +136,10 @@ struct LogState {
   void check_invariants() const;
 
   // ---- shared steps (the caller holds `writing` where it says so) ----
+  // The only way to change `segments` or the manifest.
+  std::expected<void, LogError> commit(const LogEdit& change, Shortage shortage = Shortage::fails) {
+    return manifest.commit(change, shortage);
+  }
   // The directory, with the topic's id and the first segment, durably. A log may do without until its first record: what a
   // start does not find is empty. Nothing if they are there.
   std::expected<void, LogError> make_files();                // writing
@@ -147,9 +159,8 @@ struct LogState {
 };
 
 // Log::truncate_fully_and_start_at without its event. The log has files, and the caller holds `writing` and `swapping`.
-// Until `end_emptying`, a start finds an empty log at `offset`, whatever files there are.
+// Until edit::EndEmptying, a start finds an empty log at `offset`, whatever files there are.
 std::expected<void, LogError> empty_log(LogState& log, Offset offset);
-std::expected<void, LogError> end_emptying(LogState& log);
 
 // Puts the end of a closed or deleted log into effect: flush, indexes, snapshot. See LogManager::shutdown.
 std::expected<void, LogError> close_cleanly(LogState& log);

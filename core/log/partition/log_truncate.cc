@@ -21,13 +21,9 @@ namespace squall::log {
 using runtime::EventName;
 
 std::expected<void, LogError> LogState::delete_segments(std::size_t first, std::size_t count) {
-  SQUALL_ASSERT(first + count <= segments.size() && count < segments.size(), "a deletion leaves at least one segment");
-  SQUALL_ASSERT(first == 0 || first + count == segments.size(), "segments are deleted only at either end of the log");
   const std::vector<std::shared_ptr<Segment>> gone(segments.begin() + static_cast<std::ptrdiff_t>(first),
                                                    segments.begin() + static_cast<std::ptrdiff_t>(first + count));
-  segments.erase(segments.begin() + static_cast<std::ptrdiff_t>(first),
-                 segments.begin() + static_cast<std::ptrdiff_t>(first + count));
-  for (const auto& segment : gone) not_in_use(segment);
+  if (auto committed = commit(edit::RemoveSegments{first, count}); !committed) return committed;
   for (const auto& segment : gone) {
     auto marked = segment->mark_deleted();
     if (!marked) return failed(marked.error(), "delete segment");
@@ -68,7 +64,7 @@ std::expected<void, LogError> lower_ends(LogState& log, Offset end) {
   log.copied_end = std::min(log.copied_end, end);
   const bool lowers_recovery_point = log.recovery_point > end;
   log.recovery_point = std::min(log.recovery_point, end);
-  if (auto stored = log.manifest.store_if_contradicted(); !stored) return stored;
+  if (auto stored = log.commit(edit::Correction{}); !stored) return stored;
   // With the old checkpoint, a start would take the records that replace the removed ones for committed.
   if (lowers_high_watermark) {
     if (auto written = log.dir->checkpoint_high_watermarks(); !written) return written;
@@ -170,15 +166,11 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
     before.gap_end = *gap_end;
   }
   const Offset old_end = log.log_end;
-  // Without a manifest, recovery takes a deleted segment for the work of Kafka's cleaner, and accepts a gap after it.
-  if (log.manifest.generation() == 0 && index + 1 < log.segments.size() && !is_metadata_log(log.partition))
-    log.manifest.mark_contradicted();
   const bool removes_compacted = end < log.manifest.compacted_end();
   // The log start falls before the deleted records above it are removed, so a start in between must find an empty log.
   const bool lowers_start = end < log.log_start;
   if (lowers_start) {
-    log.manifest.begin_emptying(end);
-    if (auto stored = log.manifest.store(); !stored) return std::unexpected(stored.error());
+    if (auto stored = log.commit(edit::BeginEmptying{end}); !stored) return std::unexpected(stored.error());
   }
   if (auto lowered = lower_ends(log, end); !lowered) return std::unexpected(lowered.error());
   SQUALL_ASSERT(log.recovery_point <= end && log.high_watermark <= end, "offsets are lowered before records are removed");
@@ -199,11 +191,11 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
   // With the old checkpoint, the next start would delete the records that are appended below the old log start.
   if (lowers_start) {
     if (auto written = log.dir->checkpoint_log_starts(); !written) return std::unexpected(written.error());
-    if (auto ended = end_emptying(log); !ended) return std::unexpected(ended.error());
+    if (auto ended = log.commit(edit::EndEmptying{}); !ended) return std::unexpected(ended.error());
   }
   // The compacted records above `end` are gone, so a later gap there is a loss.
   if (removes_compacted) {
-    if (auto stored = log.manifest.store(); !stored) return std::unexpected(stored.error());
+    if (auto stored = log.commit(edit::CurrentState{}); !stored) return std::unexpected(stored.error());
   }
   const auto rebuilt = rebuild_producers(log);
   if (!rebuilt && rebuilt.error() != LogError::corrupt_message) return std::unexpected(rebuilt.error());
@@ -235,19 +227,12 @@ std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
                                             {"high_watermark", before.high_watermark.value()},
                                             {"log_start", before.log_start.value()},
                                             {"restarted", 1}});
-  return end_emptying(log);
-}
-
-std::expected<void, LogError> end_emptying(LogState& log) {
-  log.manifest.end_emptying();
-  log.manifest.mark_contradicted();
-  return log.manifest.store();
+  return log.commit(edit::EndEmptying{});
 }
 
 std::expected<void, LogError> empty_log(LogState& log, Offset offset) {
   SQUALL_ASSERT(log.writing.locked() && log.swapping.locked(), "emptying a log excludes appends and swaps");
-  log.manifest.begin_emptying(offset);
-  if (auto stored = log.manifest.store(); !stored) return stored;
+  if (auto stored = log.commit(edit::BeginEmptying{offset}); !stored) return stored;
   limit_damage(log, log.log_end, offset);
   // Without its remote checkpoint, the old log would begin at its local start. So that file goes last if the start falls.
   const bool ends_in_remote = log.remote_start != no_offset && offset < log.log_start;
@@ -282,10 +267,10 @@ std::expected<void, LogError> empty_log(LogState& log, Offset offset) {
   log.tail_dirty = false;
   if (reused != nullptr) {
     if (auto cut = reused->truncate_to(0, offset); !cut) return log.failed(cut.error(), "truncate");
-    std::erase(log.segments, reused);
     log.not_in_use(reused);
-    log.segments.push_back(reused);
-    if (auto deleted = log.delete_segments(0, old - 1); !deleted) return deleted;
+    const auto index = static_cast<std::size_t>(std::ranges::find(log.segments, reused) - log.segments.begin());
+    if (auto deleted = log.delete_segments(index + 1, old - index - 1); !deleted) return deleted;
+    if (auto deleted = log.delete_segments(0, index); !deleted) return deleted;
   } else {
     if (ends_in_remote) {
       if (auto written = log.dir->checkpoint_log_starts(); !written) return written;

@@ -16,15 +16,19 @@ bool below_high_watermark(const LogState& log, std::size_t index) {
   return end <= log.high_watermark;
 }
 
-// An adopted segment's time index has no checksum, so it may understate the newest timestamp until the scrubber has compared
-// it. Reads only the batch headers from the index's last entry on. A corrupt header does not keep the segment.
-SegmentResult<bool> time_index_hides_batch_since(LogState& log, const std::shared_ptr<Segment>& segment,
-                                                 std::int64_t since_ms) {
-  if (segment->integrity.checksums.times || segment->integrity.trust != SegmentTrust::unverified) return false;
-  const auto batch = segment->find_timestamp(since_ms, log.log_end);  // checks no CRC below that offset
-  log.used(segment);
-  if (!batch && batch.error().code != LogError::corrupt_message) return std::unexpected(batch.error());
-  return batch.has_value() && batch->has_value();
+// An index without a checksum is rebuilt from its whole segment. Appends must not wait for that.
+void prepare_segment_ages(LogState& log) {
+  const bool is_tiered = log.config->remote_storage && !log.config->remote_copy_disabled;
+  const std::int64_t retention_ms = is_tiered ? log.config->local_retention_ms : log.config->retention_ms;
+  if (!log.config->cleanup_delete || retention_ms < 0) return;
+  for (std::size_t i = 0; log.usable() && i < log.segments.size() && below_high_watermark(log, i); ++i) {
+    const std::shared_ptr<Segment> segment = log.segments[i];
+    if (segment->is_damaged() || !segment->had_index_files()) return;
+    const auto newest_ms = segment->max_timestamp();
+    if (!newest_ms) return (void)log.failed(newest_ms.error(), "retention");
+    log.used(segment);
+    if (*newest_ms < 0 || to_ms(log.world.wall_now()) - *newest_ms <= retention_ms) return;
+  }
 }
 
 // The number of oldest segments that are too old. A segment is as old as its newest record or, if no
@@ -46,10 +50,6 @@ SegmentResult<std::size_t> too_old(LogState& log, std::int64_t now_ms) {
       time_ms = to_ms(*modified);
     }
     if (now_ms - time_ms <= log.config->retention_ms) break;
-    if (*newest_ms < 0) continue;
-    const auto is_young = time_index_hides_batch_since(log, segments[count], now_ms - log.config->retention_ms);
-    if (!is_young) return std::unexpected(is_young.error());
-    if (*is_young) break;
   }
   return count;
 }
@@ -80,6 +80,7 @@ std::size_t below_log_start(const LogState& log) {
 
 std::expected<std::size_t, LogError> Log::delete_old_segments() {
   LogState& log = *state_;
+  prepare_segment_ages(log);
   // Waits for a swap first, so that appends do not.
   log.swapping.lock();
   log.swapping.unlock();

@@ -63,8 +63,8 @@ std::expected<bool, LogError> read_epochs(LogState& log) {
 void apply_manifests(LogState& log, LoadInput& input) {
   const std::int64_t listed_generation = input.listed ? input.listed->generation : 0;
   if (input.manifest && input.manifest->is_emptied && input.manifest->generation < listed_generation) input.manifest.reset();
+  log.manifest.begin_recovery(input.manifest);
   if (!input.manifest) {
-    log.manifest.mark_incomplete();
     if (input.listed && listed_generation > 0) input.recovery_point = std::max(input.recovery_point, {input.listed->flushed});
     return;
   }
@@ -74,8 +74,6 @@ void apply_manifests(LogState& log, LoadInput& input) {
     manifest.local_start = std::max(manifest.local_start, manifest.start);
     (void)manifest.epochs.truncate_from_start(manifest.start);
   }
-  log.manifest.resume(manifest);
-  if (input.log_start > manifest.local_start) log.manifest.mark_contradicted();  // which corrects the checkpoint too
   input.log_start = manifest.local_start;
   input.clean = input.clean && manifest.active && manifest.generation >= listed_generation;
   if (input.listed) input.recovery_point = input.listed->flushed;
@@ -124,7 +122,6 @@ std::expected<void, LogError> place_offsets(LogState& log, const LoadInput& inpu
     const std::size_t old = log.segments.size();
     if (auto started = log.start_segment(log.log_start); !started) return started;
     if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "recover");
-    log.manifest.mark_contradicted();
     if (auto deleted = log.delete_segments(0, old); !deleted) return deleted;
     log.log_end = log.log_start;
     if (!input.manifest || input.manifest->start == log.log_start) log.epochs.clear();
@@ -177,7 +174,7 @@ std::expected<void, LogError> open_segments(LogState& log, LoadInput& input, Rec
   for (const Offset base : *bases) {
     auto segment = Segment::open(log.world, log.path, base);
     if (!segment) return log.failed(segment.error(), "open segment");
-    log.segments.push_back(std::move(*segment));
+    (void)log.commit(edit::AddSegment{std::move(*segment)});
   }
   if (!log.segments.empty()) {
     std::size_t below = 0;
@@ -261,7 +258,7 @@ void distrust_listed_range(LogState& log) {
 
 std::expected<void, LogError> settle_cleaned_end(LogState& log, const LoadInput& input) {
   const Offset limit = input.manifest ? input.manifest->cleaned.value_or(log.log_start) : log.log_end;
-  if (input.manifest && input.manifest->cleaned) log.dir->note_cleaned(log.partition);
+  if (input.manifest && input.manifest->cleaned > Offset{0}) log.dir->note_cleaned(log.partition);
   return log.dir->lower_cleaned_end(log.partition, std::min(limit, log.log_end));
 }
 
@@ -276,11 +273,8 @@ void emit_recovered(LogState& log, const LoadInput& input, const RecoveryReport&
   }
 }
 
-}  // namespace
-
-std::expected<RecoveryReport, LogError> load_log(LogState& log, LoadInput& input) {
+std::expected<RecoveryReport, LogError> recover_log_files(LogState& log, LoadInput& input) {
   RecoveryReport report;
-  apply_manifests(log, input);
   const auto has_epochs = input.manifest && input.manifest->is_emptied ? false : read_epochs(log);
   if (!has_epochs) return std::unexpected(has_epochs.error());
   report.knows_all_epochs = input.manifest ? merge_epochs(log, *input.manifest, *has_epochs) : *has_epochs;
@@ -326,7 +320,6 @@ std::expected<RecoveryReport, LogError> load_log(LogState& log, LoadInput& input
   log.check_invariants();
   SQUALL_ASSERT(log.needs_replay || log.producers.end() == log.log_end, "recovery replays the producers up to the log end");
   if (report.has(RecoveryCase::unclean)) {
-    log.manifest.mark_incomplete();
     emit_recovered(log, input, report);
     if (auto written = write_rebuilt_indexes(log); !written) return std::unexpected(written.error());
     // What is exposed from here on is on the disk, names and all, whatever became of the syncs before.
@@ -341,6 +334,15 @@ std::expected<RecoveryReport, LogError> load_log(LogState& log, LoadInput& input
     // The first manifest must list every adopted segment, or the next start would take their gaps for losses.
     if (auto written = write_rebuilt_indexes(log); !written) return std::unexpected(written.error());
   }
+  return report;
+}
+
+}  // namespace
+
+std::expected<RecoveryReport, LogError> load_log(LogState& log, LoadInput& input) {
+  apply_manifests(log, input);
+  auto report = recover_log_files(log, input);
+  log.manifest.end_recovery(input.listed ? input.listed->generation : 0, input.has_both_manifests);
   return report;
 }
 

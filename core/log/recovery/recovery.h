@@ -102,6 +102,7 @@ struct LoadInput {
   std::optional<LogManifest> manifest{};
   std::optional<DirectoryManifest::Entry> listed{};
   std::optional<Offset> superseded_start{};  // see StoredLogManifest
+  bool has_both_manifests = false;
 };
 
 struct RecoveryReport {
@@ -123,7 +124,7 @@ struct RecoveryReport {
   [[nodiscard]] bool has(RecoveryCase found) const;
 };
 
-// Fills `log` from its directory, and corrects `input` from the manifests.
+// Fills `log` from its directory, and corrects `input` from the manifests. `finish_opening` commits the result.
 // storage_error: the directory is offline. A quarantined log is loaded, and refuses. May wait.
 std::expected<RecoveryReport, LogError> load_log(LogState& log, LoadInput& input);
 

@@ -357,8 +357,6 @@ std::expected<void, LogError> check_segments(LogState& log, std::size_t first, O
   if (!epochs_known && log.epochs.entries().empty()) log.epochs_dirty = false;
   if (keep == log.segments.size()) return {};
   for (std::size_t i = keep; i < log.segments.size(); ++i) report.bytes_cut += log.segments[i]->size();
-  // Without a manifest, the next start would take the deleted files for the work of Kafka's cleaner.
-  if (log.manifest.generation() == 0 && is_partition_log(log.partition)) log.manifest.mark_contradicted();
   if (auto deleted = log.delete_segments(keep, log.segments.size() - keep); !deleted) return deleted;
   if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "recover");
   // The last one that stayed had been sealed in the belief that another follows.

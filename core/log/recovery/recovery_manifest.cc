@@ -49,7 +49,6 @@ void list_restored_segments(LogState& log, LogManifest& manifest, const std::vec
     if (!has_only_offsets_below(log, previous.base, base)) continue;
     const Offset end = std::exchange(previous.end, base);
     manifest.segments.insert(next, SegmentRecord{.base = base, .end = end, .size = unknown_segment_size});
-    log.manifest.mark_contradicted();
   }
 }
 
@@ -74,7 +73,6 @@ std::expected<void, LogError> remove_replaced_segments(LogState& log, const LogM
 
 std::expected<void, LogError> add_missing_segments(LogState& log, LogManifest& manifest, std::vector<Offset>& bases,
                                                    RecoveryReport& report) {
-  if (manifest.swap || manifest.is_emptied) log.manifest.mark_contradicted();
   if (manifest.is_emptied) {
     bases.clear();
     return finish_emptying(log);

@@ -128,90 +128,6 @@ void Segment::seal() {
   index_files_ = IndexFiles::unsynced;
 }
 
-template <class Index>
-Result<void> Segment::write_index(const Index& index, std::string_view suffix, std::uint32_t& written, bool sync) {
-  if (deleted_) return {};
-  const std::uint64_t shape = shape_;
-  auto file = world_.open(path(suffix), OpenMode::create);
-  if (!file) return std::unexpected(file.error());
-  if (rewrite_) {
-    written = 0;
-    if (auto emptied = (*file)->truncate(0); !emptied) return emptied;
-  }
-  ByteBuffer bytes;
-  const std::size_t count = index.entries().size();
-  // During a wait, the segment can be truncated, grow and be written by another fiber. `index` is then outdated.
-  if (written > count || (shape != shape_ && !rewrite_)) return sync ? (*file)->sync() : Result<void>{};
-  index.encode(written, bytes);
-  if (!bytes.empty()) {
-    if (auto done = runtime::pwrite_all(**file, bytes, written * Index::entry_bytes); !done) return done;
-  }
-  written = static_cast<std::uint32_t>(count);
-  return sync ? (*file)->sync() : Result<void>{};
-}
-
-// Startup trusts a short file below the recovery point, so a crash must leave the old file or the whole new one.
-Result<void> Segment::replace_transactions_file() {
-  const std::shared_ptr<runtime::Mutex> turn = known_->replacing;
-  const std::lock_guard only_writer{*turn};
-  if (!loaded_ || deleted_) return {};
-  if (has_lost_transactions_) return write_file_atomically(world_, path(transaction_index_suffix), lost_transaction_index());
-  const TransactionIndex& index = known_->transactions;
-  transactions_written_ = static_cast<std::uint32_t>(index.entries().size());
-  if (index.entries().empty()) return remove_if_exists(world_, path(transaction_index_suffix));
-  ByteBuffer bytes;
-  index.encode(0, bytes);
-  return write_file_atomically(world_, path(transaction_index_suffix), bytes);
-}
-
-void Segment::require_atomic_replacement() {
-  if (known_->replacing == nullptr) known_.change().replacing = std::make_shared<runtime::Mutex>(world_);
-}
-
-Result<void> Segment::write_transactions(const TransactionIndex& index, bool sync) {
-  if (has_lost_transactions_ || (rewrite_ && sealed_ && transactions_written_ > 0)) require_atomic_replacement();
-  if (known_->replacing != nullptr) return replace_transactions_file();
-  if (!index.entries().empty()) return write_index(index, transaction_index_suffix, transactions_written_, sync);
-  return rewrite_ ? remove_if_exists(world_, path(transaction_index_suffix)) : Result<void>{};
-}
-
-// Below the recovery point, a load would trust a partly written file, and so find too low a maximum timestamp.
-Result<void> Segment::write_times(const TimeIndex& index, bool sync) {
-  if (index_files_ != IndexFiles::unusable || deleted_) return write_index(index, time_index_suffix, times_written_, sync);
-  require_atomic_replacement();
-  const std::shared_ptr<runtime::Mutex> turn = known_->replacing;
-  const std::lock_guard only_writer{*turn};  // a flush and a repair share the temporary file
-  if (!loaded_ || deleted_) return {};
-  ByteBuffer bytes;
-  known_->built.times.encode(0, bytes);  // a repair may have outdated `index`
-  times_written_ = static_cast<std::uint32_t>(known_->built.times.entries().size());
-  return write_file_for_sync_dir(world_, path(time_index_suffix), bytes);
-}
-
-Result<void> Segment::write_indexes(bool sync) {
-  if (!loaded_ || deleted_) return {};
-  // Copies: the segment may grow while a write waits.
-  const OffsetIndex offsets = known_->built.offsets;
-  const TimeIndex times = known_->built.times;
-  const TransactionIndex transactions = known_->transactions;
-  const bool was_sealed = sealed_;
-  const std::uint64_t shape = shape_;
-  const auto is_superseded = [&] { return shape != shape_ && !rewrite_; };
-  // First, because startup takes an offset index without a transaction index to mean that nothing was aborted.
-  if (auto done = write_transactions(transactions, sync); !done || is_superseded()) return done;
-  if (auto done = write_index(offsets, index_suffix, offsets_written_, sync); !done || is_superseded()) return done;
-  if (auto done = write_times(times, sync); !done) return done;
-  if (shape != shape_) return {};  // truncated meanwhile: the files will be written anew
-  if (sync && was_sealed) {
-    integrity.checksums.offsets = index_checksum(offsets);
-    integrity.checksums.times = index_checksum(times);
-    integrity.checksums.transactions = has_lost_transactions_ ? crc32c(lost_transaction_index()) : index_checksum(transactions);
-  }
-  rewrite_ = false;
-  index_files_ = sync && was_sealed ? IndexFiles::durable : IndexFiles::unsynced;
-  return {};
-}
-
 void Segment::remember(const BatchInfo& batch) {
   Known& known = known_.change();
   if (known.recent.size() < recent_kept) {
@@ -265,7 +181,7 @@ SegmentResult<std::optional<OffsetIndex::Place>> Segment::locate(Offset offset) 
 }
 
 SegmentResult<std::optional<BatchInfo>> Segment::find_timestamp(std::int64_t timestamp_ms, Offset log_start) {
-  if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());
+  if (auto loaded = load_verified_indexes(); !loaded) return std::unexpected(loaded.error());
   const auto below = known_->built.times.lookup_below(timestamp_ms);
   const std::uint64_t from = below ? known_->built.offsets.lookup(below->relative_offset) : 0;
   BatchScanner scanner{*file_, from, size_};
@@ -300,7 +216,7 @@ SegmentResult<std::int64_t> Segment::max_timestamp() {
     reached<"regression: a segment's timestamp is known without its indexes">();
     return *max_timestamp_ms_;
   }
-  if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());
+  if (auto loaded = load_verified_indexes(); !loaded) return std::unexpected(loaded.error());
   return known_->built.max_timestamp_ms;
 }
 
@@ -351,26 +267,6 @@ void Segment::load_transactions(ByteView file) {
   known_.change().transactions = std::move(*index);
 }
 
-SegmentResult<IndexBuilder> Segment::rebuilt() {
-  IndexBuilder builder;
-  BatchScanner scanner{*file_, 0, size_};
-  BatchInfo info;
-  Offset last = base_ - 1;
-  while (true) {
-    const auto more = scanner.next(info);
-    if (!more && more.error().code == LogError::storage_error) return std::unexpected(more.error());
-    if (more && !*more) break;
-    if (!more || info.base_offset <= last || !fits(info.last_offset)) {
-      if (is_damaged()) break;  // its first batches stay readable
-      return std::unexpected(SegmentError{LogError::corrupt_message, runtime::IoError::io_failure});
-    }
-    last = info.last_offset;
-    builder.add(info, base_, interval_bytes_);
-  }
-  if (sealed_) builder.finish();
-  return builder;
-}
-
 SegmentResult<bool> Segment::load_indexes() {
   if (loaded_) return false;
   const auto offsets = read_file(world_, path(index_suffix));
@@ -386,7 +282,8 @@ SegmentResult<bool> Segment::load_indexes() {
   auto time_index = matches_checksum(*times, integrity.checksums.times) ? TimeIndex::decode(**times) : std::nullopt;
   // A lost write can leave zeros, which decode as one entry with timestamp 0. Retention would delete the segment at once.
   const bool has_max_timestamp = time_index && !time_index->entries().empty() && time_index->entries().back().timestamp_ms > 0;
-  const bool trusted = offset_index && time_index && (size_ == 0 || !sealed_ || has_max_timestamp);
+  const bool is_verified = size_ == 0 || (integrity.checksums.offsets && integrity.checksums.times);
+  const bool trusted = offset_index && time_index && (is_verified || !sealed_ || has_max_timestamp);
   if (trusted) {
     IndexBuilder built;
     built.offsets = std::move(*offset_index);
@@ -398,6 +295,7 @@ SegmentResult<bool> Segment::load_indexes() {
     offsets_written_ = static_cast<std::uint32_t>(built.offsets.entries().size());
     times_written_ = static_cast<std::uint32_t>(built.times.entries().size());
     known_.change().built = std::move(built);
+    known_.change().source = is_verified ? IndexSource::verified : IndexSource::unverified;
   } else {
     if (size_ > 0) reached<"log: an index is damaged or gone, and made anew">();
     auto builder = rebuilt();
@@ -414,9 +312,10 @@ SegmentResult<bool> Segment::load_indexes() {
 
 void Segment::drop_indexes() {
   if (is_staged_ || has_lost_transactions_) return;
+  if (known_->source == IndexSource::unverified && index_turn_.locked()) return;  // they are being rebuilt
   if (!loaded_ || !sealed_ || rewrite_ || !indexes_durable()) return;
   expect_transactions_of(*this);
-  max_timestamp_ms_ = known_->built.max_timestamp_ms;
+  max_timestamp_ms_ = known_->source == IndexSource::unverified ? std::nullopt : std::optional{known_->built.max_timestamp_ms};
   known_.reset();
   loaded_ = false;
 }
@@ -469,6 +368,8 @@ SegmentResult<void> Segment::truncate_to(std::uint64_t position, Offset end) {
 SegmentResult<Offset> Segment::rescan_tail() {
   SQUALL_ASSERT(loaded_, "the indexes come first");
   sealed_ = false;
+  std::unique_lock no_rebuild{index_turn_, std::defer_lock};
+  if (known_->source == IndexSource::unverified) no_rebuild.lock();
   IndexBuilder& built = known_.change().built;
   const std::uint64_t from =
       built.offsets.entries().empty() ? 0 : static_cast<std::uint64_t>(built.offsets.entries().back().position);
@@ -507,7 +408,7 @@ SegmentResult<Offset> Segment::rescan_tail() {
 void Segment::adopt_transactions(TransactionIndex index) {
   if (!std::exchange(has_lost_transactions_, false) && known_->transactions.entries() == index.entries()) return;
   known_.change().transactions = std::move(index);
-  if (sealed_) require_atomic_replacement();
+  if (sealed_) known_.change().replaces_atomically = true;
   ++shape_;  // a write of the old index may be in flight
   rewrite_ = true;
   index_files_ = IndexFiles::unsynced;
@@ -575,6 +476,7 @@ SegmentResult<Offset> Segment::end_offset_before(std::uint64_t position) {
 
 Result<std::vector<std::string>> Segment::mark_deleted() {
   deleted_ = true;
+  const std::lock_guard turn{index_turn_};  // a write in flight could create a file after its rename
   std::vector<std::string> marked;
   // The records last: without them the indexes are orphans, which loading removes.
   for (const std::string_view suffix :

@@ -2,7 +2,8 @@
 //
 // The indexes of the active segment are kept in memory and written when it is sealed, flushed for good or closed: after a crash
 // they are rebuilt from the records anyway. Those of a sealed one are read when first looked into, and rebuilt if they are
-// missing, implausible, or differ from their checksums.
+// missing, implausible, or differ from their checksums. Files without checksums are rebuilt before the first use of a
+// timestamp. Until then reads use their offset index, because each read checks the batch that it finds.
 //
 // Invariant: [0, size) holds whole batches with rising offsets, all at or above the base offset.
 #pragma once
@@ -74,9 +75,11 @@ class Segment {
 
   // ---- durability (may wait) ----
   runtime::Result<void> sync_records() { return file_->sync(); }
-  // Writes what the index files lack. With `sync`, makes them durable.
+  // Writes what the index files lack. With `sync`, makes them durable. Calls take turns.
   runtime::Result<void> write_indexes(bool sync);
   [[nodiscard]] bool indexes_durable() const { return index_files_ == IndexFiles::durable; }
+  // Whether the indexes of a sealed segment were rebuilt, and are not written yet.
+  [[nodiscard]] bool has_rebuilt_indexes() const { return sealed_ && index_files_ == IndexFiles::unusable; }
   // Whether a crash could leave index files that look valid but are not. Recovery must then check the segment.
   [[nodiscard]] bool has_unsynced_indexes() const { return index_files_ == IndexFiles::unsynced; }
   // Whether index files may have been written before the segment last grew or shrank.
@@ -192,26 +195,33 @@ class Segment {
     durable,
   };
 
+  enum class IndexSource : std::uint8_t {
+    verified,      // built from the batches, or read from files that match their checksums
+    unverified,    // read from files without checksums
+    unverifiable,  // likewise, and a corrupt batch prevents the rebuild
+  };
+
   // Of its batches; most segments of a large cluster are empty.
   struct Known {
     IndexBuilder built;
     TransactionIndex transactions;
     std::vector<BatchInfo> recent;  // a ring: where the newest batches lie, so that reads at the tail need no file
     std::size_t recent_next = 0;
-    std::shared_ptr<runtime::Mutex> replacing;  // set once an index was lost or rebuilt; held while its file is replaced
+    IndexSource source = IndexSource::verified;
+    bool replaces_atomically = false;  // the transaction index file, once that index was lost or rebuilt
   };
 
-  template <class Index>
-  runtime::Result<void> write_index(const Index& index, std::string_view suffix, std::uint32_t& written, bool sync);
-  runtime::Result<void> write_transactions(const TransactionIndex& index, bool sync);
-  runtime::Result<void> replace_transactions_file();
-  runtime::Result<void> write_times(const TimeIndex& index, bool sync);
-  void require_atomic_replacement();
+  runtime::Result<void> write_index(ByteView bytes, std::size_t entry_bytes, std::string_view suffix, std::uint32_t& written,
+                                    bool sync);
+  runtime::Result<void> write_transactions(ByteView bytes, bool sync);
+  runtime::Result<void> write_times(ByteView bytes, bool sync);
+  SegmentResult<void> load_verified_indexes();
+  void replace_unverified_indexes(IndexBuilder built);
   void load_transactions(ByteView file);
   void remember(const BatchInfo& batch);
   // As `find`, among those; null: it is not one of them.
   [[nodiscard]] const BatchInfo* find_recent(Offset offset) const;
-  SegmentResult<IndexBuilder> rebuilt();
+  SegmentResult<IndexBuilder> rebuilt(bool checks_crcs = false);
 
   runtime::World& world_;
   const std::string& dir_;
@@ -240,6 +250,7 @@ class Segment {
   bool is_replaced_ = false;
   bool deleted_ = false;  // its names are gone: no index is written any more
   bool may_have_empty_batches_ = false;
+  runtime::Mutex index_turn_{world_};  // held while index files are written or renamed; no other lock is taken inside
 };
 
 }  // namespace squall::log

@@ -32,6 +32,7 @@ SegmentResult<void> Segment::rebuild_indexes() {
   if (auto loaded = load_indexes(); !loaded) return std::unexpected(loaded.error());
   if (size != size_ || shape != shape_ || was_sealed != sealed_) return std::unexpected(SegmentError{LogError::not_found});
   known_.change().built = std::move(*builder);
+  known_.change().source = IndexSource::verified;
   ++shape_;  // a write of the old indexes may be in flight
   forget_index_files();
   return {};

@@ -15,6 +15,7 @@ struct SegmentChecksums {
   std::optional<std::uint32_t> offsets{};
   std::optional<std::uint32_t> times{};
   std::optional<std::uint32_t> transactions{};
+  bool operator==(const SegmentChecksums&) const = default;
 };
 
 // The recorded size of a segment that was lost before a manifest listed it. No file of batches has this size.
@@ -26,6 +27,7 @@ struct SegmentRecord {
   Offset end{0};  // the base offset of the next segment, or the log end
   std::uint64_t size = 0;
   SegmentChecksums checksums{};
+  bool operator==(const SegmentRecord&) const = default;
 };
 
 enum class SegmentTrust : std::uint8_t {

@@ -209,7 +209,7 @@ std::expected<void, LogError> advance_remote_start(LogState& log, Offset offset)
   if (log.remote_start == no_offset || (offset <= log.remote_start && offset < log.log_start)) return {};
   log.remote_start = offset;
   log.world.emit(runtime::EventName::log_start_moved, {{"partition", log.name()}, {"offset", offset.value()}});
-  if (auto recorded = log.manifest.store(); !recorded) return recorded;
+  if (auto recorded = log.commit(edit::CurrentState{}); !recorded) return recorded;
   const auto stored =
       offset == log.log_start ? forget_remote_records(log) : write_remote_checkpoint(log, offset, log.log_start, log.epochs);
   if (!stored || !log.epochs.truncate_from_start(offset)) return stored;
@@ -274,7 +274,7 @@ std::expected<void, LogError> Log::restart_after_remote(Offset log_start, Offset
   if (auto written = log.write_epochs(); !written) return written;
   if (auto deleted = log.delete_segments(0, 1); !deleted) return deleted;
   if (auto synced = log.world.sync_dir(log.path); !synced) return log.failed(synced.error(), "truncate");
-  if (auto ended = end_emptying(log); !ended) return ended;
+  if (auto ended = log.commit(edit::EndEmptying{}); !ended) return ended;
   log.check_invariants();
   SQUALL_ASSERT(log.segments.size() == 1 && log.active().base_offset() == local_start,
                 "a restored log has one segment, which follows the remote records");

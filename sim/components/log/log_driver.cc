@@ -19,7 +19,12 @@ void assign_peers(log::Log& log, const SearchState& state) {
   log::set_compaction_peers(log, std::vector(state.peer_cleaned_end == never ? 0 : 1, NodeId{2}), [] {});
 }
 
+log::LogConfig broker_defaults(const log::LogConfig& topic) {
+  return {.index_interval_bytes = topic.index_interval_bytes, .file_delete_delay_ms = topic.file_delete_delay_ms};
+}
+
 void run_process(SearchState& state, runtime::World& world) {
+  state.knows_topic = true;
   // After a failed sync, the page cache shows data that the disk lacks.
   if (std::exchange(state.has_disk_fault, false)) {
     state.machine.node().disk().heal();
@@ -31,11 +36,15 @@ void run_process(SearchState& state, runtime::World& world) {
   if (const auto& fault = state.fault; fault && !fault->is_repairing)
     fault->operation->name() == "damage" ? damage_file(state, world, *fault)
                                          : create_second_copy(state, world, *fault->operation);
+  // Like the broker, it learns the topic's configuration only after recovery.
+  state.knows_topic = false;
   log::LogManager manager{world, manager_options(state)};
   manager.configure_cleaner(cleaner_settings(settings, 0));
   if (const Operation* stop = state.fault ? nullptr : std::exchange(state.recovery_stop, nullptr))
     state.machine.stop_after_disk_calls(stop->number("stop_after"), static_cast<NodeStop>(stop->number("how")));
   const auto opened = manager.open();
+  state.knows_topic = true;
+  manager.config_changed("topic");
   world.yield();  // unwinds if the node has stopped
   if (!state.run.expect(opened.has_value(), "recovery-fails", "{}", opened ? "" : opened.error().reason)) return;
   manager.start();
@@ -70,8 +79,8 @@ log::LogManagerOptions manager_options(SearchState& state) {
   if (state.run.settings().flag("second_directory")) options.log_dirs.emplace_back("/other");
   options.cluster_id = Uuid{1, 1}.to_string();
   options.node_id = NodeId{1};
-  options.config_of = [&state](std::string_view) { return state.config; };
-  options.knows_topic = [](std::string_view) { return true; };
+  options.config_of = [&state](std::string_view) { return state.knows_topic ? state.config : broker_defaults(state.config); };
+  options.knows_topic = [&state](std::string_view) { return state.knows_topic; };
   options.retention_check_interval_ms = options.producer_id_expiration_check_interval_ms = INT32_MAX;
   return options;
 }

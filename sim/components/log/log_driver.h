@@ -58,6 +58,7 @@ struct SearchState {
   std::string directory = "/data";
   bool is_moving = false;
   bool had_damage = false;
+  bool knows_topic = true;
   std::optional<StoredFault> fault{};
   const Operation* recovery_stop = nullptr;  // an `interrupt_recovery` that waits for the next start
 };

@@ -189,7 +189,7 @@ std::unique_ptr<log::LogManager> recover_log_copy(const TrialRestart& restart, c
   if (!restart.expect(opened.has_value(), "start_fails", "fail: {}", opened ? "" : opened.error().reason)) return nullptr;
   const auto found = logs->find(name);
   if (!restart.expect(found != nullptr, "log_missing", "not find the log")) return nullptr;
-  (void)log::check_tail_gap(*found);
+  (void)logs->create_log(name, found->topic_id());
   for (const auto& segment : std::vector{found->state().segments}) (void)log::verify_for_use(found->state(), segment);
   const auto damage = log::damage_of(*found);
   if (!damage) return logs;

@@ -89,11 +89,15 @@ bool ClientQuotas::charge_fetch(RequestContext& context, std::int64_t bytes) {
   if (!charged) return true;
   const Instant now = world_.now();
   SampledUsage& usage = charged->account.usage;
-  const Duration excess = usage.excess(window_, now, charged->rate, bytes);
+  Duration excess = usage.excess(window_, now, charged->rate, bytes);
+  // A batch that is larger than the window's allowance could otherwise never be read.
+  const bool withholds = excess > Duration{} && usage.total(window_, now) > 0;
+  // Withheld bytes do not count, so each retry within the padding would get the same excess, however short.
+  constexpr Duration retry_pause = std::chrono::milliseconds{100};
+  if (withholds) excess = std::max(excess, std::min(usage.padding(window_, now), retry_pause));
   throttle_for(context, excess);
   count_throttle(*charged, excess);
-  // A batch that is larger than the window's allowance could otherwise never be read.
-  if (excess > Duration{} && usage.total(window_, now) > 0) return false;
+  if (withholds) return false;
   usage.record(window_, now, bytes);
   return true;
 }

@@ -50,6 +50,10 @@ Duration SampledUsage::excess(const QuotaWindow& window, Instant now, QuotaRate 
   return std::max(needed - std::max(elapsed, window.shortest()), Duration{});
 }
 
+Duration SampledUsage::padding(const QuotaWindow& window, Instant now) const {
+  return std::max(window.shortest() - (samples_.empty() ? Duration{} : now - samples_.front().start), Duration{});
+}
+
 Duration MutationBucket::time_to_earn(Tokens amount, QuotaRate rate) {
   const Tokens time = (amount + rate.millionths() - 1) / rate.millionths();
   return Duration{static_cast<std::int64_t>(std::clamp<Tokens>(time, 0, longest_quota_delay.count()))};

@@ -39,6 +39,8 @@ class SampledUsage {
   void record(const QuotaWindow& window, Instant now, std::int64_t units);
   // How long the client must pause to bring the window, with `more` units added, down to `rate`. Zero if it is within it.
   [[nodiscard]] Duration excess(const QuotaWindow& window, Instant now, QuotaRate rate, std::int64_t more = 0);
+  // A short history counts as the shortest window, so `excess` does not fall for this long.
+  [[nodiscard]] Duration padding(const QuotaWindow& window, Instant now) const;
   [[nodiscard]] std::int64_t total(const QuotaWindow& window, Instant now);
 
  private:

@@ -174,6 +174,23 @@ TEST_F(Quotas, AConsumerGetsEmptyResponsesOverItsRateAndMissesNothing) {
   });
 }
 
+TEST_F(Quotas, AConsumerJustOverItsBurstDoesNotRetryInATightLoop) {
+  start({{"quota.window.num", "2"}});
+  talk([](Caller& caller) {
+    create(caller, {"t"}, 1);
+    const ByteBuffer batch = batch_of(100);
+    const auto size = static_cast<std::int32_t>(batch.size());
+    produce(caller, batch);
+    set_quota(caller, test_client(), "consumer_byte_rate", (2 * size) - 1);
+    const Instant began = caller.world().now();
+    EXPECT_FALSE(call(caller, fetch_request(size), 12).responses.empty());
+    int withheld = 0;
+    while (withheld < 100 && call(caller, fetch_request(size), 12).responses.empty()) ++withheld;
+    EXPECT_NEAR(withheld, 10, 2);
+    EXPECT_LT(caller.world().now() - began, 1020ms);
+  });
+}
+
 TEST_F(Quotas, ABatchLargerThanTheWindowCanBeRead) {
   start();
   talk([](Caller& caller) {

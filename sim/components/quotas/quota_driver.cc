@@ -268,6 +268,7 @@ class Driver {
         context.throttle = {};
       } else if (key == fetch_key) {
         has_records = fetch(context, allowance, amount);
+        if (!has_records && allowance != nullptr) expected = expected.at_least(allowance->retry_pause());
       }
       pass_time(busy_ms);
       if (operation.number("parked_ms") > 0) context.slot.note_parked();

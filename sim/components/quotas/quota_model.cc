@@ -117,6 +117,13 @@ Delay Allowance::delay(std::int64_t more_units) const {
   return {measured_over(shortest_ms() + history % window_.sample_ms).least, measured_over(shortest_ms()).most};
 }
 
+// Squall pauses a withheld fetch for up to 100 ms while a retry cannot succeed.
+Delay Allowance::retry_pause() const {
+  const std::int64_t history = samples_.empty() ? 0 : now_ - samples_.begin()->first;
+  const std::int64_t pause = std::clamp<std::int64_t>(shortest_ms() - history, 0, 100);
+  return {pause, pause};
+}
+
 std::int64_t Allowance::capacity(std::int64_t rate) const { return rate * window_.samples * window_.sample_ms; }
 
 std::int64_t Allowance::tokens(std::int64_t rate) const {

@@ -64,6 +64,7 @@ class Allowance {
   [[nodiscard]] std::int64_t used() const;
   [[nodiscard]] std::int64_t burst() const;
   [[nodiscard]] Delay delay(std::int64_t more_units = 0) const;
+  [[nodiscard]] Delay retry_pause() const;
 
   void take_tokens(std::int64_t count);
   [[nodiscard]] Delay debt() const;

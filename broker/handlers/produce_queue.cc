@@ -46,7 +46,7 @@ void note_append_error(ProduceResult& result, const log::AppendError& error) {
   }
 }
 
-void note_replication_outcome(const PendingProduce::Unreplicated& batch, ErrorCode outcome) {
+void note_replication_outcome(const UnreplicatedBatch::Append& batch, ErrorCode outcome) {
   if (outcome != ErrorCode::none) return reject_batch(*batch.result, outcome);
   batch.partition->acknowledge(batch.epoch, batch.end);
 }
@@ -80,6 +80,24 @@ TopicNaming produce_topic_naming(std::int16_t version) {
   return version >= first_with_topic_ids ? TopicNaming::by_id : TopicNaming::by_name;
 }
 
+UnreplicatedBatch::UnreplicatedBatch(Append append) : append_{std::move(append)} { join(append_.partition->watchers()); }
+
+bool UnreplicatedBatch::try_complete() {
+  if (is_complete_) return true;
+  if (const auto outcome = append_.partition->outcome(append_.leadership, append_.end)) complete(*outcome);
+  return is_complete_;
+}
+
+void UnreplicatedBatch::complete(ErrorCode outcome) {
+  SQUALL_ASSERT(!is_complete_, "a batch gets one result");
+  is_complete_ = true;
+  note_replication_outcome(append_, outcome);
+}
+
+void UnreplicatedBatch::notified() {
+  if (!is_complete_ && try_complete() && waiter_ != nullptr) waiter_->wake();
+}
+
 ProduceQueue::ProduceQueue(std::shared_ptr<ProduceShared> shared, RequestContext& context)
     : shared_{std::move(shared)},
       world_{context.world},
@@ -106,8 +124,8 @@ PendingProduce& ProduceQueue::begin(const protocol::ProduceRequest& request, std
     results.topic_id = topic.topic_id;
     results.partition_responses.clear();
     for (const auto& data : topic.partition_data) results.partition_responses.emplace_back().index = data.index;
-    pending.size.memory_bytes += sizeof results + topic.name.size() +
-                                 topic.partition_data.size() * (sizeof(ProduceResult) + sizeof(PendingProduce::Unreplicated));
+    pending.size.memory_bytes +=
+        sizeof results + topic.name.size() + topic.partition_data.size() * (sizeof(ProduceResult) + sizeof(UnreplicatedBatch));
   }
   pending.memory_bytes_max = std::max(pending.memory_bytes_max, pending.size.memory_bytes);
   return pending;
@@ -221,11 +239,11 @@ void ProduceQueue::append(std::span<StagedBatch> batches, log::AppendGroup& grou
     batch.result->log_start_offset = appended->log_start_offset.value();
     count_append(batch, *appended);
     if (batch.request->acks != -1) continue;
-    PendingProduce::Unreplicated waiting{std::move(batch.partition), batch.result, leadership, appended->end_offset(), epoch};
+    UnreplicatedBatch::Append waiting{std::move(batch.partition), batch.result, leadership, appended->end_offset(), epoch};
     if (const auto outcome = partition.outcome(leadership, waiting.end)) {
       note_replication_outcome(waiting, *outcome);
     } else {
-      batch.request->unreplicated.push_back(std::move(waiting));
+      batch.request->unreplicated.emplace_back(std::move(waiting));
     }
   }
 }
@@ -240,28 +258,21 @@ void ProduceQueue::count_append(const StagedBatch& batch, const log::AppendInfo&
 
 Instant ProduceQueue::deadline() const { return runtime::later(oldest().executed_at, oldest().timeout); }
 
-// Only the first batch without an outcome is watched: the responses behind it cannot be sent earlier.
+// Only the first incomplete batch wakes the connection, because the later responses cannot be sent before it.
 ProduceQueue::State ProduceQueue::poll(Instant now) {
   PendingProduce& request = oldest();
-  leave();
   stop_link_.leave();
   for (; request.replicated < request.unreplicated.size(); ++request.replicated) {
-    const PendingProduce::Unreplicated& batch = request.unreplicated[request.replicated];
-    const std::optional<ErrorCode> outcome = batch.partition->outcome(batch.leadership, batch.end);
-    if (!outcome && !shared_->status.is_stopping() && now < deadline()) {
-      join(batch.partition->watchers());
+    UnreplicatedBatch& batch = request.unreplicated[request.replicated];
+    if (batch.try_complete()) continue;
+    if (!shared_->status.is_stopping() && now < deadline()) {
+      batch.wake_on_completion(pipeline_);
       stop_link_.join(shared_->status.stop_watchers());
       return State::waiting;
     }
-    note_replication_outcome(batch, outcome.value_or(ErrorCode::request_timed_out));
+    batch.complete(ErrorCode::request_timed_out);
   }
   return request.gaps.empty() ? State::ready : State::blocking;
-}
-
-// Many connections may watch one partition, so only those that have an outcome are woken.
-void ProduceQueue::notified() {
-  const PendingProduce::Unreplicated& batch = oldest().unreplicated[oldest().replicated];
-  if (batch.partition->outcome(batch.leadership, batch.end)) pipeline_.wake();
 }
 
 // The requests that were executed before a confirmation began share it.

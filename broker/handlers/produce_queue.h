@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -23,14 +24,34 @@ using ProduceResult = protocol::ProduceResponse::PartitionProduceResponse;
 void reject_batch(ProduceResult& result, protocol::ErrorCode code, std::string_view message = {});
 [[nodiscard]] TopicNaming produce_topic_naming(std::int16_t version);
 
-struct PendingProduce {
-  struct Unreplicated {
+// An appended batch of acks=all. It watches its partition, and records its result as soon as that is known, so a later leader
+// change or ISR shrink cannot fail it while its response waits for earlier batches.
+class UnreplicatedBatch final : private WatchLink {
+ public:
+  struct Append {
     PartitionRef partition;
     ProduceResult* result = nullptr;
-    std::uint64_t leadership = 0;  // in which it was appended
-    Offset end;                    // the high watermark must reach it
-    LeaderEpoch epoch;             // of the append
+    std::uint64_t leadership = 0;
+    Offset end;  // the high watermark must reach it
+    LeaderEpoch epoch;
   };
+
+  explicit UnreplicatedBatch(Append append);
+
+  // Records the result if the partition knows it. Returns whether the batch has one.
+  bool try_complete();
+  void complete(protocol::ErrorCode outcome);
+  void wake_on_completion(RequestPipeline& pipeline) { waiter_ = &pipeline; }
+
+ private:
+  void notified() override;
+
+  Append append_;
+  RequestPipeline* waiter_ = nullptr;
+  bool is_complete_ = false;
+};
+
+struct PendingProduce {
   struct SequenceGap {
     PartitionRef partition;
     ProduceResult* result = nullptr;
@@ -44,8 +65,8 @@ struct PendingProduce {
   Instant executed_at{};
   DeferredRequests::Size size;
   std::size_t memory_bytes_max = 0;  // of all requests that have used this object
-  std::vector<Unreplicated> unreplicated;
-  std::size_t replicated = 0;  // of those, the ones whose outcome is known
+  std::deque<UnreplicatedBatch> unreplicated;
+  std::size_t replicated = 0;  // the length of the prefix that `poll` has found complete
   std::vector<SequenceGap> gaps;
 };
 
@@ -59,7 +80,7 @@ struct ProduceShared {
   std::size_t extra_fibers = 0;
 };
 
-class ProduceQueue final : public DeferredRequests, private WatchLink {
+class ProduceQueue final : public DeferredRequests {
  public:
   ProduceQueue(std::shared_ptr<ProduceShared> shared, RequestContext& context);
 
@@ -91,7 +112,6 @@ class ProduceQueue final : public DeferredRequests, private WatchLink {
     void notified() override { pipeline->wake(); }
   };
 
-  void notified() override;
   [[nodiscard]] PendingProduce& oldest() const { return *requests_[first_]; }
   [[nodiscard]] std::size_t useful_fibers();
   void append_partitions(std::size_t& next);

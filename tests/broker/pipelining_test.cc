@@ -126,6 +126,25 @@ TEST(Pipelining, ARequestIsNotAcknowledgedWithTheOneBeforeIt) {
   });
 }
 
+TEST(Pipelining, ACommittedBatchSucceedsAlthoughItsIsrShrinksBeforeItsResponse) {
+  ReplicaCluster cluster;
+  cluster.create("stalled", {{"min.insync.replicas", "2"}}, {0, 2});
+  cluster.create("t", {{"min.insync.replicas", "2"}}, {0, 1});
+  cluster.run_for(1s);
+  cluster.cut_off(2);
+  cluster.talk([&](runtime::World& world) {
+    PipeliningClient client{world};
+    client.add("stalled", batch_of(1), -1, 10'000);
+    client.add("t", batch_of(1));
+    client.send();
+    cluster.node(1).request_stop();
+    EXPECT_THAT(client.results(2), ElementsAre(rejected_with(ErrorCode::request_timed_out), at_offset(0)));
+    client.add("t", batch_of(1));
+    client.send();
+    EXPECT_THAT(client.results(1), ElementsAre(rejected_with(ErrorCode::not_enough_replicas)));
+  });
+}
+
 TEST(Pipelining, TheRequestLimitHoldsBackFurtherRequests) {
   for (const std::int64_t limit : {1, 8}) {
     StalledReplication cluster{{{"squall.max.pipelined.requests", std::to_string(limit)}}};

@@ -190,13 +190,9 @@ class Client {
     for (const auto& result : call->response.responses.at(0).partition_responses) {
       const Part& part = parts.at(result.index);
       ErrorCode expected = part.error != none || part.is_committed ? part.error : request_timed_out;
-      // With acks=all, these depend on the order of the commit and the timeout or a concurrent change.
-      const ErrorCode error = protocol::error_from_wire(result.error_code);
-      if (waits && expected == none) {
-        const bool may_time_out = !leads(result.index) || (has_timed_out() && !part.is_committed_in_time);
-        if (error == request_timed_out && may_time_out) expected = error;
-        if (error == not_enough_replicas_after_append && !set_.has_min_isr(result.index)) expected = error;
-      }
+      // The commit may have followed the timeout.
+      const bool may_time_out = waits && expected == none && has_timed_out() && !part.is_committed_in_time;
+      if (may_time_out && protocol::error_from_wire(result.error_code) == request_timed_out) expected = request_timed_out;
       if (expected == not_leader_or_follower && version >= 10 && *received_at_ < sent_at_ + promptly)
         check_hint(result.index, result.current_leader, call->response.node_endpoints, true);
       if (!check_error(result.error_code, expected)) continue;
@@ -341,10 +337,7 @@ class Client {
     std::int64_t used = 0;
     for (const SessionEntry& entry : session.entries) {
       const std::int32_t index = entry.wanted.partition;
-      ExpectedRead read = predict(session, entry, used);
-      // Squall: only a leader reports an offset after its log end as out of range.
-      if (read.error == offset_out_of_range && entry.wanted.fetch_offset > Offsets{*target_, index}.end && !leads(index))
-        read.error = not_leader_or_follower;
+      const ExpectedRead read = predict(session, entry, used);
       if (read.error == none && read.preferred < 0 && read.bytes == 0 && read.offsets == entry.reported) continue;
       if (!run_.expect(!left.empty() && left[0].partition_index == index, "fetch-session",
                        "partition {} is not next in the response", index))

@@ -369,7 +369,7 @@ constexpr ConfigKey broker_table[] = {
     number("squall.shutdown.grace.ms", int64, "5000", 0, long_max, "How long a shutdown waits for requests in flight, in ms."),
 };
 
-constexpr std::string_view decompression_doc = "Accepted; no effect. A batch may decompress to at most 64 MiB.";
+constexpr std::string_view decompression_doc = "Accepted; no effect. The limit follows `max.message.bytes`.";
 constexpr std::string_view dead_letter_doc = "Accepted; no effect. Share groups are not supported.";
 
 constexpr TopicConfigKey topic_table[] = {

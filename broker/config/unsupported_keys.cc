@@ -125,7 +125,7 @@ constexpr IgnoredKeys ignored_key_table[] = {
     {"metrics are served at squall.metrics.port", java_metrics_key_names},
     {"the uniform and range assignors are always available, and uniform is the default", assignors_key_names},
     {"the classic and consumer protocols are always enabled", group_protocols_key_names},
-    {"a batch may decompress to at most 64 MiB", decompression_key_names},
+    {"the decompression limit follows message.max.bytes", decompression_key_names},
     {"it tunes a part of Apache Kafka that Squall does not have", tuning_key_names},
     {removed_in_kafka_4, removed_key_names},
 };

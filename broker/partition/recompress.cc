@@ -26,13 +26,13 @@ Codec codec_of(TopicCompression compression, Codec of_producer) {
 }
 
 Recompressed rebuild_batch(runtime::JobCosts& costs, ByteView bytes, TopicCompression compression,
-                           std::optional<std::int32_t> level) {
+                           std::optional<std::int32_t> level, std::size_t limit) {
   const protocol::RecordBatchView batch{bytes};
   if (const auto valid = batch.validate_from_producer(); !valid) return {{}, protocol::error_code_of(valid.error())};
   const Codec wanted = codec_of(compression, batch.codec());
   if (wanted == batch.codec()) return {};
   log::JobScratch scratch;
-  auto reader = protocol::RecordReader::open(batch, scratch.compressor(), scratch.buffer(), log::decompressed_bytes_max);
+  auto reader = protocol::RecordReader::open(batch, scratch.compressor(), scratch.buffer(), limit);
   if (!reader) return {{}, protocol::error_code_of(reader.error())};
   protocol::RecordBatchBuilder builder;
   builder.start({.codec = wanted,
@@ -63,8 +63,9 @@ Recompressed rebuild_batch(runtime::JobCosts& costs, ByteView bytes, TopicCompre
 Recompressed recompress(runtime::World& world, const Partition& partition, ByteView bytes) {
   const TopicCompression compression = partition.compression();
   const std::optional<std::int32_t> level = partition.compression_level();
+  const std::size_t limit = log::decompression_limit(partition.log().config());
   return runtime::compute(world, runtime::estimated_time(runtime::Cost::compressed_byte, bytes.size()),
-                          [&](runtime::JobCosts& costs) { return rebuild_batch(costs, bytes, compression, level); });
+                          [&](runtime::JobCosts& costs) { return rebuild_batch(costs, bytes, compression, level, limit); });
 }
 
 }  // namespace squall::broker

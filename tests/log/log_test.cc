@@ -326,23 +326,34 @@ TEST_F(LogTest, AppendsOfManyFibersTakeTurnsAndReadersSeeOnlyWholeBatches) {
   }
 }
 
-TEST_F(LogTest, ALookUpByTimeDecompressesNoMoreThanAnAppend) {
+TEST_F(LogTest, DecompressionLimitFollowsMaxMessageBytesAndAnAcceptedBatchStaysReadable) {
+  const ByteBuffer large = make_batch({.value_bytes = 65 << 20, .timestamp_ms = 1000, .codec = protocol::Codec::zstd});
+  const auto produce = [&](Log& log) {
+    ByteBuffer copy = large;
+    return log.append(copy, LeaderEpoch{0}, AppendOrigin::client);
+  };
+  config_.segment_bytes = 1 << 20;
+  config_.max_message_bytes = 17 << 20;
+  with_log([&](Log& log) { EXPECT_TRUE(produce(log)); });
+  config_.max_message_bytes = 16 << 20;
+  with_log([&](Log& log) {
+    const auto rejected = produce(log);
+    ASSERT_FALSE(rejected);
+    EXPECT_EQ(rejected.error().code, LogError::invalid_record);
+    EXPECT_EQ(log.offset_for_timestamp(1000, Offset{1}).value().value().offset, Offset{0});
+  });
+  EXPECT_EQ(decompression_limit({}), std::size_t{64} << 20U);
+  EXPECT_EQ(decompression_limit({.max_message_bytes = INT32_MAX}), decompressed_bytes_max);
+}
+
+TEST_F(LogTest, LookupByTimeRejectsABombFromAnotherLeader) {
   with_log([](Log& log) {
-    // A leader of another make accepted them.
-    for (const auto& [base, bytes] : {std::pair{0, decompressed_bytes_max - 1000}, std::pair{1, decompressed_bytes_max}}) {
-      ASSERT_TRUE(append(log,
-                         {.value_bytes = bytes,
-                          .timestamp_ms = 1000 + base,
-                          .codec = protocol::Codec::zstd,
-                          .base_offset = Offset{base},
-                          .leader_epoch = LeaderEpoch{0}},
-                         AppendOrigin::replication)
-                      .has_value());
-    }
-    const auto at_the_limit = log.offset_for_timestamp(1000, Offset{2});
-    ASSERT_TRUE(at_the_limit.has_value() && at_the_limit->has_value());
-    EXPECT_EQ((*at_the_limit)->offset, Offset{0});
-    EXPECT_EQ(log.offset_for_timestamp(1001, Offset{2}).error(), LogError::message_too_large);
+    ByteBuffer bomb = make_batch({.timestamp_ms = 1000, .codec = protocol::Codec::snappy, .leader_epoch = LeaderEpoch{0}});
+    const ByteBuffer length{0x81, 0x80, 0x80, 0x80, 0x04};  // a raw snappy block of 1 GiB and one byte
+    std::ranges::copy(length, bomb.begin() + protocol::batch_header_bytes);
+    protocol::set_producer_state(bomb, no_producer, no_producer_epoch, no_sequence);  // sets the CRC
+    ASSERT_TRUE(log.append(bomb, LeaderEpoch{0}, AppendOrigin::replication));
+    EXPECT_EQ(log.offset_for_timestamp(1000, Offset{1}).error(), LogError::message_too_large);
   });
 }
 

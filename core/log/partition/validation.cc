@@ -30,8 +30,10 @@ std::unexpected<AppendError> refuse(protocol::BatchError error) {
     case protocol::BatchError::old_magic: return refuse(LogError::unsupported_format, std::string{to_string(error)});
     case protocol::BatchError::bad_count:
     case protocol::BatchError::bad_record:
-    case protocol::BatchError::too_large:
     case protocol::BatchError::not_for_producers: return refuse(LogError::invalid_record, std::string{to_string(error)});
+    case protocol::BatchError::too_large:
+      return refuse(LogError::invalid_record,
+                    fmt::format("{}; send smaller batches, or raise max.message.bytes", to_string(error)));
     default: return refuse(LogError::corrupt_message, std::string{to_string(error)});
   }
 }
@@ -50,7 +52,7 @@ std::expected<std::int64_t, AppendError> validate_records(runtime::JobCosts& cos
                                                           const ValidationRequest& request) {
   const LogConfig& config = *request.config;
   JobScratch scratch;
-  auto reader = protocol::RecordReader::open(batch, scratch.compressor(), scratch.buffer(), decompressed_bytes_max);
+  auto reader = protocol::RecordReader::open(batch, scratch.compressor(), scratch.buffer(), decompression_limit(config));
   if (!reader) return refuse(reader.error());
   if (batch.codec() != protocol::Codec::none) costs.charge(Cost::decompressed_byte, scratch.buffer().size());
   const std::int64_t oldest = config.timestamp_before_max_ms == unlimited
@@ -163,6 +165,10 @@ std::expected<void, AppendError> validate_batches(runtime::JobCosts& costs, Muta
 }
 
 }  // namespace
+
+std::size_t decompression_limit(const LogConfig& config) {
+  return std::clamp(4 * static_cast<std::size_t>(config.max_message_bytes), std::size_t{64} << 20U, decompressed_bytes_max);
+}
 
 std::expected<void, AppendError> validate(runtime::World& world, MutableBytes bytes, const ValidationRequest& request,
                                           std::vector<BatchInfo>& batches) {

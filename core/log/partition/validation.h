@@ -15,10 +15,13 @@
 
 namespace squall::log {
 
-// What the records of one batch may decompress to, where they are appended as where one of them is looked up: what was accepted
-// can be looked up, and a bomb takes no node down. Kafka has no such limit. Nothing waits while such a buffer is held, so that
-// each thread holds one of them at a time.
-inline constexpr std::size_t decompressed_bytes_max = std::size_t{64} << 20;
+// The limit on a stored batch's decompressed records. It is independent of the settings, so an accepted batch stays readable
+// after they change.
+inline constexpr std::size_t decompressed_bytes_max = std::size_t{1} << 30U;
+
+// The limit for a new batch: four times max.message.bytes, between 64 MiB and `decompressed_bytes_max`. It bounds the memory
+// that a decompression bomb takes. Nothing waits while such a buffer is held, so each thread holds at most one.
+[[nodiscard]] std::size_t decompression_limit(const LogConfig& config);
 
 struct ValidationRequest {
   AppendOrigin origin{};

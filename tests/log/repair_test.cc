@@ -231,6 +231,18 @@ TEST_F(RepairTest, CorruptionBelowTheLogStartNeedsNoOtherReplica) {
   });
 }
 
+TEST_F(RepairTest, AcceptedLossDropsNoMessageOfAnOldFormat) {
+  fill_and_stop();
+  // Format 0 at offset 6, without a key and a value.
+  const ByteBuffer message{0, 0, 0, 0, 0, 0, 0, 6, 0, 0, 0, 14, 167, 236, 104, 3, 0, 0, 255, 255, 255, 255, 255, 255, 255, 255};
+  disk_.put(segment(6), message);
+  with_log([&](Log& log) {
+    EXPECT_NE(accept_loss(log, {}, Acceptance::by_operator), RepairResult::repaired);
+    EXPECT_EQ(world_->count(runtime::EventName::records_lost), 0U);
+  });
+  EXPECT_EQ(disk_.file(segment(6))->cached(), message);
+}
+
 TEST_F(RepairTest, AcceptedLossKeepsEveryIntactBatchAndTheLogEnd) {
   fill_and_stop();
   disk_.erase(segment(6));

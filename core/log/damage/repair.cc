@@ -15,6 +15,7 @@
 #include "core/log/damage/transaction_check.h"
 #include "core/log/partition/log_state.h"
 #include "core/log/recovery/recovery.h"
+#include "core/log/segment/old_format.h"
 #include "core/runtime/events.h"
 
 namespace squall::log {
@@ -115,6 +116,16 @@ RepairResult restore_batches(LogState& log, const std::shared_ptr<Segment>& segm
   return rebuild_segment(log, segment, found, runs.first(certain), sources);
 }
 
+// Messages of the formats 0 and 1 are intact, so neither a repair nor an accepted loss may drop them.
+bool has_live_old_messages(const LogState& log, const Segment& segment, const Examination& found) {
+  const auto file = segment.file();
+  return std::ranges::any_of(found.flaws, [&](const SegmentFlaw& flaw) {
+    const bool is_unparsed = flaw.kind == FlawKind::bad_magic || flaw.kind == FlawKind::bad_length;
+    const bool is_deleted = flaw.from < log.log_start && flaw.to <= log.log_start;
+    return is_unparsed && !is_deleted && is_old_message(*file, flaw.position, segment.size()).value_or(true);
+  });
+}
+
 // Examines each damaged segment again. Returns the worst result of `handle`.
 template <class Handle>
 RepairResult for_damaged_segments(LogState& log, const Handle& handle) {
@@ -122,6 +133,7 @@ RepairResult for_damaged_segments(LogState& log, const Handle& handle) {
   for (const std::shared_ptr<Segment>& segment : std::vector{log.segments}) {
     if (!segment->is_damaged() || (segment != log.segments.back() && end_of_segment(log, *segment) <= log.log_start)) continue;
     const std::optional<Examination> found = examine_segment(log, segment);
+    if (found && has_live_old_messages(log, *segment, *found)) return RepairResult::no_copy;
     worst = std::max(worst, found ? handle(segment, *found) : RepairResult::postponed);
   }
   return worst;

@@ -74,6 +74,7 @@ bool Quorum::poll_role(Instant now, Leader& leader) {
     reached<"quorum: a change of voters is not committed in time">();
     end_operation(ErrorCode::request_timed_out, "the change was not committed in time; it may be yet");
   }
+  update_own_voter();
   answer_parked(now);
   std::erase_if(leader.replicas, [&](const Replica& one) {
     return !voters().is_voter(one.key) && one.last_fetch != Instant::min() && one.last_fetch + config_.observer_session <= now;

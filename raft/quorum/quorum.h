@@ -192,6 +192,7 @@ class Quorum {
   void on_update_voter_response(Instant now, NodeId from, const UpdateVoterResponse& response);
   void on_upgrade_kraft_version();
   [[nodiscard]] ErrorCode check_voter_change(std::string& why) const;
+  void update_own_voter();
   Offset append_voters(VoterSet voters, std::optional<std::int16_t> version);
   void end_operation(ErrorCode error, std::string message);
   void complete_operation();

@@ -162,6 +162,17 @@ void Quorum::on_update_voter(Instant, RequestToken token, const UpdateVoterReque
   answer(ErrorCode::none);
 }
 
+// A leader has nobody to send UpdateRaftVoter to, and a sole voter never follows.
+void Quorum::update_own_voter() {
+  if (kraft_version() < dynamic_voters_version || !is_voter() || config_.endpoints.empty()) return;
+  const auto& leader = std::get<Leader>(role_);
+  if (leader.operation || voters_.sets.last().offset >= leader.high_watermark) return;
+  const Voter& recorded = *voters().find(config_.local.id);
+  if (recorded.endpoints == config_.endpoints && recorded.kraft_versions == config_.kraft_versions) return;
+  if (auto changed = voters().update({config_.local, config_.endpoints, config_.kraft_versions}))
+    append_voters(*std::move(changed), std::nullopt);
+}
+
 void Quorum::on_update_voter_response(Instant now, NodeId from, const UpdateVoterResponse& response) {
   if (handle_common(now, from, response.error, response.current) == Common::done) return;
   if (auto* follower = std::get_if<Follower>(&role_)) follower->told_leader = true;

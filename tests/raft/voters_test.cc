@@ -256,5 +256,19 @@ TEST(VoterSets, IdentityIsIdAndDirectory) {
   EXPECT_TRUE(plain.is_only_voter(key(1)));
 }
 
+TEST(Kip853UpdateVoter, LeaderRecordsItsOwnNewAddressOnceItsEpochHasCommitted) {
+  const Voter old{key(1), endpoints(7), {0, 1}};
+  Script node{{.voters = VoterSet{{old, voter(2), voter(3)}}, .election = election(3, -1, -1)}};
+  node.elect();
+  node.flushed();
+  EXPECT_EQ(*node.quorum.voters().find(NodeId{1}), old);
+  node.fetched_by(2, 2, 4, Duration{0});
+  EXPECT_EQ(node.quorum.voters(), voters({1, 2, 3}));
+  node.flushed();
+  node.fetched_by(2, 3, 4, Duration{0});
+  EXPECT_EQ(node.high_watermark(), 3);
+  EXPECT_EQ(node.quorum.log().end(), Offset{3}) << "one record is enough";
+}
+
 }  // namespace
 }  // namespace squall::raft::testing

@@ -218,7 +218,7 @@ class Driver {
         quorum.is_repairing())
       return false;
     const raft::QuorumConfig& config = quorum.config();
-    if (at == leader()) return !std::get<raft::Leader>(first.role()).operation;
+    if (at == leader() && std::get<raft::Leader>(first.role()).operation) return false;
     if (first.kraft_version() == 0) return true;
     return quorum.is_voter() ? first.voters().find(config.local.id)->endpoints == config.endpoints
                              : !config.auto_join || !config.may_vote;

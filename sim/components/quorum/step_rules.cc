@@ -384,6 +384,11 @@ struct Step {
       rule(error_for(change->token) == result, "voter-change-result");
       if (!result) wakes_by(change->deadline, "voter-change-result");
     }
+    // A leader records its own address as soon as no other change is pending.
+    if (const auto* still = as<Leader>(after); still && !still->operation && !is_static && votes_in(old, self) &&
+                                               before.voter_history().sets.last().offset < still->high_watermark &&
+                                               std::ranges::equal(voters, old.voters()))
+      *entry(self) = {self, config.endpoints, config.kraft_versions};
     rule(std::ranges::is_permutation(voters, after.voters().voters()), "voters");
   }
 

@@ -61,9 +61,9 @@ std::optional<QuorumAnswer> QuorumNode::ask(RequestBody request, std::uint64_t b
   state->askers[token] = &asker;
   const auto* fetch = std::get_if<FetchRequest>(&request);
   const NodeId replica = fetch == nullptr ? no_node : fetch->replica.id;
-  // A replica fetches a snapshot again if it was corrupt.
+  // A replica fetches a snapshot again if it was corrupt, but only after its fetch timeout. So the first repeat counts.
   const auto* piece = std::get_if<FetchSnapshotRequest>(&request);
-  if (piece != nullptr && piece->position == 0 && state->snapshot_resends.is_suspect(piece->replica.id, piece->id.offset)) {
+  if (piece != nullptr && piece->position == 0 && state->snapshot_resends.is_suspect(piece->replica.id, piece->id.offset, 2)) {
     state->log.suspect_corruption();
   }
   state->step(RequestReceived{token, std::move(request)});
@@ -78,8 +78,9 @@ std::optional<QuorumAnswer> QuorumNode::ask(RequestBody request, std::uint64_t b
 
 void QuorumNode::State::check_resent(const QuorumAnswer& answer, NodeId replica) {
   const auto* fetch = std::get_if<FetchResponse>(&answer.body);
+  constexpr int sends_max = 16;
   const bool has_successor = core.voters().size() > core.voters().majority();
-  if (fetch == nullptr || answer.bytes.bytes == 0 || !resends.is_suspect(replica, fetch->records_from)) return;
+  if (fetch == nullptr || answer.bytes.bytes == 0 || !resends.is_suspect(replica, fetch->records_from, sends_max)) return;
   ByteBuffer bytes(answer.bytes.bytes);
   const auto read = runtime::pread_full(*answer.bytes.file, bytes, answer.bytes.position);
   if (!read || ended() || core.epoch() != fetch->current.epoch || fetch->records_from < core.log().start()) return;

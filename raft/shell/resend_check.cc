@@ -4,13 +4,12 @@
 
 namespace squall::raft {
 
-bool ResendCounter::is_suspect(NodeId replica, Offset offset) {
-  constexpr int resends_max = 16;
+bool ResendCounter::is_suspect(NodeId replica, Offset offset, int sends_max) {
   constexpr std::size_t replicas_max = 4096;  // the ids come from the network
   if (sent_.size() > replicas_max) sent_.clear();
   Sent& sent = sent_[replica];
   if (sent.offset != offset) sent = {.offset = offset, .times = 0};
-  if (++sent.times < resends_max) return false;
+  if (++sent.times < sends_max) return false;
   sent.times = 0;
   return true;
 }

@@ -12,8 +12,8 @@ namespace squall::raft {
 
 class ResendCounter {
  public:
-  // Records from `offset` are sent to `replica`. True if they should be checked.
-  [[nodiscard]] bool is_suspect(NodeId replica, Offset offset);
+  // Records from `offset` are sent to `replica`. True if they should be checked, after `sends_max` times in a row.
+  [[nodiscard]] bool is_suspect(NodeId replica, Offset offset, int sends_max);
 
  private:
   struct Sent {

@@ -16,7 +16,7 @@
 namespace squall::log {
 namespace {
 
-struct LogCopy {
+struct DuplicateLog {
   LogDir* dir = nullptr;
   Uuid topic_id;
   bool is_marked = false;
@@ -31,7 +31,7 @@ std::string new_log_marker_path(const LogDir& dir, const TopicPartition& partiti
 }
 
 // Nothing if the log has no readable topic id.
-std::optional<LogCopy> inspect_copy(runtime::World& world, LogDir& dir, const TopicPartition& partition) {
+std::optional<DuplicateLog> inspect_copy(runtime::World& world, LogDir& dir, const TopicPartition& partition) {
   const auto read = [&](const std::string& path) -> std::optional<ByteBuffer> {
     auto bytes = read_file(world, path);
     if (bytes) return std::move(*bytes);
@@ -42,7 +42,7 @@ std::optional<LogCopy> inspect_copy(runtime::World& world, LogDir& dir, const To
   const auto text = metadata ? parse_partition_metadata(as_text(*metadata)) : std::nullopt;
   const auto id = text ? Uuid::parse(*text) : std::nullopt;
   if (!id) return std::nullopt;
-  return LogCopy{.dir = &dir, .topic_id = *id, .is_marked = read(new_log_marker_path(dir, partition, *id)).has_value()};
+  return DuplicateLog{.dir = &dir, .topic_id = *id, .is_marked = read(new_log_marker_path(dir, partition, *id)).has_value()};
 }
 
 // Whether the only segment is the first one, and empty. False if that cannot be read.
@@ -82,12 +82,12 @@ std::expected<void, LogError> mark_new_log(runtime::World& world, LogDir& dir, c
 
 bool set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> copies, const TopicPartition& partition,
                              const std::set<std::string>& markers, Random& ids) {
-  std::vector<LogCopy> found;
+  std::vector<DuplicateLog> found;
   for (LogDir* const dir : copies) {
     if (const auto copy = inspect_copy(world, *dir, partition)) found.push_back(*copy);
   }
   bool has_returned_directory = false;
-  for (LogCopy& copy : found) {
+  for (DuplicateLog& copy : found) {
     if (std::ranges::none_of(copies,
                              [&](const LogDir* other) { return other != copy.dir && has_lost_marker(*copy.dir, *other); }))
       continue;
@@ -104,13 +104,13 @@ bool set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> cop
       if (!is_replaced(*dir) || !std::ranges::all_of(kept, &LogDir::online)) continue;
       rename_copy_to_stray(world, *dir, partition, ids);
       std::erase(kept, dir);
-      std::erase_if(found, [&](const LogCopy& copy) { return copy.dir == dir; });
+      std::erase_if(found, [&](const DuplicateLog& copy) { return copy.dir == dir; });
     }
   };
   set_aside_if([&](LogDir& dir) {
-    const auto own = std::ranges::find(found, &dir, &LogCopy::dir);
+    const auto own = std::ranges::find(found, &dir, &DuplicateLog::dir);
     if (own == found.end() || !is_explained(own->topic_id) || !is_placeholder_copy(dir, partition)) return false;
-    return std::ranges::any_of(found, [&](const LogCopy& other) {
+    return std::ranges::any_of(found, [&](const DuplicateLog& other) {
       return other.dir != &dir && other.topic_id == own->topic_id && !is_placeholder_copy(*other.dir, partition) &&
              (has_lost_marker(dir, *other.dir) ||
               (may_have_run_without(dir, *other.dir) && (other.is_marked || !own->is_marked)));
@@ -121,39 +121,39 @@ bool set_replaced_logs_aside(runtime::World& world, std::span<LogDir* const> cop
   }
   // A directory that failed while it created the log keeps an empty copy, possibly without a topic id.
   set_aside_if([&](LogDir& dir) {
-    const auto own = std::ranges::find(found, &dir, &LogCopy::dir);
-    const auto replaces_it = [&](const LogCopy& other) {
+    const auto own = std::ranges::find(found, &dir, &DuplicateLog::dir);
+    const auto replaces_it = [&](const DuplicateLog& other) {
       return other.dir != &dir && other.is_marked && (own == found.end() || own->topic_id == other.topic_id);
     };
     return std::ranges::any_of(found, replaces_it) && never_had_records(world, dir, partition);
   });
   // A marker alone does not prove that its log is the current one: a later start without its directory uses the old copy.
   set_aside_if([&](LogDir& dir) {
-    const auto own = std::ranges::find(found, &dir, &LogCopy::dir);
-    return std::ranges::any_of(found, [&](const LogCopy& other) {
+    const auto own = std::ranges::find(found, &dir, &DuplicateLog::dir);
+    return std::ranges::any_of(found, [&](const DuplicateLog& other) {
       return other.dir != &dir && markers.contains(new_log_marker_name(partition, other.topic_id)) &&
              may_have_run_without(*other.dir, dir) && !may_have_run_without(dir, *other.dir) &&
              !has_lost_marker(dir, *other.dir) &&
              (own == found.end() || own->topic_id != other.topic_id || !ends_in_later_epoch(dir, *other.dir, partition));
     });
   });
-  if (std::ranges::count(found, true, &LogCopy::is_marked) == 1) {
-    const Uuid current = std::ranges::find(found, true, &LogCopy::is_marked)->topic_id;
+  if (std::ranges::count(found, true, &DuplicateLog::is_marked) == 1) {
+    const Uuid current = std::ranges::find(found, true, &DuplicateLog::is_marked)->topic_id;
     set_aside_if([&](LogDir& dir) {
-      return std::ranges::any_of(found, [&](const LogCopy& copy) { return copy.dir == &dir && copy.topic_id != current; });
+      return std::ranges::any_of(found, [&](const DuplicateLog& copy) { return copy.dir == &dir && copy.topic_id != current; });
     });
   }
   // The order of the starts is unknown, so a copy is set aside only if another contains it. The copy that starts earlier wins.
   for (const EarlierBatches earlier : {EarlierBatches::required, EarlierBatches::may_be_deleted}) {
     set_aside_if([&](LogDir& dir) {
-      const auto own = std::ranges::find(found, &dir, &LogCopy::dir);
+      const auto own = std::ranges::find(found, &dir, &DuplicateLog::dir);
       if (own == found.end() || !is_explained(own->topic_id)) return false;
-      return std::ranges::any_of(found, [&](const LogCopy& other) {
+      return std::ranges::any_of(found, [&](const DuplicateLog& other) {
         return other.dir != &dir && other.topic_id == own->topic_id && copy_contains(*other.dir, dir, partition, earlier);
       });
     });
   }
-  const auto is_of_marked_log = [&](const LogCopy& copy) {
+  const auto is_of_marked_log = [&](const DuplicateLog& copy) {
     return copy.topic_id == found.front().topic_id && is_explained(copy.topic_id);
   };
   if (kept.size() > 1 && found.size() == kept.size() && std::ranges::all_of(found, is_of_marked_log)) {

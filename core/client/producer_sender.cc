@@ -129,7 +129,11 @@ bool Producer::Core::reset_identity(PartitionQueue& queue) {
 // False while the producer waits for a new id.
 bool Producer::Core::next_identity(PartitionQueue& queue) {
   constexpr ProducerEpoch last_epoch{std::numeric_limits<std::int16_t>::max()};
-  if (queue.successor != no_producer && queue.identity.epoch != last_epoch) {
+  // Another partition may have moved on to `first_sequence` and a new id. Only a higher epoch of this partition's own id
+  // fences the requests that it has given up.
+  const bool has_earlier_id = options_.first_sequence != 0 && queue.identity.known() && queue.identity.id != identity_.id;
+  if (has_earlier_id) reached<"regression: a partition bumps the epoch of an earlier producer id">();
+  if ((queue.successor != no_producer || has_earlier_id) && queue.identity.epoch != last_epoch) {
     ++queue.identity.epoch;
     return true;
   }

@@ -1,6 +1,7 @@
 // Each rule of two-phase commit has a history that passes and one that fails.
 #include "sim/features/transactions/nodes/transaction_monitor.h"
 
+#include "sim/targets/sim/observers/cluster_state.h"
 #include "sim/world/simulation.h"
 #include "tests/harness/invariants/fixture.h"
 
@@ -24,7 +25,8 @@ struct TwoPhaseCommit : InvariantTest {
   void append_commit_marker() { monitor.marker_appended(one, {"orders", 0}, {0, 1, true}, Offset{5}); }
   void expect(const std::string& text) { expect_violation("transaction_decisions_valid", text); }
 
-  TransactionMonitor monitor{checks};
+  ClusterState cluster{checks, {}};
+  TransactionMonitor& monitor = cluster.transactions;
   protocol::TransactionLogValue value;
 };
 
@@ -82,6 +84,36 @@ TEST_F(TwoPhaseCommit, CompletionNeedsCommittedMarkersUnlessTheTopicIsDeleted) {
   store(ongoing, 1, {0});
   store(prepare_abort, 2, {0});
   monitor.topic_deleted("orders");
+  store(complete_abort, 2, {});
+  expect_none();
+}
+
+TEST_F(TwoPhaseCommit, ADeletionInTheMetadataLogCountsWithoutABrokersReport) {
+  const auto commit = [&](const protocol::MetadataRecord& record) {
+    const Offset base = cluster.metadata.log().end;
+    EXPECT_TRUE(cluster.metadata.commit({.base = base, .end = base + 1, .epoch = LeaderEpoch{1}}, {&record, 1}));
+  };
+  protocol::TopicRecord topic;
+  protocol::RemoveTopicRecord removal;
+  topic.name = "orders";
+  topic.topic_id = removal.topic_id = Uuid{1, 1};
+  commit(topic);
+  store(prepare_abort, 1, {0});
+  store(complete_abort, 1, {});
+  expect("without a committed marker in orders/0");
+  store(prepare_abort, 2, {0});
+  commit(removal);
+  store(complete_abort, 2, {});
+  expect_none();
+}
+
+TEST_F(TwoPhaseCommit, ADeletionInZooKeeperCountsOnlyForItsTopic) {
+  cluster.znodes.written(zookeeper::Zxid{1}, "/admin/delete_topics/other", {}, 0);
+  store(prepare_abort, 1, {0});
+  store(complete_abort, 1, {});
+  expect("without a committed marker in orders/0");
+  cluster.znodes.written(zookeeper::Zxid{2}, "/admin/delete_topics/orders", {}, 0);
+  store(prepare_abort, 2, {0});
   store(complete_abort, 2, {});
   expect_none();
 }

@@ -95,6 +95,9 @@ bool CommittedMetadata::commit(const BatchHeader& header, std::span<const protoc
     }
     aborts = aborts || std::holds_alternative<protocol::AbortTransactionRecord>(record);
     has_unregistered_broker_ = has_unregistered_broker_ || std::holds_alternative<protocol::UnregisterBrokerRecord>(record);
+    if (const auto* removal = std::get_if<protocol::RemoveTopicRecord>(&record)) {
+      if (const auto topic = before->find(removal->topic_id)) on_topic_deleted(topic->name);
+    }
     ++offset;
   }
   const std::vector<raft::PartitionKey> touched = builder.touched_partitions();

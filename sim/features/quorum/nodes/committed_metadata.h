@@ -3,6 +3,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -42,6 +43,8 @@ class CommittedMetadata {
   void compare(std::string_view node, std::string_view what, raft::MetadataImage image, Offset end) const;
   // `node` has written the snapshot `id`, with these bytes.
   void compare_snapshot(std::string_view node, LogPrefix id, ByteView bytes) const;
+
+  std::function<void(std::string_view topic)> on_topic_deleted = [](std::string_view) {};
 
  private:
   void note_voters(Offset base, raft::VoterSetPtr voters);

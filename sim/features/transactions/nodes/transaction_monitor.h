@@ -51,6 +51,9 @@ class TransactionMonitor {
   std::optional<UndecidedEnd> marker_appended(NodeId leader, const Partition& partition, const Marker& marker, Offset end);
   // The leader's log is committed up to `end`.
   void partition_committed(NodeId leader, std::string_view topic, std::int32_t index, Offset end);
+  // The topic needs no more markers. A broker that restarts before it applies the deletion never reports it.
+  void deletion_committed(std::string_view topic) { deleted_topics_.emplace(topic); }
+  // A broker has removed the topic's logs.
   void topic_deleted(std::string_view topic);
   // The partition's leader is damaged, so its appends are not seen.
   void leader_unobserved(const Partition& partition, LeaderEpoch epoch);

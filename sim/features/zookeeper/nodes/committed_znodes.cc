@@ -59,6 +59,8 @@ void CommittedZnodes::written(zookeeper::Zxid zxid, std::string_view path, ByteV
     if (version == 0) broker_epochs_[NodeId{*broker}] = zxid.value();
   } else if (const std::string_view configured = child_of(zookeeper::topic_configs_path, path); !configured.empty()) {
     if (enables_unclean_elections(data)) unclean_.topics.emplace(configured);
+  } else if (const std::string_view deleted = child_of(zookeeper::delete_topics_path, path); !deleted.empty()) {
+    on_topic_deleted(deleted);
   } else if (!child_of(zookeeper::broker_configs_path, path).empty()) {
     unclean_.by_default = unclean_.by_default || enables_unclean_elections(data);
   }

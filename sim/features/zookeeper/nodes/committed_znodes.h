@@ -37,6 +37,8 @@ class CommittedZnodes {
   void compare(const Check& check, const raft::MetadataImage& image) const;
   // Called when a KRaft controller records that the znodes have its metadata below `end`.
   std::function<void(Offset end)> on_dual_write = [](Offset) {};
+  // Called when a deletion is requested, because brokers drop the topic before its znodes are removed.
+  std::function<void(std::string_view topic)> on_topic_deleted = [](std::string_view) {};
 
  private:
   struct Topic {

@@ -19,6 +19,8 @@ ClusterState::ClusterState(CheckList& the_checks, InvariantScope the_scope)
     if (restarts && is_checked() && end == metadata.log().end)
       znodes.compare({checks, restart_matches_check}, metadata.image());
   };
+  metadata.on_topic_deleted =
+      znodes.on_topic_deleted = [this](std::string_view topic) { transactions.deletion_committed(topic); };
   update_rules();
 }
 

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "core/base/reached.h"
 #include "core/client/group_consumer.h"
 #include "core/runtime/events.h"
 #include "sim/engine/client_settings.h"
@@ -452,10 +453,15 @@ class GroupClient final : public client::RebalanceListener {
 
   void position_found(const client::TopicPartition& partition, Offset found) {
     if (!reader_) return;  // the member is exiting
-    if (rewinding_.erase(partition) > 0) return reader_->moved(partition);
+    const bool rewinds = rewinding_.erase(partition) > 0;
+    if (rewinds && found.value() > checks_.delivered.frontier(group_.name, id(partition)))
+      reached<"regression: a rewind skips deleted records">();
     checks_.commits.position_reached(id(partition), found.value());
-    if (!plan_.from_earliest) checks_.delivered.reset_to_latest(model_.history, group_.name, id(partition), found.value());
-    checks_.delivered.begins(group_.name, id(partition), found.value());
+    if (!rewinds && !plan_.from_earliest)
+      checks_.delivered.reset_to_latest(model_.history, group_.name, id(partition), found.value());
+    // A rewind without a position may find existing data that the partition's next owner skips.
+    if (!rewinds)
+      checks_.delivered.begins(group_.name, id(partition), std::max(found, reader_->first_offset(partition)).value());
     // Only what a broker really deleted is waived, whatever offset the lookup returned.
     PartitionHistory& history = model_.history.partition(id(partition));
     impact_.saw_log_start(id(partition), found.value());

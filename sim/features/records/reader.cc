@@ -63,6 +63,11 @@ void Reader::thrown_out(const client::TopicPartition& partition) {
 Offset Reader::first_offset(const client::TopicPartition& partition) const {
   const WorkloadPlan& workload = cluster_.plan.workloads[node_->workload];
   if (!workload.from_earliest || workload.reads_preload) return Offset{0};
+  // The members of a group share their positions, so either all of them have read the existing data, or none has.
+  const auto reads_for_group = [&](const WorkloadPlan& other) {
+    return other.reads_preload && other.group && other.group->name == workload.group->name && other.uses(partition.topic);
+  };
+  if (workload.group && std::ranges::any_of(cluster_.plan.workloads, reads_for_group)) return Offset{0};
   const PartitionHistory& history = model_.history.partition(watched_.at(partition).id);
   return Offset{std::max(history.preload().end(), history.inherited_preload_end())};
 }

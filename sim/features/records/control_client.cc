@@ -64,6 +64,12 @@ Duration probe_timeout(const Cluster& cluster) {
   return try_for + 2 * std::chrono::milliseconds{setting("replica.fetch.wait.max.ms", 500)};
 }
 
+// Each probe has its own key, so that the cleaner keeps it. A transactional topic may be compacted too.
+bool probe_needs_key(const Plan& plan, const PartitionHistory& history) {
+  return plan.is_table(history.topic()) ||
+         (plan.is_first_cluster() ? history.has_gaps() : plan.may_be_compacted(history.topic()));
+}
+
 // One write and one read of it.
 bool works(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime::World& world, client::Producer& producer,
            client::Consumer& consumer, PartitionId id, ClientId client, Instant deadline) {
@@ -79,11 +85,8 @@ bool works(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime
   std::array<std::uint8_t, 64> payload{};
   write_payload(payload, tag);
   const Instant sent = cluster.now();
-  // A table has its own history, and needs keys. Each probe has another, so that the cleaner keeps it.
-  const bool is_table = cluster.plan.is_table(history.topic());
-  // A transactional topic may be compacted too.
-  const bool needs_key =
-      is_table || (cluster.plan.is_first_cluster() ? history.has_gaps() : cluster.plan.may_be_compacted(history.topic()));
+  const bool is_table = cluster.plan.is_table(history.topic());  // a table has its own history
+  const bool needs_key = probe_needs_key(cluster.plan, history);
   const auto offset = producer.send_and_wait({.topic = partition.topic,
                                               .partition = partition.partition,
                                               .timestamp_ms = tag.timestamp_ms,
@@ -195,6 +198,9 @@ void probe(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, runtime
   producing.request_timeout = timeout;
   producing.delivery_timeout = timeout;
   producing.block_max = try_for;
+  // A retry could write a key twice. The loop below sends a new record instead.
+  if (std::ranges::any_of(share, [&](PartitionId one) { return probe_needs_key(cluster.plan, model.history.partition(one)); }))
+    producing.retries = 0;
   client::ConsumerOptions consuming;
   consuming.reset = client::OffsetReset::none;
   consuming.fetch_wait_max = std::chrono::milliseconds{100};

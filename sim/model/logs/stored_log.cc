@@ -27,13 +27,20 @@ std::vector<std::string> entries_of(sim::Disk& disk, const std::string& path) {
   return names;
 }
 
-std::string StoredLog::path_of(Offset base) const { return path_ + "/" + log::segment_file_name(base, ".log"); }
+// From the commit of a swap until its end, the cleaned records are in the swap file, and the old files may be gone.
+std::string StoredLog::path_of(Offset base) const {
+  std::string path = path_ + "/" + log::segment_file_name(base, ".log");
+  if (has_gaps_ && disk_->names().find(path + std::string{log::swap_suffix}) != nullptr) path += log::swap_suffix;
+  return path;
+}
+
+bool StoredLog::is_segment(std::string_view suffix) const { return suffix == ".log" || (has_gaps_ && suffix == ".log.swap"); }
 
 LogShape StoredLog::load(Offset start, Offset end) {
   std::optional<Offset> first;
   for (const std::string& entry : entries_of(*disk_, path_)) {
     const auto name = log::parse_segment_file_name(entry);
-    if (name && name->suffix == ".log" && (!first || name->base <= start)) first = name->base;
+    if (name && is_segment(name->suffix) && (!first || name->base <= start)) first = name->base;
   }
   first_ = first.value_or(Offset{0});
   segments_.clear();
@@ -81,7 +88,7 @@ std::optional<Offset> StoredLog::next_segment_base() const {
   if ((segments_.empty() || end() > segments_.back().base) && disk_->names().find(path_of(end())) != nullptr) return end();
   for (const std::string& entry : entries_of(*disk_, path_)) {
     const auto name = log::parse_segment_file_name(entry);
-    if (!name || name->suffix != ".log" || name->base < end()) continue;
+    if (!name || !is_segment(name->suffix) || name->base < end()) continue;
     if (segments_.empty() || name->base > segments_.back().base) return name->base;
   }
   return std::nullopt;
@@ -92,10 +99,12 @@ std::span<const BatchHeader> StoredLog::extend(Offset until) {
   while (end() < until) {
     if (read_next_batch(until)) continue;
     const Offset base = has_gaps_ ? next_segment_base().value_or(end()) : end();
-    const sim::InodeRef next = base > until ? nullptr : disk_->names().find(path_of(base));
+    const std::string path = path_of(base);
+    const sim::InodeRef next = base > until ? nullptr : disk_->names().find(path);
     if (has_gaps_ && !segments_.empty() && base <= segments_.back().base) break;
     if (next == nullptr || (!segments_.empty() && file_of(segments_.back()) == next)) break;
-    segments_.push_back({.base = base, .file = next});
+    // A power cut that undoes a step of a swap leaves the records under their previous name.
+    segments_.push_back({.base = base, .file = next, .has_durable_name = path.ends_with(log::swap_suffix)});
   }
   return appended_;
 }

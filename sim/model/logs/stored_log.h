@@ -89,6 +89,7 @@ class StoredLog {
   [[nodiscard]] Offset end() const { return batches_.empty() ? first_ : batches_.back().end; }
   [[nodiscard]] sim::InodeRef file_of(const Segment& segment) const;
   [[nodiscard]] std::string path_of(Offset base) const;
+  [[nodiscard]] bool is_segment(std::string_view suffix) const;
   [[nodiscard]] std::uint32_t position_of(std::size_t batch, std::size_t segment) const;
   bool read_next_batch(Offset until);
   [[nodiscard]] std::optional<Offset> next_segment_base() const;

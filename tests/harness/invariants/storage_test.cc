@@ -26,12 +26,12 @@ class StorageInvariants : public InvariantTest {
     return file;
   }
   // A batch header for one record.
-  sim::FileImage& append_batch(std::int64_t offset) {
+  sim::FileImage& append_batch(std::int64_t offset, std::string_view path = segment) {
     ByteBuffer header(protocol::batch_header_bytes);
     store_be(header.data(), offset);
     store_be(header.data() + 8, static_cast<std::int32_t>(protocol::batch_header_bytes - protocol::batch_overhead_bytes));
     header[16] = protocol::current_magic;
-    return append(segment, header);
+    return append(path, header);
   }
   static void sync(sim::FileImage& file) { file.commit(file.mark()); }
   void sync_names() { disk.names().commit(disk.names().mark()); }
@@ -54,6 +54,18 @@ TEST_F(StorageInvariants, FailedSyncLosesBytesUntilTheyAreWrittenAgain) {
   EXPECT_EQ(file.durable_size(), 2U) << "the rewrite puts no durable byte at risk, and secures none before its sync";
   sync(file);
   EXPECT_EQ(file.durable_size(), 6U);
+}
+
+TEST_F(StorageInvariants, CompactedLogIsReadFromCommittedSwapFiles) {
+  append_batch(1, "/data/orders-0/00000000000000000000.log.swap");
+  append_batch(2, "/data/orders-0/00000000000000000002.log");
+  append_batch(3, "/data/orders-0/00000000000000000002.log.cleaned");
+  append_batch(5, "/data/orders-0/00000000000000000004.log.swap");
+  append_batch(6, "/data/orders-0/00000000000000000006.log");
+  log.allow_gaps();
+  EXPECT_EQ(log.load(Offset{0}, Offset{7}).end, Offset{7});
+  for (const std::int64_t offset : {1, 2, 5, 6}) EXPECT_TRUE(log.has_batch_at(Offset{offset})) << offset;
+  EXPECT_FALSE(log.has_batch_at(Offset{3})) << "that swap is not committed";
 }
 
 TEST_F(StorageInvariants, RecoveryPointNeedsDurableBytesAndADurableName) {

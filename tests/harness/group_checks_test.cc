@@ -143,6 +143,18 @@ TEST_F(GroupChecksTest, OnlyAnEvictedOwnerNeedNotRevoke) {
   EXPECT_THAT(broken(), ElementsAre("released_before_given"));
 }
 
+TEST_F(GroupChecksTest, OnlyAnOwnerThatWasAdmittedAgainHadLeftTheGroup) {
+  given("a#1.1", 1, {first});
+  given("b#1.1", 1, {second});
+  given("c#1.1", 2, {first, second});
+  groups.released.upgraded(billing, 2);
+  groups.released.admitted(billing, "a");
+  given("a#1.1", 3, {});
+  EXPECT_THAT(broken(), IsEmpty());
+  given("b#1.1", 3, {});
+  EXPECT_THAT(broken(), ElementsAre("released_before_given"));
+}
+
 TEST_F(GroupChecksTest, AGenerationThatFallsIsNoticed) {
   given("a", 7, {});
   groups.generations.asks(billing, "b");

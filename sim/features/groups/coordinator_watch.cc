@@ -247,6 +247,7 @@ class CoordinatorWatch::Shard final : public broker::GroupShardObserver, private
   }
 
   void classic_owner_rejoined(const std::string& group, const std::string& client_id) override {
+    process_.shared.groups.released.admitted(group, client_id);
     process_.shared.evicted_classic_members.try_emplace({group, client_id}, Shared::EvictedBy::classic_group);
   }
 

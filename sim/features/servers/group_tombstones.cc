@@ -87,8 +87,9 @@ void GroupTombstones::report(const SegmentAppend& append, const std::string& id,
     if (!group.classic || group.classic->members.empty()) groups_.deleted(id, cluster_.now());
   } else {
     for (const auto& [member, before] : effect.change.members_before) {
-      if (before && before->is_classic() && group.find(member) == nullptr)
-        groups_.released.evicted(id, before->metadata.client_id);
+      const LoggedMember* const after = group.find(member);
+      if (before && before->is_classic() && after == nullptr) groups_.released.evicted(id, before->metadata.client_id);
+      if (!before && after != nullptr && after->is_classic()) groups_.released.admitted(id, after->metadata.client_id);
     }
   }
 }

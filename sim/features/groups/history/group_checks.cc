@@ -121,6 +121,13 @@ void ReleasedBeforeGiven::evicted(std::string_view group, std::string_view clien
   });
 }
 
+void ReleasedBeforeGiven::admitted(std::string_view group, std::string_view client_id) {
+  evicted(group, client_id);
+  const auto known = groups_.find(group);
+  if (known == groups_.end()) return;
+  std::erase_if(known->second.taken, [&](const auto& one) { return one.first.substr(0, one.first.find('#')) == client_id; });
+}
+
 void ReleasedBeforeGiven::gone(std::string_view group, std::string_view member) {
   const auto known = groups_.find(group);
   if (known == groups_.end()) return;

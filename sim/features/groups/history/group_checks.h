@@ -62,6 +62,9 @@ class ReleasedBeforeGiven final : public Check {
   // A consumer group evicted the member of this client. As in Kafka, a classic member may rejoin it under its old id, and then
   // never learns of the eviction.
   void evicted(std::string_view group, std::string_view client_id);
+  // A consumer group added a classic member of this client. It was no member before, although it may have its old id: its
+  // JoinGroup may date from before its eviction and the group's upgrade.
+  void admitted(std::string_view group, std::string_view client_id);
   // Its process is gone.
   void gone(std::string_view group, std::string_view member);
 

@@ -69,6 +69,25 @@ bool offsets_below_min_isr(const Cluster& cluster, const std::string& group) {
   return std::ssize(partition->in_sync) < std::min<std::int64_t>(min_isr, std::ssize(partition->replicas));
 }
 
+// A classic member learns of a rebalance from its next heartbeat. If the rebalance times out first, the member is evicted, and
+// its return starts the next rebalance. It takes two such members to keep that going.
+bool may_evict_each_other(const Cluster& cluster, const std::vector<std::size_t>& clients) {
+  std::vector<const GroupPlan*> members;
+  Duration longest{};
+  bool is_classic_group = true;
+  for (const std::size_t at : clients) {
+    if (cluster.clients[at]->finished) continue;
+    const GroupPlan* const member = members.emplace_back(&*cluster.plan.workloads[cluster.clients[at]->workload].group);
+    longest = std::max(longest, member->max_poll_interval);
+    is_classic_group = is_classic_group && member->protocol != "consumer";
+  }
+  // A classic group waits for the longest timeout of its members, and a KIP-848 group for each member's own.
+  const auto is_late = [&](const GroupPlan* one) {
+    return one->protocol != "consumer" && one->heartbeat_interval >= (is_classic_group ? longest : one->max_poll_interval);
+  };
+  return std::ranges::count_if(members, is_late) >= 2;
+}
+
 }  // namespace
 
 bool GroupWatch::has_groups() const { return !groups_.empty(); }
@@ -268,6 +287,11 @@ bool GroupWatch::settled() const {
 void GroupWatch::judge_rest() {
   for (const Group& group : groups_) {
     waive_liveness(group);
+    // `settled` ignores this waiver, so that such a group still gets its full time.
+    if (may_evict_each_other(cluster_, clients_of(group))) {
+      checks_.list.waivers().open(heartbeat_misses_rebalance_waiver, {.group = group.measures.name},
+                                  {cluster_.now(), "a rebalance can time out between two heartbeats of its members"});
+    }
     const auto why = unrest(group);
     checks_.settle.expect(!why, "not_stable", {.group = group.measures.name}, "group \"{}\" is not stable after the heal: {}",
                           group.measures.name, why.value_or(""));

@@ -177,6 +177,23 @@ struct LivenessInsideWaiver : testing::Test, LoadedRun {
 };
 using LivenessOutsideWaiver = LivenessInsideWaiver;
 
+std::uint64_t unstable_groups_reported(const std::string& second_member) {
+  const std::string member = "{ consume = 'single', group = 'g', max_poll_interval = ";
+  LoadedRun joining{waiver_scenario("workload = [{ produce = 'single', rate = '20/s' }, " + member + "'3s' }, " + member +
+                                    second_member + " }]")};
+  GroupWatch watch{joining.cluster, joining.model, joining.features.groups.checks()};
+  watch.start();
+  watch.judge_rest();
+  return joining.counts("groups_settle").violations;
+}
+
+TEST(InsideWaiver, heartbeat_misses_rebalance) { EXPECT_EQ(unstable_groups_reported("'3s'"), 0U); }
+
+TEST(OutsideWaiver, heartbeat_misses_rebalance) {
+  EXPECT_EQ(unstable_groups_reported("'3001ms'"), 1U);
+  EXPECT_EQ(unstable_groups_reported("'3s', heartbeat_interval = '2999ms'"), 1U);
+}
+
 TEST_F(LivenessInsideWaiver, members_stopped) {
   cluster.clients[1]->finished = cluster.clients[2]->finished = true;
   expect_violations(0, 0);

@@ -21,6 +21,9 @@ inline const WaiverRule latest_offset_reset_waiver{"latest_offset_reset", Waiver
 inline const WaiverRule members_stopped_waiver{"members_stopped", WaiverBasis::workload,
                                                "delivered_at_least_once/not_processed",
                                                "members that stop early need not reach the log end"};
+inline const WaiverRule heartbeat_misses_rebalance_waiver{
+    "heartbeat_misses_rebalance", WaiverBasis::workload, "groups_settle",
+    "classic members with a heartbeat_interval of at least max_poll_interval may evict each other without end"};
 inline const WaiverRule group_input_offline_waiver{"group_input_offline", WaiverBasis::fault,
                                                    "delivered_at_least_once/not_processed",
                                                    "a partition that cannot be repaired may stay offline"};

@@ -61,6 +61,12 @@ std::optional<BatchTree::Original> BatchTree::original_of(Uuid topic_id, const B
                   found->content == no_content ? nullptr : &contents_[found->content]};
 }
 
+bool BatchTree::has_checksum(Uuid topic_id, std::uint32_t crc) const {
+  return std::ranges::any_of(epochs_, [&](const Epoch& epoch) {
+    return epoch.topic_id == topic_id && std::ranges::count(epoch.batches, crc, &Appended::crc) > 0;
+  });
+}
+
 // ---- committed batches ----
 
 std::uint32_t BatchTree::store_committed(LoggedBatch content, std::uint32_t crc) {

@@ -141,6 +141,19 @@ TEST_F(TierInvariants, RecordedCopyIsCompleteAndHasTheCommittedBatches) {
   expect_violation("tiered_copies_identical", "the store has no object");
 }
 
+TEST_F(TierInvariants, OnlyADamagedLeaderExplainsABatchAtAnotherOffset) {
+  const std::string moved = batches(1, 2, 0, -1);  // the batch of offset 0
+  config.remote_storage = true;
+  tiers.damaged_replica(key, config, Offset{0}, false);
+  copy(1, 2, moved);
+  expect_violation("tiered_copies_identical", "its batch at offset 1 of epoch 0 was written elsewhere");
+  tiers.damaged_replica(key, config, Offset{0}, true);
+  copy(1, 2, moved);
+  expect_none();
+  copy(1, 2, batches(1, 2, 0, 50));
+  expect_violation("tiered_copies_identical", "no leader wrote its batch at offset 1");
+}
+
 TEST_F(TierInvariants, LocalDeletionNeedsAFinishedCopyOfTheSameEpoch) {
   copy(0, 2, batches(0, 2, 1));
   start_copy(0, 2, batches(0, 2));

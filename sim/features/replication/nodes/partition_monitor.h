@@ -89,6 +89,10 @@ class PartitionMonitor {
   [[nodiscard]] std::vector<InSyncLog> in_sync_logs() const;
   // False if the leader of the batch's epoch wrote something else at its offset.
   [[nodiscard]] bool was_written(const BatchHeader& batch) const;
+  // Ignores the base offset and the leader epoch, which the CRC does not cover.
+  [[nodiscard]] bool was_written_anywhere(const BatchHeader& batch) const {
+    return batches_.has_checksum(topic_id_, batch.crc);
+  }
 
   // ---- damaged replicas ----
   // The replica's files cannot be trusted, so nothing is required of it until it is `loaded` again.

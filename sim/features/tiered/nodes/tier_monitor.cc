@@ -270,9 +270,13 @@ void TierMonitor::copy_finished(const broker::RemotePartitionId& id, const broke
   RemoteBatch whole{.header = {.base = segment.start_offset, .end = segment.start_offset, .epoch = no_epoch}};
   for (const RemoteBatch& batch : batches) {
     has_gap = has_gap || batch.header.base != whole.header.end;
-    if (!copies_.expect(monitor.was_written(batch.header), "foreign_batch", subject,
-                        "{}, but no leader wrote its batch at offset {} of epoch {}", what, batch.header.base,
-                        batch.header.epoch)) {
+    const bool was_written = monitor.was_written(batch.header);
+    if (!was_written && monitor.was_written_anywhere(batch.header)) {
+      copies_.expect(false, "moved_batch", subject, "{}, but its batch at offset {} of epoch {} was written elsewhere", what,
+                     batch.header.base, batch.header.epoch);
+    } else if (!copies_.expect(was_written, "foreign_batch", subject,
+                               "{}, but no leader wrote its batch at offset {} of epoch {}", what, batch.header.base,
+                               batch.header.epoch)) {
       return;
     }
     whole.header.end = batch.header.end;

@@ -11,8 +11,9 @@ inline const WaiverRule remote_metadata_lost_waiver{
     "tiered_deletes_safe/retained tiered_uploads_progress tiered_no_leaks",
     "the records of these copies may be lost"};
 inline const WaiverRule tiered_leader_damaged_waiver{
-    "tiered_leader_damaged", WaiverBasis::fault, "tiered_copies_identical/gap tiered_no_leaks/below_start",
-    "a damaged leader may have lost records, or moved the log start without a cause"};
+    "tiered_leader_damaged", WaiverBasis::fault,
+    "tiered_copies_identical/gap tiered_copies_identical/moved_batch tiered_no_leaks/below_start",
+    "a damaged leader may have lost records, served a corrupt base offset or epoch, or moved the log start without a cause"};
 inline const WaiverRule tiered_retention_unobserved_waiver{"tiered_retention_unobserved", WaiverBasis::fault,
                                                            "tiered_deletes_safe/no_cause",
                                                            "retention on a damaged replica is not observed"};

@@ -78,7 +78,6 @@ void LogDriver::copy_to_follower() {
 
   LogModel copied = model_;
   copied.start = batches[0].base;
-  copied.was_copied = true;
   LogReader reader{run_, copied, follower, state_.compressor, reader_.on_error, Offset{model_.end}};
   for (const Batch& batch : batches) reader.fetch(batch.base, Isolation::last_stable, config_.segment_bytes, true);
   manager.shutdown();
@@ -90,7 +89,7 @@ void LogDriver::step_move(std::int64_t bytes, bool may_fail) {
   if (!run_.settings().flag("second_directory")) return;
   const bool begins = move_ == nullptr;
   if (begins) move_ = manager_.move_log(log_.shared_from_this(), other_directory(state_));
-  legal_.may_move = model_.was_copied = true;
+  legal_.may_move = true;
   const State result = begins && !move_->begin() ? State::failed : move_->step(static_cast<std::uint64_t>(bytes));
   world_.yield();  // unwinds if the node has stopped
   if (result == State::failed) {

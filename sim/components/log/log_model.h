@@ -105,7 +105,6 @@ struct LogModel {
   Range stored_high_watermark;
   std::int64_t durable_end = 0;
   std::int64_t cleaned_end = 0;  // the cleaner has not looked beyond it
-  bool was_copied = false;       // by a repair or a move, which may lose the cleaner checkpoint
 };
 
 }  // namespace squall::components::log_search

@@ -165,7 +165,6 @@ void LogDriver::repair(StoredFault& fault) {
   }
   legal_.is_writing_epochs = fault.loses_records || operation.word("file") == log::epoch_checkpoint_name;
   if (!fault.loses_records) return;
-  model_.was_copied = true;
   const bool is_first_attempt = !std::exchange(fault.is_repairing, true);
   if (is_first_attempt && operation.word("then") == "read") read_damaged_log();
   if (is_first_attempt && operation.word("then") == "clean") clean();

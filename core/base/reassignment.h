@@ -1,4 +1,4 @@
-// When the reassignment of a partition is complete (KIP-455): the one rule that controllers in both modes go by.
+// When the reassignment of a partition is complete (KIP-455): the rule of ZooKeeper mode.
 #pragma once
 
 #include <algorithm>

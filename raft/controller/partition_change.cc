@@ -4,7 +4,6 @@
 
 #include "core/base/assert.h"
 #include "core/base/reached.h"
-#include "core/base/reassignment.h"
 #include "raft/metadata/image_builder.h"
 
 namespace squall::raft {
@@ -52,10 +51,13 @@ PartitionChange::PartitionChange(const MetadataImage& image, PartitionKey key, s
 
 void PartitionChange::complete_reassignment() {
   if (adding_.empty() && removing_.empty()) return;
-  auto staying = reassigned(replicas_, removing_, isr_);
-  if (!staying) return;
+  Nodes staying = replicas_;
+  std::erase_if(staying, [&](NodeId node) { return has(removing_, node); });
+  const auto is_in_sync = [&](NodeId node) { return has(isr_, node); };
+  const Nodes& needed = adding_.size() < removing_.size() ? staying : adding_;
+  if (needed.empty() || !std::ranges::all_of(needed, is_in_sync)) return;
   std::erase_if(isr_, [&](NodeId node) { return has(removing_, node); });
-  replicas_ = std::move(*staying);
+  replicas_ = std::move(staying);
   adding_.clear();
   removing_.clear();
 }
@@ -86,7 +88,7 @@ bool PartitionChange::may_lead(NodeId node) const {
 }
 
 bool PartitionChange::may_elect_last_known() const {
-  if (!elr_enabled_ || !eligible_.empty() || !isr_.empty()) return false;
+  if (keeps_last_member() || !eligible_.empty() || !isr_.empty()) return false;
   if (now_.last_known_leaders().size() != 1) return false;
   const NodeId last = now_.last_known_leaders().front();
   return has(replicas_, last) && can_serve(last);
@@ -148,7 +150,7 @@ void PartitionChange::bump_epoch_if_needed(protocol::PartitionChangeRecord& reco
 }
 
 void PartitionChange::note_last_known_leader(protocol::PartitionChangeRecord& record) const {
-  if (!elr_enabled_) {
+  if (keeps_last_member()) {
     if (!now_.last_known_leaders().empty()) record.last_known_elr.emplace();
     return;
   }

@@ -10,7 +10,8 @@
 // Who may lead is active, and has its replica in a directory that is online (KIP-858): a broker that has lost one of several
 // stays unfenced, and may still be in the ISR as its last member, or in the ELR.
 //
-// A reassignment is complete when all replicas that are to stay are in the ISR (KAFKA-15665).
+// A reassignment is complete when the added replicas are in the ISR. If it lowers the replication factor, all replicas that stay
+// must be there.
 #pragma once
 
 #include <algorithm>
@@ -102,6 +103,8 @@ class PartitionChange {
   void populate_eligible();
   [[nodiscard]] bool can_serve(NodeId node) const;
   [[nodiscard]] bool may_lead(NodeId node) const;
+  // Without ELR, an ISR never becomes empty. One that is empty already follows the rules of ELR until it has a leader.
+  [[nodiscard]] bool keeps_last_member() const { return !elr_enabled_ && !now_.in_sync_replicas.empty(); }
   [[nodiscard]] bool may_elect_last_known() const;
   [[nodiscard]] Elected elected() const;
   void run_election(protocol::PartitionChangeRecord& record);

@@ -37,7 +37,7 @@ struct PeriodicElections {
 // had offered all of them to a broker that came.
 [[nodiscard]] PeriodicElections find_leaders(const DecisionContext& context, std::size_t most);
 
-// Replicas are added first and removed once all that stay are in sync (KIP-455, KAFKA-15665); a null target cancels.
+// Replicas are added first and removed once the added ones are in sync (KIP-455); a null target cancels.
 [[nodiscard]] Decision<protocol::AlterPartitionReassignmentsResponse> decide_reassignments(
     const DecisionContext& context, const protocol::AlterPartitionReassignmentsRequest& request);
 [[nodiscard]] protocol::ListPartitionReassignmentsResponse list_reassignments(

@@ -151,7 +151,7 @@ Decision<protocol::BrokerRegistrationResponse> decide_registration(const Decisio
   SQUALL_ASSERT(known->in_controlled_shutdown || !sessions.is_valid(id, known->epoch, now),
                 "a new incarnation never replaces a live one");
   const bool clean = request.previous_broker_epoch == known->epoch;
-  if (clean || !elr_enabled(context.image)) {
+  if (clean) {
     remove_from_in_sync(context, id, decision.records);
   } else {
     reached<"controller: a broker comes back after an unclean stop">();

@@ -116,7 +116,7 @@ void Model::choose_leader(Partition& partition, Election election) const {
     std::erase(partition.elr, partition.leader);
     return;
   }
-  if (metadata.elr && complete.empty()) partition.leader = first_of(partition.last_leader);
+  if (complete.empty()) partition.leader = first_of(partition.last_leader);
   if (partition.leader == nobody && election == Election::unclean) partition.leader = first_of(partition.replicas);
   if (partition.leader == nobody) return;
   partition.isr = {partition.leader};
@@ -126,23 +126,23 @@ void Model::choose_leader(Partition& partition, Election election) const {
 
 Partition Model::changed(const Key& key, Partition target, Election election, Id crashed) const {
   const Partition& before = metadata.partitions.at(key);
-  // Squall: completion needs every target replica in the ISR. Kafka needs only the added ones, unless the factor decreases.
   const Ids staying = minus(target.replicas, target.removing);
-  if (target.is_reassigning() && minus(staying, target.isr).empty()) {
+  const bool lowers_factor = staying.size() < minus(target.replicas, target.adding).size();
+  if (target.is_reassigning() && minus(lowers_factor ? staying : target.adding, target.isr).empty()) {
     if (!target.removing.empty()) set_replicas(target, staying);
     target.adding.clear();
     target.removing.clear();
   }
   target.elr = sorted(minus(plus(before.elr, before.isr), plus(target.isr, {crashed})));
   std::erase_if(target.elr, [&](Id id) { return !has(target.replicas, id); });
-  // Squall: a partition with an empty ISR keeps its ELR after the feature is disabled.
-  if (!metadata.elr && !before.isr.empty()) target.elr.clear();
+  // Squall: a partition with an empty ISR keeps its ELR and its last leader after the feature is disabled.
+  if (!metadata.elr && !before.isr.empty()) target.elr = target.last_leader = {};
   choose_leader(target, election);
   if (target.isr.size() >= (metadata.elr ? min_isr(key) : 1)) target.elr.clear();
   // Squall: a lost replica is recreated empty once another one leads.
   if (!target.isr.empty()) std::erase_if(target.elr, [&](Id id) { return target.directory_of(id) == lost_directory; });
   if (target.isr.empty() && !metadata.elr) target.isr = before.isr;
-  if (target.leader != nobody || !metadata.elr) {
+  if (target.leader != nobody) {
     target.last_leader.clear();
   } else if (target.isr.empty() && !before.isr.empty()) {
     // Squall: the last ISR member counts as the last leader of a partition that was leaderless already.
@@ -183,7 +183,7 @@ ErrorCode Model::register_broker(Id id, Broker broker, std::int64_t previous_epo
     known.directories = broker.directories;
     known.outdated = broker.outdated;
   } else {
-    const bool crashed = metadata.elr && check_epoch(id, previous_epoch) != ErrorCode::none;
+    const bool crashed = check_epoch(id, previous_epoch) != ErrorCode::none;
     // Squall: the first registration after an unregistration changes no partition.
     const bool was_registered = known.epoch >= 0;
     known = broker;

@@ -238,11 +238,9 @@ void ControllerPair::compare_listed_reassignments() {
 
 void ControllerPair::check_invariants() {
   expect_no_problem(run_, "image-invariant", raft::wrong_with(image()));
-  // Without ELR, the last known leader is not a candidate, so a partition with an empty ISR may need an unclean election.
-  if (std::exchange(had_elr_, model_.metadata.elr) && !had_elr_) has_disabled_elr_ = true;
   for (const auto& entry : model_.metadata.partitions) {
     const Partition& partition = entry.second;
-    if (partition.leader != nobody || (has_disabled_elr_ && partition.isr.empty())) continue;
+    if (partition.leader != nobody) continue;
     const bool all_serve = std::ranges::all_of(partition.replicas, [&](Id id) { return model_.can_serve(partition, id); });
     run_.expect(!all_serve, "partition-state", "{} has all its replicas, but no leader: {}", entry.first, partition);
   }

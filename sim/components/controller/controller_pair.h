@@ -85,8 +85,6 @@ class ControllerPair {
   std::uint64_t created_ = 0;
   std::int32_t epoch_ = 0;
   std::int64_t elections_due_ms_ = 0;
-  bool had_elr_ = false;  // after the previous operation
-  bool has_disabled_elr_ = false;
 };
 
 }  // namespace squall::components::controller_search

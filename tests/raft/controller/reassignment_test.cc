@@ -22,7 +22,7 @@ ErrorCode reassign(Cluster& cluster, const std::string& topic, std::optional<Ass
 
 std::size_t listed(Cluster& cluster) { return cluster.submit(protocol::ListPartitionReassignmentsRequest{}).topics.size(); }
 
-TEST(Reassignment, AddsFirstAndRemovesWhenAllThatStayAreInSync) {
+TEST(Reassignment, AddsFirstAndRemovesWhenTheAddedReplicasAreInSync) {
   Cluster cluster;
   cluster.start_brokers(5);
   cluster.create("t", {{0, 1, 2}});
@@ -31,15 +31,23 @@ TEST(Reassignment, AddsFirstAndRemovesWhenAllThatStayAreInSync) {
   EXPECT_EQ(listed(cluster), 1U);
   cluster.change_isr("t", {0, 1, 2, 3});
   EXPECT_EQ(listed(cluster), 1U);
-  // KAFKA-15665: broker 2 stays and has to be in sync too.
-  cluster.change_isr("t", {0, 3, 4});
-  EXPECT_EQ(listed(cluster), 1U);
-  const auto answer = cluster.change_isr("t", {0, 3, 4, 2});
+  const auto answer = cluster.change_isr("t", {0, 3, 4});  // broker 2 stays, but need not be in sync
   EXPECT_EQ(code(answer.error_code), ErrorCode::new_leader_elected) << "the leader is one that goes";
-  EXPECT_EQ(told(cluster.partition("t")), "leader 3 isr[3,4,2] replicas[3,4,2]");
+  EXPECT_EQ(told(cluster.partition("t")), "leader 3 isr[3,4] replicas[3,4,2]");
   EXPECT_EQ(listed(cluster), 0U);
   EXPECT_EQ(cluster.partition("t").directories.size(), 3U);
   EXPECT_EQ(cluster.partition("t").directories[0], (Uuid{500, 3}));
+}
+
+TEST(Reassignment, ThatLowersTheFactorWaitsForAllTargetReplicas) {
+  Cluster cluster;
+  cluster.start_brokers(4);
+  cluster.create("t", {{0, 1, 2}});
+  ASSERT_EQ(reassign(cluster, "t", Assignment{3, 2}), ErrorCode::none);
+  cluster.change_isr("t", {0, 1, 3});
+  EXPECT_EQ(listed(cluster), 1U);
+  cluster.change_isr("t", {0, 1, 3, 2});
+  EXPECT_EQ(told(cluster.partition("t")), "leader 3 isr[3,2] replicas[3,2]");
 }
 
 TEST(Reassignment, ThatOnlyRemovesIsCompleteAtOnceAndBumpsTheLeaderEpoch) {

@@ -54,6 +54,7 @@ bool is_unclean_beside_old_leader(const Cluster& cluster, const runtime::Product
 
 ClusterWatch::ClusterWatch(Cluster& cluster, ClusterModel& model, CheckList& checks)
     : cluster_{cluster},
+      model_{model},
       history_{model.history},
       atlas_{model.atlas},
       high_watermarks_{checks},
@@ -115,10 +116,12 @@ void ClusterWatch::log_truncated(const runtime::ProductEvent& event) {
     cut.log_start = std::max(cut.log_start, local->second);
     local_starts_.erase(local);
   }
-  // The fault atlas knows only partitions with a history. On the admin clients' own topics, isr_has_committed decides.
+  // The fault atlas follows only the elections of tracked partitions. On the admin clients' own topics, isr_has_committed
+  // decides.
   const Subject log = log_subject(name);
-  cut.is_checked =
-      name == raft::metadata_log_name ? !atlas_.metadata_destroyed() : history_.find(log.topic, log.partition) != nullptr;
+  cut.is_checked = name == raft::metadata_log_name
+                       ? !atlas_.metadata_destroyed()
+                       : model_.tracked.get(std::string{log.topic}, PartitionIndex{log.partition}).has_value();
   cut.is_compacted = cleaned_.contains(name);
   high_watermarks(event).truncated(event.node, event.node_name, name, cut);
 }

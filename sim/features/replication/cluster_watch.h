@@ -44,6 +44,7 @@ class ClusterWatch {
   void compare_files(const Subject& partition, const std::vector<Found>& replicas);
 
   Cluster& cluster_;
+  ClusterModel& model_;
   History& history_;
   const Atlas& atlas_;
   HighWatermarkMonotonic high_watermarks_;

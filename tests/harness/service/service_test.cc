@@ -330,6 +330,8 @@ TEST_F(ServiceTest, TruncationBelowTheHighWatermarkIsAViolationOnlyOnADeclaredTo
     replicas.event(event(runtime::EventName::log_truncated, fields));
   };
   truncate("undeclared-0");
+  model.history.partition_id("undeclared", 0);  // as when a committed offset of that partition is removed
+  truncate("undeclared-0");
   EXPECT_EQ(findings(), "");
   truncate("orders-0");
   EXPECT_THAT(findings(), HasSubstr("high_watermark_monotonic: broker-1 truncated orders-0 to 1"));

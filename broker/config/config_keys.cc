@@ -167,6 +167,9 @@ constexpr ConfigKey broker_table[] = {
     flag("unclean.leader.election.enable", "false", "Whether a replica outside the ISR may lead."),
     number("unclean.leader.election.interval.ms", int64, "300000", 1, long_max,
            "Interval between unclean elections for leaderless partitions that allow them, in ms."),
+    number("squall.unclean.recovery.timeout.ms", int32, none, 0, int_max,
+           "How long an election after a total crash waits to compare all replicas' logs, in ms; 0: elect the last leader, as "
+           "Kafka does; unset: twice `broker.session.timeout.ms`."),
     // ---- log ----
     words("log.dir", list, "/tmp/kafka-logs", "", "The log directory, if `log.dirs` is not set."),
     words("log.dirs", list, none, "", "Comma-separated log directories; unset: `log.dir`."),

@@ -325,6 +325,10 @@ void BrokerLifecycle::set_offline_log_dirs(std::vector<Uuid> directories) {
   state_->work.tell();
 }
 
+void BrokerLifecycle::heartbeat_now() {
+  if (state_->registered) state_->work.tell();
+}
+
 LifecycleState BrokerLifecycle::state() const { return state_->state; }
 
 std::int64_t BrokerLifecycle::broker_epoch() const { return state_->epoch; }

@@ -85,6 +85,8 @@ class BrokerLifecycle {
   void metadata_changed(const raft::MetadataImage& image);
   // Directories that failed, for all heartbeats from now on (KIP-858).
   void set_offline_log_dirs(std::vector<Uuid> directories);
+  // Sends the next heartbeat without a pause.
+  void heartbeat_now();
 
   [[nodiscard]] LifecycleState state() const;
   // -1 until it is registered.

@@ -8,6 +8,7 @@
 #include "broker/config/sasl_settings.h"
 #include "broker/config/stored_settings.h"
 #include "broker/control/lifecycle.h"
+#include "broker/control/log_reporter.h"
 #include "broker/control/replica_placements.h"
 #include "broker/control/stored_metadata.h"
 #include "broker/storage/lost_identity.h"
@@ -15,12 +16,14 @@
 #include "core/base/reached.h"
 #include "core/base/saturated_duration.h"
 #include "core/log/log_manager.h"
+#include "core/protocol/messages/broker_heartbeat.h"
 #include "core/runtime/deadline.h"
 #include "core/runtime/events.h"
 #include "raft/controller/controller.h"
 #include "raft/controller/feature_support.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/metadata/record_version.h"
+#include "raft/metadata/unclean_recovery.h"
 #include "raft/quorum/quorum.h"
 #include "raft/shell/controller_node.h"
 #include "raft/shell/metadata_loader.h"
@@ -105,6 +108,7 @@ raft::ControllerSettings controller_settings(const ControlPlaneSetup& state) {
   settings.leader_imbalance_check_interval =
       saturated_duration<std::chrono::seconds>(config.integer("leader.imbalance.check.interval.seconds"));
   settings.unclean_election_interval = config.milliseconds("unclean.leader.election.interval.ms");
+  settings.unclean_recovery_timeout = unclean_recovery_timeout(config);
   settings.no_op_interval = config.milliseconds("metadata.max.idle.interval.ms");
   if (*settings.no_op_interval == Duration{0}) settings.no_op_interval.reset();
   settings.migrates = config.boolean("zookeeper.metadata.migration.enable");
@@ -246,6 +250,9 @@ LifecycleOptions lifecycle_options(const ControlPlaneSetup& state) {
   options.cluster_id = state.identity.cluster_id;
   options.incarnation = state.identity.incarnation;
   options.features = raft::supported_features();
+  if (!config.uses_znodes() && unclean_recovery_timeout(config) > Duration{0}) {
+    options.features[std::string{raft::unclean_recovery_feature}] = {.min = 0, .max = 1};
+  }
   options.rack = config.rack;
   if (logs.was_clean_shutdown()) options.previous_epoch = logs.previous_broker_epoch();
   for (const log::LogDirInfo& dir : logs.dirs()) {
@@ -275,6 +282,7 @@ LifecycleOptions lifecycle_options(const ControlPlaneSetup& state) {
 }  // namespace
 
 struct QuorumMember::Parts {
+  LogReporter log_reporter;
   std::unique_ptr<raft::MetadataLog> log;
   std::unique_ptr<raft::QuorumNode> quorum;
   std::unique_ptr<raft::ControllerNode> controller;  // null: not a controller
@@ -357,6 +365,10 @@ std::expected<void, StartError> QuorumMember::open(OnImage on_image) {
     }
     if (parts_->extension) parts_->extension->published(image, change);
     if (lifecycle_) lifecycle_->metadata_changed(*image);
+    if (lifecycle_ && (change.all || !change.topics.empty()) &&
+        parts_->log_reporter.partitions_changed(*image, setup_.config.node_id)) {
+      lifecycle_->heartbeat_now();
+    }
   };
   parts->loader = std::make_unique<raft::MetadataLoader>(setup_.world, *parts->quorum, std::move(for_loader));
   if (parts->controller && make_extension_) parts->extension = make_extension_(*parts->controller, *parts->loader);
@@ -425,6 +437,15 @@ void QuorumMember::open_lifecycle() {
     surroundings.register_broker = observed(surroundings.register_broker);
     surroundings.heartbeat = observed(surroundings.heartbeat);
   }
+  surroundings.heartbeat = [this, send = std::move(surroundings.heartbeat)](protocol::BrokerHeartbeatRequest request,
+                                                                            Instant deadline) {
+    LogReporter& reporter = parts_->log_reporter;
+    const bool serves = !request.want_fence && !request.want_shut_down && setup_.partitions.is_loaded();
+    if (serves) reporter.add_logs(*loader().image(), setup_.partitions.table(), request);
+    auto response = send(request, deadline);
+    if (response && response->error_code == 0 && reporter.heartbeat_succeeded(request, *response)) lifecycle_->heartbeat_now();
+    return response;
+  };
   LifecycleOptions options = lifecycle_options(setup_);
   options.on_failure = [this, not_admitted = std::move(options.on_failure)](std::string reason) {
     if (!quorum().disk_is_full()) return not_admitted(std::move(reason));

@@ -104,6 +104,7 @@ RoleChange Partition::apply(const PartitionRegistration& registration, const Bro
   take_over(registration, brokers, role);
   SQUALL_ASSERT(writers_ == 0 && !leads_, "no write starts during a role change");
   changing_ = false;
+  is_log_reported_ = false;
   note_role();
   notify();
   if (host_ != nullptr && online()) host_->role_begun(shared_from_this());
@@ -137,7 +138,7 @@ bool Partition::begin_epoch(const EpochBegin& begin) {
   SQUALL_ASSERT(begin.start == log_->log_end_offset(), "a leader epoch starts at the log end");
   // The only replica is elected this way after every crash. Its start reports a loss if it finds one.
   if (core_.registration().recovery == RecoveryState::recovering && core_.registration().replicas.size() > 1)
-    report_possible_loss(world_, *log_, LossCause::unclean_election);
+    report_possible_loss(world_, *log_, is_log_reported_ ? LossCause::log_comparison : LossCause::unclean_election);
   if (log_->latest_epoch() >= begin.epoch) {
     reached<"broker: a leader is started again in its own epoch">();
     return true;

@@ -116,6 +116,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] const PartitionCore& core() const { return core_; }
   // Where its leadership began; no_offset of no leader.
   [[nodiscard]] Offset epoch_start() const;
+  // The controller compares this log with the others before the next election, and warns of a possible loss itself.
+  void note_log_reported() { is_log_reported_ = true; }
 
   // ---- as a leader ----
   [[nodiscard]] protocol::ErrorCode admit_produce(std::int16_t acks) const;
@@ -265,6 +267,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   bool alone_ = false;  // leads, and there is no other replica: the core is not asked
   bool changing_ = false;
   bool is_repair_deferred_ = false;
+  bool is_log_reported_ = false;
   std::uint64_t leaderships_ended_ = 0;
   Traffic traffic_;
   runtime::WaitQueue settled_;

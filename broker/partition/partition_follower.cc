@@ -2,9 +2,11 @@
 #include "broker/partition/damaged_replica.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_writing.h"
+#include "broker/partition/possible_loss.h"
 #include "core/base/assert.h"
 #include "core/base/reached.h"
 #include "core/log/cleaner/copy_check.h"
+#include "core/log/damage/damage.h"
 #include "core/log/partition/log_start.h"
 #include "core/protocol/record_batch.h"
 
@@ -125,6 +127,10 @@ std::optional<FetchTag> Partition::carry_out(FollowerEffects effects, MutableByt
 
 FollowerEffects Partition::obey(const LogOrder& order, MutableBytes records) {
   SQUALL_ASSERT(!leads_ && order.tag.leader_epoch == leader_epoch(), "a follower changes its log only for the current leader");
+  // A damaged log may diverge only because of its damage.
+  const bool may_lose = order.kind != LogOrderKind::append && !log::damage_of(*log_);
+  const Offset lost_from = may_lose ? std::max(order.offset, log_->log_start_offset()) : no_offset;
+  const Offset lost_to = may_lose ? log_->high_watermark() : no_offset;
   std::expected<void, log::LogError> done;
   if (order.kind == LogOrderKind::truncate) log::check_truncation_of_cleaned(*log_, order.offset);
   if (observer_ != nullptr && order.kind != LogOrderKind::append) observer_->truncating(*this, order.offset);
@@ -137,6 +143,7 @@ FollowerEffects Partition::obey(const LogOrder& order, MutableBytes records) {
     case LogOrderKind::truncate: done = done_or_error(log_->truncate_to(order.offset)); break;
     case LogOrderKind::start_afresh: done = log_->truncate_fully_and_start_at(order.offset); break;
   }
+  if (done && lost_from < lost_to) report_truncated_commits(world_, *log_, lost_from, lost_to);
   return order_ended(order, done);
 }
 

@@ -7,24 +7,41 @@
 #include "core/runtime/events.h"
 
 namespace squall::broker {
+namespace {
+
+std::string remedy_for_lost_tail(const log::Log& log) {
+  if (log.partition().topic == protocol::offsets_topic_name) {
+    return "committed offsets may have lost their value, so check the position of each group";
+  }
+  return log.config().cleanup_compact
+             ? "the topic is compacted, so keys may have lost their value; write the current values again"
+             : "produce the missing records again";
+}
+
+}  // namespace
 
 void report_possible_loss(runtime::World& world, const log::Log& log, LossCause cause) {
+  world.metrics().counter("squall_broker_possible_losses_total").add();
+  if (cause == LossCause::log_comparison) return;
   const bool is_election = cause == LossCause::unclean_election;
   std::string remedy = is_election ? "this replica leads although it was not in the ISR"
                                    : "this replica leads after an unclean shutdown, as the last ISR member";
   remedy += ", so acknowledged records from this offset on may be lost, and their offsets used again; ";
-  if (log.partition().topic == protocol::offsets_topic_name) {
-    remedy += "committed offsets may have lost their value, so check the position of each group";
-  } else if (log.config().cleanup_compact) {
-    remedy += "the topic is compacted, so keys may have lost their value; write the current values again";
-  } else {
-    remedy += "produce them again if they are missing";
-  }
+  remedy += remedy_for_lost_tail(log);
   const std::string_view reason = is_election ? "unclean-election" : "unclean-shutdown";
-  world.metrics().counter("squall_broker_possible_losses_total").add();
+  world.emit(runtime::EventName::loss_possible, {{"partition", log::directory_name(log.partition())},
+                                                 {"from", log.high_watermark().value()},
+                                                 {"reason", reason},
+                                                 {"remedy", remedy}});
+}
+
+void report_truncated_commits(runtime::World& world, const log::Log& log, Offset from, Offset to) {
+  const std::string remedy =
+      "the leader lacks these committed records, and uses their offsets again; " + remedy_for_lost_tail(log);
   world.emit(runtime::EventName::records_lost, {{"partition", log::directory_name(log.partition())},
-                                                {"from", log.high_watermark().value()},
-                                                {"reason", reason},
+                                                {"from", from.value()},
+                                                {"to", to.value()},
+                                                {"reason", "unclean-election"},
                                                 {"remedy", remedy}});
 }
 

@@ -11,9 +11,12 @@ namespace squall::broker {
 enum class LossCause : std::uint8_t {
   unclean_election,  // includes the election of the last known leader (KIP-966)
   unclean_shutdown,  // of the last ISR member, which stays in the ISR if there is no ELR
+  log_comparison,    // only counted, because the controller reports it
 };
 
-// `log` is the new leader's. Emits `records-lost` without `to`, because nobody knows the previous leader's end. Never waits.
+// `log` is the new leader's. Emits `loss-possible`, because nobody knows the previous leader's end. Never waits.
 void report_possible_loss(runtime::World& world, const log::Log& log, LossCause cause);
+// A follower has truncated the committed records in [from, to), which its leader lacks. Emits `records-lost`. Never waits.
+void report_truncated_commits(runtime::World& world, const log::Log& log, Offset from, Offset to);
 
 }  // namespace squall::broker

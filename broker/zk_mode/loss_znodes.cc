@@ -58,7 +58,7 @@ void report_undrained_rollback(runtime::World& world, SessionKeeper& session, st
       "settings, ISRs and producer ids may be lost; keep the controllers' directories, and compare their metadata log with the "
       "cluster";
   world.metrics().counter("squall_broker_possible_losses_total").add();
-  world.emit(runtime::EventName::records_lost,
+  world.emit(runtime::EventName::loss_possible,
              {{"partition", raft::metadata_log_name}, {"reason", std::string_view{"undrained-rollback"}}, {"remedy", remedy}});
   (void)session.call(zookeeper::DeleteRequest{.path = path, .version = znode->response.stat.version}, end_of_time);
 }

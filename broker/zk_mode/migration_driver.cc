@@ -99,7 +99,7 @@ void MigrationDriver::stop(Duration grace) {
     constexpr std::string_view remedy =
         "ZooKeeper may lack the last metadata changes, and a rollback now would lose them; before a rollback, start the "
         "controllers, wait for the phase mirrored, and stop them again";
-    world_.emit(runtime::EventName::records_lost,
+    world_.emit(runtime::EventName::loss_possible,
                 {{"partition", raft::metadata_log_name}, {"reason", std::string_view{"undrained-stop"}}, {"remedy", remedy}});
   }
   stopped_ = true;

@@ -13,6 +13,7 @@ INTEGERS = {'int8': (8, True), 'int16': (16, True), 'uint16': (16, False), 'int3
 KINDS = {'request': False, 'response': False, 'record': True, 'key': True, 'value': True, 'message': False}
 FIELD = re.compile(r'([a-z][a-z0-9_]*)(\?(\S*))?:\s+(\[?)(\w+)(\]?)(?:\s+(.*))?$')
 VERSIONS = re.compile(r'(\d+)(\+|-(\d+))?$')
+FIRST_OWN_TAG = 10000  # tagged fields from here on are Squall's own, and Kafka skips them
 
 
 class SchemaError(Exception):
@@ -218,7 +219,8 @@ class Parser:
         if any(struct is holder for holder in holders):
             self.fail(f'struct {struct.name} holds itself', struct.line)
         tags = sorted(field.tag for field in struct.fields if field.tag is not None)
-        if tags != list(range(len(tags))):
+        own = sum(tag >= FIRST_OWN_TAG for tag in tags)
+        if tags != [*range(len(tags) - own), *range(FIRST_OWN_TAG, FIRST_OWN_TAG + own)]:
             self.fail(f'the tags of {struct.name} are not 0, 1, 2, ...', struct.line)
         if not struct.fields and struct is not message:
             self.fail(f'"{struct.name}" is neither a type nor a struct with fields', struct.line)

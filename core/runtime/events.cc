@@ -106,6 +106,8 @@ constexpr std::array every_fields{
     Fields{EventName::disk_full, {"dir", "action"}},
     Fields{EventName::log_repaired, {"partition", "end", "from", "to"}},
     Fields{EventName::log_refilled, {"partition", "end", "from", "to"}},
+    Fields{EventName::logs_compared, {"partition", "leader", "last_leader", "log_end", "missing"}},
+    Fields{EventName::loss_possible, {"partition", "from", "reason", "remedy"}},
     Fields{EventName::records_lost, {"partition", "from", "to", "reason", "remedy"}},
     Fields{EventName::token_refresh_failed, {"reason"}},
     Fields{EventName::remote_data_damaged, {"partition", "from", "to", "reason", "remedy"}},

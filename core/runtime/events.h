@@ -102,6 +102,8 @@ namespace squall::runtime {
   X(transaction_state_changed, 90, "transaction-state-changed") \
   X(transaction_timed_out, 91, "transaction-timed-out")         \
   X(log_refilled, 58, "log-refilled")                           \
+  X(logs_compared, 180, "logs-compared")                        \
+  X(loss_possible, 181, "loss-possible")                        \
   X(records_lost, 57, "records-lost")                           \
   X(token_refresh_failed, 122, "token-refresh-failed")          \
   X(remote_data_damaged, 160, "remote-data-damaged")            \

@@ -66,6 +66,7 @@ std::size_t logger_of(EventName event) {
     case topic_created:
     case topic_deleted:
     case partitions_added:
+    case logs_compared:
     case config_changed: return logger_index("kafka.controller");
     case coordinator_loaded:
     case coordinator_unloaded:
@@ -92,6 +93,7 @@ std::size_t logger_of(EventName event) {
     case log_repaired:
     case log_refilled:
     case records_lost:
+    case loss_possible:
     case disk_full:
     case log_moved:
     case log_move_failed: return logger_index("kafka.log");

@@ -70,6 +70,7 @@ void Controller::resign() {
   due_.clear();
   touched_.clear();
   awaited_records_ = 0;
+  comparisons_ = {};
   kraft_version_.reset();
 }
 
@@ -170,6 +171,7 @@ Records Controller::fence_stale(Instant now) {
 
 Records Controller::elections(Task task, Instant now) {
   const bool balance = task == Task::balance;
+  comparisons_.forget_ended(*image_);
   auto held = balance ? balance_leaders(context(), settings_.elections_per_pass_max)
                       : find_leaders(context(), settings_.elections_per_pass_max);
   const Duration interval = balance ? settings_.leader_imbalance_check_interval : settings_.unclean_election_interval;

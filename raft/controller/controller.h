@@ -39,6 +39,7 @@
 #include "core/base/time.h"
 #include "core/protocol/messages/forward.h"
 #include "raft/controller/decision.h"
+#include "raft/controller/log_comparisons.h"
 #include "raft/controller/migration.h"
 #include "raft/controller/sessions.h"
 #include "raft/metadata/metadata_image.h"
@@ -107,6 +108,8 @@ class Controller {
   Decision<protocol::UpdateFeaturesResponse> submit(const protocol::UpdateFeaturesRequest& request, Instant now);
   [[nodiscard]] std::optional<std::int16_t> take_kraft_version() { return std::exchange(kraft_version_, std::nullopt); }
 
+  [[nodiscard]] const LogComparisons& comparisons() const { return comparisons_; }
+
   // What was decided last cannot be logged: it never was. Instead of its `replay`.
   void forget_decision();
 
@@ -127,7 +130,7 @@ class Controller {
   };
   enum class Task { fence_stale, balance, find_leaders, no_op };
 
-  [[nodiscard]] DecisionContext context() { return {*image_, settings_, schema_, random_}; }
+  [[nodiscard]] DecisionContext context() { return {*image_, settings_, schema_, random_, &comparisons_}; }
   void begin_operation(Instant now);
   template <class Answer>
   Decision<Answer> settled(Decision<Answer> decision);
@@ -151,6 +154,7 @@ class Controller {
   std::size_t awaited_records_ = 0;  // decided, and not replayed yet
   std::optional<std::int16_t> kraft_version_;
   std::vector<PartitionKey> touched_;
+  LogComparisons comparisons_;
 };
 
 }  // namespace squall::raft

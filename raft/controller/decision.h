@@ -49,10 +49,14 @@ struct ControllerSettings {
   bool migrates = false;
   // Most elections of one pass of the periodic tasks; the rest follows in the next.
   std::size_t elections_per_pass_max = 1'000;
+  // How long a comparison of logs waits for replicas. Zero selects Kafka's rule for the brokers that register from now on.
+  Duration unclean_recovery_timeout = std::chrono::seconds{18};
 };
 
 // The levels of features that this version of Squall works with.
 [[nodiscard]] SupportedFeatures supported_features();
+
+class LogComparisons;
 
 // What decisions are taken from. `random` draws topic ids and where placement begins.
 struct DecisionContext {
@@ -60,6 +64,7 @@ struct DecisionContext {
   const ControllerSettings& settings;
   const ConfigSchema& schema;
   Random& random;
+  const LogComparisons* comparisons = nullptr;
 };
 
 struct Refusal {

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "raft/controller/leadership.h"
+#include "raft/controller/log_comparisons.h"
 #include "raft/controller/partition_change.h"
 #include "raft/controller/partition_changes.h"
 #include "raft/controller/resigned_election.h"
@@ -30,7 +31,11 @@ Verdict elect_one(const DecisionContext& context, const MetadataImage::Topic& to
   if (!needed) return Refusal{ErrorCode::election_not_needed, std::string{message(ErrorCode::election_not_needed)}};
   const std::size_t min_isr = min_in_sync_replicas(context.schema, context.image, topic->name);
   auto record = election == Election::unclean ? elect_resigned_replica(context.image, {topic->id, index}) : std::nullopt;
-  if (!record) record = elect(context, {topic->id, index}, min_isr, election);
+  PartitionChange change{context.image, {topic->id, index}, min_isr};
+  if (election == Election::unclean && context.comparisons != nullptr) {
+    change.end_comparison(context.comparisons->best_so_far(context.image, {topic->id, index}));
+  }
+  if (!record) record = change.elect(election).build();
   if (!record) {
     const ErrorCode code =
         election == Election::preferred ? ErrorCode::preferred_leader_not_available : ErrorCode::eligible_leaders_not_available;

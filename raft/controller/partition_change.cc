@@ -5,6 +5,7 @@
 #include "core/base/assert.h"
 #include "core/base/reached.h"
 #include "raft/metadata/image_builder.h"
+#include "raft/metadata/unclean_recovery.h"
 
 namespace squall::raft {
 namespace {
@@ -94,7 +95,30 @@ bool PartitionChange::may_elect_last_known() const {
   return has(replicas_, last) && can_serve(last);
 }
 
+// Evaluates `awaits_log_comparison` for the state that this change leaves if it elects nobody.
+bool PartitionChange::awaits_comparison(LeaderRecovery recovery) const {
+  if (isr_.size() > 1 || !eligible_.empty() || may_lead(now_.leader)) return false;
+  PartitionImage next;
+  next.replicas = NodeList::of(ids(replicas_));
+  next.in_sync_replicas = isr_.empty() && keeps_last_member() ? now_.in_sync_replicas : NodeList::of(ids(isr_));
+  next.recovery = recovery;
+  return awaits_log_comparison(image_, next);
+}
+
+void PartitionChange::note_unclean_last_member() {
+  const bool stays = keeps_last_member() && isr_.empty() && now_.in_sync_replicas.contains(unclean_shutdown_);
+  if (!stays || !awaits_comparison(LeaderRecovery::recovering)) return;
+  reached<"controller: the last ISR member restarts uncleanly without ELR">();
+  recovery_ = LeaderRecovery::recovering;
+}
+
 PartitionChange::Elected PartitionChange::elected() const {
+  if (!winner_ && awaits_comparison(recovery_)) return {};
+  if (winner_ && *winner_ != no_node) {
+    SQUALL_ASSERT(awaits_log_comparison(image_, now_) && has(replicas_, *winner_) && can_serve(*winner_),
+                  "a comparison elects a serving replica, and only if none is known to be complete");
+    return {*winner_, true};
+  }
   if (election_ == Election::preferred && may_lead(replicas_.front())) return {replicas_.front(), false};
   if (may_lead(now_.leader)) return {now_.leader, false};
   const auto online = std::ranges::find_if(replicas_, [&](NodeId node) { return may_lead(node); });
@@ -117,9 +141,9 @@ void PartitionChange::run_election(protocol::PartitionChangeRecord& record) {
                   "only an active broker is elected");
     SQUALL_ASSERT(outcome.unclean || has(isr_.empty() ? eligible_ : isr_, outcome.leader),
                   "a clean election chooses from the ISR, or from the ELR if the ISR is empty");
-    SQUALL_ASSERT(!outcome.unclean || election_ == Election::unclean ||
+    SQUALL_ASSERT(!outcome.unclean || election_ == Election::unclean || outcome.leader == winner_ ||
                       (isr_.empty() && eligible_.empty() && now_.last_known_leaders().contains(outcome.leader)),
-                  "only the last known leader is elected uncleanly without permission");
+                  "only the last known leader or the most complete log is elected uncleanly without permission");
   }
   if (outcome.leader == now_.leader) return;
   if (outcome.leader == no_node) reached<"controller: a partition is left without a leader">();
@@ -194,6 +218,7 @@ std::optional<protocol::PartitionChangeRecord> PartitionChange::build() {
   record.partition_id = key_.partition;
   complete_reassignment();
   populate_eligible();
+  note_unclean_last_member();
   run_election(record);
   // A broker replaces the log of a lost replica once another one leads, so that replica no longer has the committed records.
   const auto is_lost = [this](NodeId node) {

@@ -7,11 +7,13 @@
 //  3. the last known leader, if ISR and ELR are empty and it is active (KIP-966; never a fenced one, KAFKA-19522)
 //  4. if unclean elections are wanted, the first active replica: the ISR becomes it alone, and it is RECOVERING
 //
+// A partition that `awaits_log_comparison` gets no leader until `end_comparison`.
+//
 // Who may lead is active, and has its replica in a directory that is online (KIP-858): a broker that has lost one of several
 // stays unfenced, and may still be in the ISR as its last member, or in the ELR.
 //
-// A reassignment is complete when the added replicas are in the ISR. If it lowers the replication factor, all replicas that stay
-// must be there.
+// A reassignment is complete when the added replicas are in the ISR. If it lowers the replication factor, all replicas that
+// stay must be there.
 #pragma once
 
 #include <algorithm>
@@ -90,6 +92,14 @@ class PartitionChange {
     return *this;
   }
 
+  // Ends the wait for a comparison of the logs. `winner` can serve; without one, the usual order applies.
+  PartitionChange& end_comparison(NodeId winner = no_node) {
+    winner_ = winner;
+    return *this;
+  }
+
+  [[nodiscard]] bool can_serve(NodeId node) const;
+
   // Nothing if the partition is as it should be.
   [[nodiscard]] std::optional<protocol::PartitionChangeRecord> build();
 
@@ -101,7 +111,8 @@ class PartitionChange {
 
   void complete_reassignment();
   void populate_eligible();
-  [[nodiscard]] bool can_serve(NodeId node) const;
+  void note_unclean_last_member();
+  [[nodiscard]] bool awaits_comparison(LeaderRecovery recovery) const;
   [[nodiscard]] bool may_lead(NodeId node) const;
   // Without ELR, an ISR never becomes empty. One that is empty already follows the rules of ELR until it has a leader.
   [[nodiscard]] bool keeps_last_member() const { return !elr_enabled_ && !now_.in_sync_replicas.empty(); }
@@ -131,6 +142,7 @@ class PartitionChange {
   NodeId unclean_shutdown_ = no_node;
   NodeId placed_ = no_node;
   Uuid directory_;
+  std::optional<NodeId> winner_;
 };
 
 inline constexpr Uuid lost_directory_id{0, 2};  // Kafka's DirectoryId.LOST

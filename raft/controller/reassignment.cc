@@ -53,6 +53,7 @@ Verdict cancel(const DecisionContext& context, const TopicImage& topic, Partitio
   const bool needs_leader = unclean || (isr.empty() && !keeps_last_leader);
   PartitionChange change{image, key, min_in_sync_replicas(context.schema, image, topic.name)};
   change.replicas(std::move(replicas)).isr(std::move(isr)).adding({}).removing({});
+  if (unclean) change.end_comparison();
   auto record = change.elect(unclean ? Election::unclean : Election::online).build();
   if (record && needs_leader && (!record->isr || record->isr->empty())) {
     return Refusal{ErrorCode::invalid_replica_assignment, unclean

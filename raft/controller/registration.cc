@@ -11,6 +11,7 @@
 #include "raft/controller/migration.h"
 #include "raft/metadata/image_builder.h"
 #include "raft/metadata/record_version.h"
+#include "raft/metadata/unclean_recovery.h"
 
 namespace squall::raft {
 namespace {
@@ -139,6 +140,10 @@ Decision<protocol::BrokerRegistrationResponse> decide_registration(const Decisio
   const NodeId id{request.broker_id};
   const BrokerImage* known = context.image.brokers.get(id);
   protocol::RegisterBrokerRecord record = record_of(context.image, request);
+  // During a migration, a controller in ZooKeeper mode may take over again.
+  if (context.settings.unclean_recovery_timeout == Duration{0} || context.settings.migrates) {
+    std::erase_if(record.features, [](const auto& feature) { return feature.name == unclean_recovery_feature; });
+  }
   const bool again = known != nullptr && known->incarnation == request.incarnation_id;
   record.broker_epoch = again ? known->epoch : context.image.end_offset.value();
   record.fenced = again ? known->fenced : true;

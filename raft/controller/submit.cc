@@ -13,6 +13,7 @@
 #include "raft/controller/scram_credentials.h"
 #include "raft/controller/topics.h"
 #include "raft/metadata/record_version.h"
+#include "raft/metadata/unclean_recovery.h"
 
 namespace squall::raft {
 namespace {
@@ -75,6 +76,11 @@ Decision<protocol::BrokerRegistrationResponse> Controller::submit(const protocol
   auto decision = decide_registration(context(), sessions_, now, request);
   if (decision.response.error_code == 0) {
     sessions_.touch(NodeId{request.broker_id}, decision.response.broker_epoch, now, no_offset);
+    // The broker may have stopped reporting its logs, which returns the waiting partitions to Kafka's rule.
+    const BrokerImage* const known = image_->brokers.get(NodeId{request.broker_id});
+    const bool reports =
+        std::ranges::any_of(request.features, [](const auto& one) { return one.name == unclean_recovery_feature; });
+    if (known != nullptr && known->features.contains(unclean_recovery_feature) && !reports) schedule(Task::find_leaders, now);
   }
   return settled(std::move(decision));
 }
@@ -86,6 +92,9 @@ Decision<protocol::BrokerHeartbeatResponse> Controller::submit(const protocol::B
     sessions_.forget(NodeId{request.broker_id});
   } else if (decision.response.error_code == 0) {
     sessions_.touch(NodeId{request.broker_id}, request.broker_epoch, now, Offset{request.current_metadata_offset});
+    comparisons_.add_reports(*image_, request);
+    // An election must see the result of the other records, so it is left to the next heartbeat.
+    if (decision.records.empty()) decision.records = comparisons_.elect(context(), sessions_, request.replica_logs, now);
   }
   return settled(std::move(decision));
 }

@@ -47,12 +47,47 @@ void report_decision(MetadataObserver& observer, const MetadataImage& image, con
   }
 }
 
+void report_comparison(runtime::World& world, const ConfigSchema& schema, const MetadataImage& image,
+                       const ComparedElection& election) {
+  const std::string& topic = image.find(election.key.topic)->name;
+  const std::string partition = fmt::format("{}-{}", topic, election.key.partition);
+  world.metrics().counter("squall_controller_log_comparisons_total").add();
+  world.emit(runtime::EventName::logs_compared, {{"partition", partition},
+                                                 {"leader", election.leader.value()},
+                                                 {"last_leader", election.last_leader.value()},
+                                                 {"log_end", election.log_end.value()},
+                                                 {"missing", election.missing}});
+  // A last leader that is elected again reports its own loss.
+  const bool is_replaced = election.leader != election.last_leader;
+  if (is_replaced && election.committed_end > election.log_end) {
+    world.emit(runtime::EventName::records_lost,
+               {{"partition", partition},
+                {"from", election.log_end.value()},
+                {"to", election.committed_end.value()},
+                {"reason", "not-flushed"},
+                {"remedy", "no available replica has kept these committed records after a crash; produce them again"}});
+    return;
+  }
+  const bool may_have_committed_alone = is_replaced && min_in_sync_replicas(schema, image, topic) == 1;
+  if (election.missing == 0 && election.is_confirmed && !may_have_committed_alone) return;
+  const std::string remedy = fmt::format(
+      "broker {} leads after an unclean shutdown, and {}; if acknowledged records from this offset on are missing, produce "
+      "them "
+      "again",
+      election.leader,
+      election.missing > 0 ? "some replicas were absent or damaged" : "the other replicas cannot confirm its log end");
+  world.emit(
+      runtime::EventName::loss_possible,
+      {{"partition", partition}, {"from", election.log_end.value()}, {"reason", "unclean-shutdown"}, {"remedy", remedy}});
+}
+
 }  // namespace
 
 struct ControllerNode::State {
   State(runtime::World& the_world, QuorumNode& the_quorum, const ConfigSchema& schema, ControllerNodeOptions the_options)
       : world{the_world},
         quorum{the_quorum},
+        config_schema{schema},
         on_failure{std::move(the_options.on_failure)},
         on_active{std::move(the_options.on_active)},
         limits{the_options.limits},
@@ -65,6 +100,7 @@ struct ControllerNode::State {
 
   runtime::World& world;
   QuorumNode& quorum;
+  const ConfigSchema& config_schema;
   std::function<void(std::string)> on_failure;
   std::function<void()> on_active;
   BatchLimits limits;
@@ -372,8 +408,11 @@ std::expected<typename Request::Response, ErrorCode> ControllerNode::submit(cons
     }
   }
   if (!decision.records.empty()) {
+    const auto compared = state->core.comparisons().describe(*state->core.image(), decision.records);
     const ErrorCode logged = state->log_records(decision.records, decision.atomic, if_damaged(decision.records));
     if (logged != ErrorCode::none) return std::unexpected(logged);
+    for (const ComparedElection& election : compared)
+      report_comparison(state->world, state->config_schema, *state->core.image(), election);
   }
   const Offset log_end = state->quorum.core().log().end();
   end = std::max(end, state->core.image()->end_offset);

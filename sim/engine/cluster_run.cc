@@ -97,6 +97,7 @@ void ClusterRun::update_model(const runtime::ProductEvent& event) {
     case log_dir_failed: server->dir_failed = true; return model.atlas.flushes_stopped(server->plan->id, cluster.now());
     case log_cleaned:
       return model.atlas.compacted(event.text("partition").value_or(""), Offset{event.number("to").value_or(0)});
+    case logs_compared:
     case leader_elected:
     case log_start_moved: return update_partition(event);
     default: return;
@@ -108,6 +109,9 @@ void ClusterRun::update_partition(const runtime::ProductEvent& event) {
   const auto name = log::parse_directory_name(event.text("partition").value_or(""));
   const auto id = name ? model.tracked.get(name->topic, name->partition) : std::nullopt;
   if (!id) return;
+  const auto node = [&](std::string_view key) { return NodeId{static_cast<std::int32_t>(event.number(key).value_or(-1))}; };
+  if (event.name == logs_compared)
+    return model.atlas.replaces_last_leader(*id, node("leader"), node("last_leader"), cluster.now());
   const ServerNode& server = *cluster.server_at(event.node);
   PartitionHistory& history = model.history.partition(*id);
   const std::int64_t offset = event.number("offset").value_or(0);
@@ -124,8 +128,7 @@ void ClusterRun::update_partition(const runtime::ProductEvent& event) {
   };
   const LeaderEpoch epoch{static_cast<std::int32_t>(event.number("epoch").value_or(-1))};
   model.atlas.starts_epoch(*id, epoch);
-  model.atlas.leads(*id, NodeId{static_cast<std::int32_t>(event.number("leader").value_or(-1))}, cluster.now(),
-                    event.number("unclean") == 1, high_watermark, epoch);
+  model.atlas.leads(*id, node("leader"), cluster.now(), event.number("unclean") == 1, high_watermark, epoch);
 }
 
 void ClusterRun::sample() {

@@ -158,6 +158,14 @@ void Atlas::waive_late_leader(PartitionId id, LeaderEpoch epoch) {
          {checks_.now(), fmt::format("leader epoch {} started after epoch {}", epoch, lossy->second)});
 }
 
+void Atlas::replaces_last_leader(PartitionId id, NodeId leader, NodeId last_leader, Instant now) {
+  if (leader == last_leader) return;
+  damaged_replica_leads(id, last_leader, true, now);
+  history_.partition(id).excuse_deletions(0);  // DeleteRecords does not wait for a replica that is down
+  const auto harmed = unclean_.find({id, last_leader});
+  if (harmed != unclean_.end()) unclean_[{id, leader}] = harmed->second;
+}
+
 void Atlas::leads(PartitionId id, NodeId leader, Instant now, bool unclean, const std::function<std::int64_t()>& high_watermark,
                   LeaderEpoch epoch) {
   damaged_replica_leads(id, leader, unclean, now);

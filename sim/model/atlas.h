@@ -52,6 +52,8 @@ class Atlas : public MetadataAtlas, public DamageAtlas {
   // in ZooKeeper mode the view does not show it. `high_watermark` gives the leader's own; without it, 0 is assumed.
   void leads(PartitionId partition, NodeId leader, Instant now, bool unclean = false,
              const std::function<std::int64_t()>& high_watermark = nullptr, LeaderEpoch epoch = no_epoch);
+  // The controller elects `leader` because its log continues that of `last_leader`. It may lack what that replica has lost.
+  void replaces_last_leader(PartitionId partition, NodeId leader, NodeId last_leader, Instant now);
   // Call before `leads`. A leader may start its epoch before any metadata image shows it.
   void starts_epoch(PartitionId partition, LeaderEpoch epoch);
   // Takes note of who is in sync again. Called often.

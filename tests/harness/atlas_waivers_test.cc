@@ -141,6 +141,17 @@ TEST_F(AtlasOutsideWaiver, lossy_leader) {
   EXPECT_EQ(loss_at(5), "violation");
 }
 
+using ComparedLogs = AtlasInsideWaiver;
+
+TEST_F(ComparedLogs, WinnerMayLackOnlyWhatTheLastLeaderLost) {
+  cut_power_keeping_six();
+  atlas.replaces_last_leader(id, two, one, now);
+  view.view->in_sync = {two};
+  atlas.leads(id, two, now, true);
+  EXPECT_EQ(loss_at(5), "violation");
+  EXPECT_EQ(loss_at(6), "lossy_leader");
+}
+
 using PolledPowerCut = AtlasInsideWaiver;
 
 TEST_F(PolledPowerCut, PermitsOnlyTheLossOfDroppedRecords) {

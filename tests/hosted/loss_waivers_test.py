@@ -104,7 +104,8 @@ class Long(LossTest):
 
     def test_a_replica_that_lost_power_may_be_elected_last(self):
         result = self.run_on("squall-sim", scenario(
-            'at = "500ms", pause = { node = "broker.1", for = "3s" }', power_cut("1s", "broker.2", "2500ms"), brokers=2, topic="", duration="5s"))
+            'at = "500ms", pause = { node = "broker.1", for = "3s" }', power_cut("1s", "broker.2", "2500ms"), brokers=2, topic="", duration="5s",
+            settings="squall.unclean.recovery.timeout.ms = 0"))
         self.assertIn("lossy_leader", waivers(result))
         self.assertTrue(result["impact"]["losses"])
 

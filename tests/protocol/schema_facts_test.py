@@ -152,6 +152,8 @@ def main(facts_folder=None, *more_jars):
     import schema as model
     paths = sorted(map(str, PROTOCOL.glob('schemas/*.schema')))
     ours = {message.name: message for schema in model.read_all(paths) for message in schema.messages}
+    for message in ours.values():
+        message.fields = [field for field in message.fields if (field.tag or 0) < model.FIRST_OWN_TAG]
     digests = {name: digest(ours[name]) for name in sorted(ours)}
     if facts_folder is None:
         return check_digests(digests)

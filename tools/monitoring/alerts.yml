@@ -131,7 +131,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} may have lost committed records."
-          description: The event records-lost in its log names the partitions and offsets.
+          description: The events records-lost, loss-possible and logs-compared name the partitions and offsets.
       - alert: SquallReassignmentStuck
         expr: |
           max by (topic, partition) (delta(squall_partition_follower_lag_records[5m])) >= 0

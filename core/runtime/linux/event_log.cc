@@ -83,6 +83,7 @@ bool is_error_event(EventName name) {
     case EventName::log_quarantined:
     case EventName::log_damaged:
     case EventName::records_lost:
+    case EventName::loss_possible:
     case EventName::disk_full:
     case EventName::remote_data_damaged:
     case EventName::remote_storage_failed:
@@ -130,6 +131,7 @@ EventLevel level_of(EventName name) {
     case EventName::remote_read_failed:
     case EventName::log_damaged:
     case EventName::records_lost:
+    case EventName::loss_possible:
     case EventName::token_refresh_failed:
     case EventName::remote_data_damaged:
     case EventName::link_incomplete:

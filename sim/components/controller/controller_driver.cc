@@ -226,7 +226,7 @@ class Driver {
     const std::int64_t offset =
         std::max(pair_.last_offset() - wanted.lag, model_.sessions.contains(id) ? model_.sessions[id].offset : -1);
     protocol::BrokerHeartbeatRequest request{
-        id, model_.epoch_of(id) + shift, offset, wanted.want_fence, wanted.want_shutdown, {}, {}};
+        id, model_.epoch_of(id) + shift, offset, wanted.want_fence, wanted.want_shutdown, {}, {}, {}};
     for (const Id directory : wanted.failed_directories) request.offline_log_dirs.push_back(directory_id(id, directory));
     const auto response = pair_.submit(request);
     if (!check(response.error_code, model_.check_epoch(id, request.broker_epoch), "heartbeat")) {

@@ -395,7 +395,7 @@ class Driver : Model {
       if (!random.chance(1, 6)) continue;
       if (is_current || is_active) {
         (void)submit(protocol::BrokerHeartbeatRequest{
-            process.id.value(), known->epoch, quorum_->image()->end_offset.value(), is_active, false, {}, {}});
+            process.id.value(), known->epoch, quorum_->image()->end_offset.value(), is_active, false, {}, {}, {}});
         continue;
       }
       protocol::BrokerRegistrationRequest request;

@@ -400,6 +400,7 @@ class KafkaLauncher final : public Launcher {
                                                                   const ConfigEntries& entries, const KeyPlaces& places) const {
     for (const auto& [key, value] : entries) {
       if (has_kafka_setting(kafka_, key) || key.starts_with(kafka_only_prefix)) continue;
+      if (key == "squall.unclean.recovery.timeout.ms" && value.to_string() == "0") continue;  // it selects Kafka's behaviour
       const std::string_view near =
           nearest_word(key, std::vector<std::string_view>{kafka_.settings.begin(), kafka_.settings.end()});
       const std::string remedy = near.empty() ? "remove it, or use another target" : fmt::format("did you mean \"{}\"?", near);

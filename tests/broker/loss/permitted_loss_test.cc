@@ -16,11 +16,14 @@ TEST_P(PermittedLoss, UncleanElectionOfACompactedTopicNamesItsKeys) {
   stop(1);
   produce("orders", 2);
   stop(2);
-  EXPECT_EQ(events_["records-lost"], "");
+  EXPECT_EQ(events_["loss-possible"], "");
   restart(1);
-  EXPECT_THAT(events_["records-lost"],
+  EXPECT_THAT(events_["loss-possible"],
               testing::MatchesRegex("n1 orders-0 unclean-election [^\n]*keys may have lost their value[^\n]*\n"));
   EXPECT_EQ(node(1).world().metrics().counter("squall_broker_possible_losses_total").value, 1U);
+  EXPECT_EQ(events_["records-lost"], "");
+  restart(2);
+  EXPECT_THAT(events_["records-lost"], HasSubstr("n2 orders-0 unclean-election the leader lacks these committed records"));
 }
 
 TEST_P(PermittedLoss, RestartOfTheWholeIsrIsReportedOnlyAfterAnUncleanShutdown) {
@@ -33,11 +36,13 @@ TEST_P(PermittedLoss, RestartOfTheWholeIsrIsReportedOnlyAfterAnUncleanShutdown) 
   restart(1);
   wait_for_full_isr();
   produce("orders", 2);
-  EXPECT_EQ(events_["records-lost"], "");
-  for (const int id : {1, 2}) node(id).power_cut();
+  EXPECT_EQ(events_["loss-possible"], "");
+  for (const int id : {1, 2}) node(id).crash();
   for (const int id : {1, 2}) node(id).restart();
   wait_for_full_isr();
-  EXPECT_THAT(events_["records-lost"], HasSubstr(GetParam() ? "orders-0 unclean-shutdown" : "orders-0 unclean-election"));
+  EXPECT_EQ(events_["loss-possible"].contains("orders-0 unclean-shutdown"), GetParam());
+  EXPECT_EQ(events_["logs-compared"].contains("orders-0"), !GetParam());
+  EXPECT_EQ(events_["records-lost"], "");
 }
 
 INSTANTIATE_TEST_SUITE_P(BothModes, PermittedLoss, testing::Bool());
@@ -87,7 +92,7 @@ TEST_F(MigrationLoss, DrainedRollbackReportsNothing) {
   stop(9);
   roll_back();
   produce("orders", 1);
-  EXPECT_EQ(events_["records-lost"], "");
+  EXPECT_EQ(events_["loss-possible"], "");
 }
 
 TEST_F(MigrationLoss, RollbackAfterACrashOfTheControllerIsReportedOnce) {
@@ -97,7 +102,7 @@ TEST_F(MigrationLoss, RollbackAfterACrashOfTheControllerIsReportedOnce) {
     stop(id);
     restart(id);
   }
-  EXPECT_THAT(events_["records-lost"], testing::MatchesRegex("n. __cluster_metadata-0 undrained-rollback [^\n]*\n"));
+  EXPECT_THAT(events_["loss-possible"], testing::MatchesRegex("n. __cluster_metadata-0 undrained-rollback [^\n]*\n"));
 }
 
 TEST_F(MigrationLoss, ControllerThatCannotDrainWarnsAgainstARollback) {
@@ -106,7 +111,7 @@ TEST_F(MigrationLoss, ControllerThatCannotDrainWarnsAgainstARollback) {
   node(2).crash();
   simulation.run_for(15s);
   stop(9);
-  EXPECT_THAT(events_["records-lost"], HasSubstr("n9 __cluster_metadata-0 undrained-stop"));
+  EXPECT_THAT(events_["loss-possible"], HasSubstr("n9 __cluster_metadata-0 undrained-stop"));
 }
 
 TEST_F(LossCluster, WipedStaticVoterDoesNotElectAVoterThatLacksCommittedRecords) {

@@ -1,6 +1,7 @@
 #include "broker/zookeeper/controller/znodes.h"
 #include "core/protocol/messages/alter_partition.h"
 #include "core/protocol/messages/broker_heartbeat.h"
+#include "raft/metadata/unclean_recovery.h"
 #include "sim/features/quorum/nodes/controller_monitor.h"
 #include "sim/features/storage/nodes/restart_check.h"
 #include "sim/targets/sim/observers/cluster_state.h"
@@ -78,6 +79,67 @@ TEST_F(MetadataInvariants, FencedBrokerDoesNotJoinTheIsr) {
   expect_none();
   commit({change({1, 2, 3})});
   expect_violation("partition_changes_valid", "broker 3 becomes the leader or an ISR member");
+}
+
+// All brokers have restarted uncleanly, and broker 3 is the last leader. Only broker 1 has the committed record.
+class LogComparisonInvariants : public MetadataInvariants {
+ protected:
+  LogComparisonInvariants() {
+    cluster.metadata.comparisons().timeout = std::chrono::seconds{10};
+    for (const std::int32_t id : {1, 2, 3}) {
+      protocol::RegisterBrokerRecord record = registration(id, id);
+      record.fenced = false;
+      record.features.emplace_back().name = raft::unclean_recovery_feature;
+      commit({record});
+    }
+    commit({change({1})});
+    PartitionMonitor& monitor = cluster.monitor({topic, 0}, "orders");
+    monitor.loaded(three, {});
+    monitor.leader_appended(one, LeaderEpoch{0}, {Offset{0}, Offset{1}, LeaderEpoch{0}});
+    monitor.high_watermark_advanced({one, LeaderEpoch{0}, 1, {&one, 1}}, Offset{1});
+    protocol::PartitionChangeRecord record = change({});
+    record.leader = -1;
+    record.last_known_elr = {3};
+    commit({record});
+    expect_none();
+  }
+
+  void elect_after_reports(std::int32_t leader, std::initializer_list<std::int32_t> ids) {
+    for (const std::int32_t id : ids) {
+      protocol::BrokerHeartbeatRequest request;
+      request.broker_id = id;
+      request.broker_epoch = id;
+      auto& log = request.replica_logs.emplace_back();
+      log.topic_id = topic;
+      log.leader_epoch = 1;
+      cluster.metadata.comparisons().reported(image(), request, LeaderEpoch{1});
+    }
+    protocol::PartitionChangeRecord record = unclean_election();
+    record.leader = leader;
+    record.isr = {leader};
+    commit({record});
+  }
+};
+
+TEST_F(LogComparisonInvariants, CompleteReplicaMayLead) {
+  elect_after_reports(1, {1, 2, 3});
+  expect_none();
+}
+
+TEST_F(LogComparisonInvariants, CompleteReplicaIsNotIgnored) {
+  elect_after_reports(3, {1, 2, 3});
+  expect_violation("partition_changes_valid", "broker 1 has them all");
+}
+
+TEST_F(LogComparisonInvariants, EveryReplicaIsAwaited) {
+  elect_after_reports(3, {2, 3});
+  expect_violation("partition_changes_valid", "without a comparison with the log of broker 1");
+}
+
+TEST_F(LogComparisonInvariants, TimeoutDoesNotSkipTheLastLeader) {
+  cluster.metadata.comparisons().timeout = {};
+  elect_after_reports(1, {1});
+  expect_violation("partition_changes_valid", "without a comparison with the log of broker 3");
 }
 
 TEST_F(MetadataInvariants, UncleanElectionMustBeEnabled) {

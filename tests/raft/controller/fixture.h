@@ -105,7 +105,7 @@ class Cluster {
     request.cluster_id = test_cluster;
     request.incarnation_id = Uuid{1000 + static_cast<std::uint64_t>(id), incarnation};
     request.listeners.push_back({.name = "PLAINTEXT", .host = "b", .port = 9092, .security_protocol = 0});
-    for (const auto& [name, levels] : test_features()) {
+    for (const auto& [name, levels] : broker_features) {
       request.features.push_back({.name = name, .min_supported_version = levels.min, .max_supported_version = levels.max});
     }
     request.rack = std::move(rack);
@@ -189,6 +189,7 @@ class Cluster {
   Instant now{std::chrono::seconds{100}};
   Records log;
   bool hold_commits = false;
+  SupportedFeatures broker_features = test_features();
 };
 
 // "leader 1 epoch 2/3 isr [1,2] elr [3] last [..] replicas [..] +[..] -[..] recovering", leaving out what is empty.

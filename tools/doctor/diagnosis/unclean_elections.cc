@@ -110,7 +110,7 @@ Candidates find_unclean_elections(const ClusterView& view) {
       "{} Produce the lost records again, and check consumers that had read them. Keep unclean.leader.election.enable off "
       "unless a loss is acceptable.",
       view.cluster.software == "kafka" ? "The controller's log names every partition."
-                                       : "The event records-lost in the new leader's log names every partition and offset.");
+                                       : "The events loss-possible and logs-compared name every partition and offset.");
   return {std::move(one)};
 }
 

@@ -6,6 +6,7 @@
 #include "core/protocol/framing.h"
 #include "raft/metadata/image_builder.h"
 #include "raft/metadata/record_version.h"
+#include "raft/metadata/unclean_recovery.h"
 #include "raft/quorum/control_records.h"
 #include "raft/shell/record_batches.h"
 
@@ -165,7 +166,7 @@ void CommittedMetadata::check_brokers(const raft::MetadataImage& before, const r
 }
 
 void CommittedMetadata::check_partition(raft::PartitionKey key, const raft::MetadataImage& before,
-                                        const raft::MetadataImage& after) const {
+                                        const raft::MetadataImage& after) {
   const raft::PartitionImage* was = before.find(key);
   const raft::PartitionImage* is = after.find(key);
   if (is == nullptr || (was != nullptr && *was == *is)) return;
@@ -187,9 +188,11 @@ void CommittedMetadata::check_partition(raft::PartitionKey key, const raft::Meta
     return image.config_of(raft::ConfigResource::topic, topic).contains(unclean_election_key);
   };
   const bool unclean = change.is_unclean_election();
-  const bool enabled =
-      unclean && (unclean_.topics.contains(topic) || (unclean_.by_default && !(is_set(before) && is_set(after))));
-  check_transition(partition_changes_, change, enabled || is_last_known_leader);
+  const bool is_compared = raft::awaits_log_comparison(before, *was);
+  const bool enabled = (unclean || is_compared) &&
+                       (unclean_.topics.contains(topic) || (unclean_.by_default && !(is_set(before) && is_set(after))));
+  check_transition(partition_changes_, change, enabled || is_last_known_leader || is_compared);
+  comparisons_.committed(key, change, before, after, log_.whole().epoch, enabled);
   check_kraft_transition(partition_changes_, change, before, after);
   listener_(key, topic, *is, unclean);
 }

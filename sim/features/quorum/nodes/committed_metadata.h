@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "raft/quorum/voter_set.h"
+#include "sim/features/quorum/nodes/log_comparison_monitor.h"
 #include "sim/features/quorum/nodes/partition_change_rules.h"
 #include "sim/features/quorum/nodes/quorum_invariants.h"
 #include "sim/model/logs/log_shape.h"
@@ -34,6 +35,7 @@ class CommittedMetadata {
   // Whether ELR has been enabled ever since the first partition existed.
   [[nodiscard]] bool always_had_elr() const { return always_had_elr_; }
   [[nodiscard]] bool has_unregistered_broker() const { return has_unregistered_broker_; }
+  [[nodiscard]] LogComparisonMonitor& comparisons() { return comparisons_; }
 
   // The next batch of the log is committed. False if it cannot be replayed.
   bool commit(ByteView batch);
@@ -50,7 +52,7 @@ class CommittedMetadata {
   void note_voters(Offset base, raft::VoterSetPtr voters);
   void note_configuration(std::span<const protocol::MetadataRecord> records);
   void check_brokers(const raft::MetadataImage& before, const raft::MetadataImage& after, bool is_whole_decision);
-  void check_partition(raft::PartitionKey key, const raft::MetadataImage& before, const raft::MetadataImage& after) const;
+  void check_partition(raft::PartitionKey key, const raft::MetadataImage& before, const raft::MetadataImage& after);
 
   CheckList& checks_;
   Check metadata_state_{checks_, metadata_state_committed_check};
@@ -65,6 +67,7 @@ class CommittedMetadata {
   std::int64_t broker_epoch_max_ = -1;
   bool always_had_elr_ = true;
   bool has_unregistered_broker_ = false;
+  LogComparisonMonitor comparisons_{checks_};
 };
 
 }  // namespace squall::scenarios

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "raft/metadata/record_version.h"
+#include "raft/metadata/unclean_recovery.h"
 
 namespace squall::scenarios {
 namespace {
@@ -15,17 +16,12 @@ bool is_leader_candidate(const raft::PartitionImage& partition, NodeId node) {
   return partition.in_sync_replicas.contains(node) || partition.eligible_leader_replicas().contains(node);
 }
 
-bool can_host_leader(const raft::MetadataImage& image, const raft::PartitionImage& partition, NodeId node) {
-  const raft::BrokerImage* broker = image.brokers.get(node);
-  return broker != nullptr && !broker->fenced && !broker->in_controlled_shutdown && partition.replicas.contains(node) &&
-         broker->has_online(partition.directory_of(node).value_or(Uuid{}));
-}
-
 // The ELR counts only while the ISR is empty.
 bool must_be_elected(const raft::MetadataImage& image, const raft::PartitionImage& partition, NodeId node) {
   const raft::NodeList& candidates =
       partition.in_sync_replicas.empty() ? partition.eligible_leader_replicas() : partition.in_sync_replicas;
-  return partition.leader == no_node && candidates.contains(node) && can_host_leader(image, partition, node);
+  return partition.leader == no_node && candidates.contains(node) && can_host_leader(image, partition, node) &&
+         !raft::awaits_log_comparison(image, partition);
 }
 
 void check_eligible_replicas(const Check& check, const PartitionTransition& change, const raft::MetadataImage& before,
@@ -46,6 +42,12 @@ void check_eligible_replicas(const Check& check, const PartitionTransition& chan
 }
 
 }  // namespace
+
+bool can_host_leader(const raft::MetadataImage& image, const raft::PartitionImage& partition, NodeId node) {
+  const raft::BrokerImage* broker = image.brokers.get(node);
+  return broker != nullptr && !broker->fenced && !broker->in_controlled_shutdown && partition.replicas.contains(node) &&
+         broker->has_online(partition.directory_of(node).value_or(Uuid{}));
+}
 
 bool PartitionTransition::is_unclean_election() const {
   if (after.leader == before.leader || after.leader == no_node || is_leader_candidate(before, after.leader)) return false;
@@ -95,7 +97,7 @@ void check_kraft_transition(const Check& check, const PartitionTransition& chang
                    node);
     }
   }
-  if (!change.is_unclean_election()) return;
+  if (!change.is_unclean_election() || raft::awaits_log_comparison(before, change.before)) return;
   for (const NodeId node : change.after.replicas) {
     check.expect(!is_leader_candidate(change.before, node) || !can_host_leader(after, change.after, node), "needless_unclean",
                  change.subject(), "broker {} was elected for {}-{} uncleanly, but broker {} of the ISR or ELR could lead",

@@ -34,6 +34,9 @@ struct PartitionTransition {
 using PartitionListener =
     std::function<void(raft::PartitionKey key, std::string_view topic, const raft::PartitionImage& state, bool unclean)>;
 
+// The broker is active, and its replica is in an online directory.
+[[nodiscard]] bool can_host_leader(const raft::MetadataImage& image, const raft::PartitionImage& partition, NodeId node);
+
 // The rules of both metadata modes.
 void check_transition(const Check& check, const PartitionTransition& change, bool may_be_unclean);
 // The further rules of KRaft. `before` and `after` are the images around the batch that holds the change.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/protocol/messages/broker_heartbeat.h"
 #include "core/protocol/record_batch.h"
 #include "core/runtime/events.h"
 #include "raft/quorum/quorum.h"
@@ -481,6 +482,7 @@ void QuorumObserver::decided(const raft::MetadataImage& image, const protocol::B
   if (deciding_controller() == nullptr) return;
   process_->controller->decided(image, request, response, now);
   process_->controller->check_offline_directories(image, request, response, records);
+  if (response.error_code == 0) cluster_.metadata.comparisons().reported(image, request, process_->activated_in);
 }
 
 void QuorumObserver::decided(const raft::MetadataImage& image, NodeId broker, std::int64_t broker_epoch, bool accepted) {

@@ -33,6 +33,11 @@ void allow_unclean_election_of_expired_log(Draft& draft, const Choices& choices)
 void add_replication(Draft& draft, const Choices& choices) {
   if (draft.brokers < 2) return;
   draft.sample(replication_settings, choices, draft.config);
+  if (choices.percent("recovery timeout", 30)) {
+    const bool uses_kafka_rule = choices.percent("last leader wins", 50);
+    draft.config.millis("squall.unclean.recovery.timeout.ms",
+                        uses_kafka_rule ? Duration{0} : draft.timer(choices, "recovery wait", 10, 200));
+  }
   // A follower that lags may leave the ISR before or after its broker is fenced.
   const Duration lag = draft.timeout(choices, "lag", draft.calm ? 150 : 50, 500);
   draft.config.millis("replica.lag.time.max.ms", lag);

@@ -67,6 +67,14 @@ void PartitionMonitor::committed(const raft::PartitionImage& state, bool unclean
   }
 }
 
+bool PartitionMonitor::has_records_lost_by(NodeId node, NodeId other) const {
+  const auto shorter = std::ranges::find(replicas_, node, &Replica::node);
+  const auto longer = std::ranges::find(replicas_, other, &Replica::node);
+  if (shorter == replicas_.end() || longer == replicas_.end() || shorter->is_unobserved || longer->is_unobserved) return false;
+  return std::max(shorter->log.end, log_start_max_) < committed_.offset && longer->log.has(committed_) &&
+         longer->log.has(shorter->log.whole());
+}
+
 // ---- logs ----
 
 void PartitionMonitor::loaded(NodeId node, LogShape log) {

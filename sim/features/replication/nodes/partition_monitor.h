@@ -53,6 +53,8 @@ class PartitionMonitor {
   // ---- the controller ----
   // The controller has committed `state`, with an unclean election if `unclean`.
   void committed(const raft::PartitionImage& state, bool unclean);
+  // Whether the log of `node` is a prefix of that of `other`, and only `other` has all committed records.
+  [[nodiscard]] bool has_records_lost_by(NodeId node, NodeId other) const;
 
   // ---- logs ----
   // The reference is valid until a method is called for a new replica.

@@ -21,6 +21,10 @@ ClusterState::ClusterState(CheckList& the_checks, InvariantScope the_scope)
   };
   metadata.on_topic_deleted =
       znodes.on_topic_deleted = [this](std::string_view topic) { transactions.deletion_committed(topic); };
+  metadata.comparisons().has_lost_records = [this](raft::PartitionKey key, NodeId leader, NodeId other) {
+    const PartitionMonitor* const partition = find(key);
+    return partition != nullptr && partition->has_records_lost_by(leader, other);
+  };
   update_rules();
 }
 

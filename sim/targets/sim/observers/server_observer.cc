@@ -64,6 +64,11 @@ void ServerObserver::process_started(const broker::Broker& broker) {
   }
   const broker::BrokerConfig& config = broker.config();
   if (config.boolean(unclean_election_key)) cluster_.unclean.by_default = true;
+  if (config.is_controller) {
+    cluster_.metadata.comparisons().timeout =
+        std::chrono::milliseconds{config.optional_integer("squall.unclean.recovery.timeout.ms")
+                                      .value_or(2 * config.integer("broker.session.timeout.ms"))};
+  }
   quorum_.process_started(broker.metadata_log_path(), config.milliseconds("broker.session.timeout.ms"), config);
   sample_verifier();
   failed_directories_.clear();

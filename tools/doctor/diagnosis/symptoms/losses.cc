@@ -45,13 +45,15 @@ bool has_fallen(SeriesList offsets) {
 
 void find_data_loss(const ClusterView& view, Symptoms& symptoms) {
   const Timeline& time = view.time;
-  Candidate one{.finding = {.cause = "data-loss",
-                            .subject = "cluster",
-                            .severity = Severity::critical,
-                            .summary = "Acknowledged records may have been lost.",
-                            .remedy = "Search the brokers' logs for records-lost (Squall) or Truncating (Kafka) to get the "
-                                      "offsets. Keep a copy of any replica that has not restarted yet, send the records again "
-                                      "from their source, and check the consumers' offsets."}};
+  Candidate one{
+      .finding = {.cause = "data-loss",
+                  .subject = "cluster",
+                  .severity = Severity::critical,
+                  .summary = "Acknowledged records may have been lost.",
+                  .remedy =
+                      "Search the brokers' logs for records-lost and loss-possible (Squall) or Truncating (Kafka) to get the "
+                      "offsets. Keep a copy of any replica that has not restarted yet, send the records again "
+                      "from their source, and check the consumers' offsets."}};
   Finding& finding = one.finding;
   std::size_t first = time.all().end;
   auto watermarks = by_partition(view.metrics.select("squall_partition_high_watermark"));

@@ -69,6 +69,10 @@ void Migration::read_znodes() {
   work_.then([this] {
     read_states(cluster_.partitions_where([](zookeeper::PartitionRef, const zookeeper::Partition&) { return true; }));
   });
+  // An interrupted creation or deletion leaves settings without a topic, which `mirror` removes.
+  list(zookeeper::topic_configs_path, false, [this](const Names& names) {
+    for (const std::string& name : names) configs_.try_emplace(name);
+  });
   list(zookeeper::broker_configs_path, false, [this](const Names& entities) {
     for (const std::string& entity : entities) read_broker_config(entity);
   });

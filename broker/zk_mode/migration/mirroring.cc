@@ -42,6 +42,12 @@ void Migration::mirror() {
   if (std::exchange(all_, false)) {
     for (const auto& [name, topic] : image->topics) names->insert(name);
     for (const auto& [name, number] : cluster_.topics()) names->insert(name);
+    Names orphans;
+    for (const auto& [name, config] : configs_) {
+      if (!names->contains(name)) orphans.push_back(zookeeper::child_path(zookeeper::topic_configs_path, name));
+    }
+    std::erase_if(configs_, [&](const auto& entry) { return !names->contains(entry.first); });
+    remove(std::move(orphans));
   }
   const bool brokers = std::exchange(registered_is_news_, false);
   for (const std::string& name : *names) {

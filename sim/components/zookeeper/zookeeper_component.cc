@@ -413,11 +413,24 @@ class Driver : Model {
     return true;
   }
 
+  // As a broker does, it repeats a controlled shutdown that was rejected with NOT_CONTROLLER. Returns whether it did.
+  bool retry_shutdown() {
+    const auto stopping = std::ranges::find_if(processes, &Process::is_stopping);
+    if (stopping == processes.end() || is_exact_ || controller() == nullptr) return false;
+    const auto is_rejected = [&](const zk::Answer& answer) {
+      const auto* const response = std::get_if<protocol::ControlledShutdownResponse>(&answer.response);
+      return answer.tag == tag_ && response != nullptr && response->error_code == to_wire(not_controller);
+    };
+    if (std::erase_if(answers, is_rejected) == 0) return false;
+    run_.result("retried after NOT_CONTROLLER");
+    return stop(*stopping, "controlled");
+  }
+
   void settle() {
     // The migration retries a failed step at the next image.
     for (int images = quorum_ ? 3 : 1, steps = 0; images > 0; --images) {
       if (quorum_) publish();
-      while (advance_all()) {
+      while (advance_all() || retry_shutdown()) {
         if (++steps == 20'000 && !run_.expect(false, "livelock", "the cluster does not become idle")) return;
       }
     }

@@ -474,6 +474,21 @@ TEST_F(ServiceInsideWaiver, damaged_log_errors) {
   expect_permitted("responses_valid");
 }
 
+TEST_F(ServiceTest, TopicOfAnErrorIsFoundInTheMetadataOfItsBroker) {
+  protocol::ProduceResponse response;
+  auto& topic = response.responses.emplace_back();
+  topic.topic_id = cluster.newest_image()->find("orders")->id;
+  topic.partition_responses.emplace_back().error_code = protocol::to_wire(protocol::ErrorCode::kafka_storage_error);
+  lose_file(NodeId{1}, "orders-0");
+  cluster.znodes_decide = true;  // so that no server's image counts as the newest
+  ASSERT_EQ(cluster.newest_image(), nullptr);
+  respond(response);
+  EXPECT_EQ(counts("responses_valid").violations, 0U);
+  topic.partition_responses.front().index = 1;
+  respond(response);
+  EXPECT_EQ(counts("responses_valid").violations, 1U) << "that partition is not damaged";
+}
+
 TEST_F(ServiceOutsideWaiver, damaged_log_errors) {
   lose_file(NodeId{2}, "orders-0");
   lose_file(NodeId{1}, "orders-1");

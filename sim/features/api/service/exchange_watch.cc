@@ -152,6 +152,11 @@ Subject ExchangeWatch::subject_of(const Exchange& exchange, const ResponsePart& 
   // A server keeps the image, and so the name, for the length of the comparison.
   const auto image = subject.topic.empty() && part.partition >= 0 ? cluster_.newest_image() : nullptr;
   if (const auto topic = image == nullptr ? nullptr : image->find(part.topic_id)) subject.topic = topic->name;
+  // In ZooKeeper mode, the responding broker may know a topic before a new controller's own image has it.
+  const ServerNode* const server = subject.topic.empty() && part.partition >= 0 ? cluster_.server_at(exchange.server) : nullptr;
+  const ServerInspector* const process = server == nullptr ? nullptr : cluster_.inspect(*server);
+  const auto own_image = process == nullptr ? nullptr : process->image();
+  if (const auto topic = own_image == nullptr ? nullptr : own_image->find(part.topic_id)) subject.topic = topic->name;
   if (!subject.topic.empty()) subject.partition = part.partition;
   if (!is_served_locally(exchange.api)) subject.item = DamageWaivers::control_requests;
   return subject;

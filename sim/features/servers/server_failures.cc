@@ -55,7 +55,9 @@ std::string_view ServerFailures::explanation(NodeIndex node, bool is_failed_star
   if (is_explained_by_disk(node, process)) return "its disk had a fault";
   // One wiped voter can elect a leader that lacks committed metadata, which any server may notice.
   const bool may_have_new_leader = had_election_after_wipe_ || cluster_.view().active_controller() == no_node;
-  const bool may_lack_metadata = may_have_new_leader || atlas_.metadata_destroyed() || !cluster_.ensemble.empty();
+  const bool concerns_quorum = cluster_.ensemble.empty() || atlas_.controller_wiped() || atlas_.controller_corrupted();
+  const bool may_lack_metadata =
+      (concerns_quorum && may_have_new_leader) || atlas_.metadata_destroyed() || ensemble_.explains_failure_of(node);
   if (faults_.had_data_destroyed() && may_lack_metadata) return "a fault destroyed stored data or metadata";
   const auto server = std::ranges::find(cluster_.servers, node, &ServerNode::node);
   // An operator step that waits for the server also counts as a disturbance, so the heal bounds it.
@@ -72,7 +74,19 @@ void ServerFailures::add(NodeIndex node, std::string_view code, std::string what
   codes_.push_back(code);
 }
 
+void ServerFailures::zookeeper_damaged(NodeIndex node, bool is_corrupt) {
+  ensemble_.damaged({.node = node, .incarnation = cluster_.target.incarnation(node)}, is_corrupt);
+}
+
 void ServerFailures::sample() {
+  const auto process = [this](const EnsembleNode& one) {
+    return EnsembleDamage::Process{.node = one.node, .incarnation = cluster_.target.incarnation(one.node)};
+  };
+  const EnsembleNode* const ensemble_leader = cluster_.ensemble_leader();
+  ensemble_.led_by(ensemble_leader == nullptr ? std::nullopt : std::optional{process(*ensemble_leader)});
+  for (const EnsembleNode& one : cluster_.ensemble) {
+    if (cluster_.is_up(one) && cluster_.status_of(one).serves) ensemble_.serves(process(one));
+  }
   if (cluster_.faults_ended) healed_at_ = std::min(healed_at_, cluster_.now());
   const NodeId leader = cluster_.view().active_controller();
   if (!faults_.had_data_destroyed()) {

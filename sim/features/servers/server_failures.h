@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "sim/engine/cluster.h"
+#include "sim/features/servers/ensemble_damage.h"
 #include "sim/features/servers/server_evidence.h"
 #include "sim/model/metadata_atlas.h"
 #include "sim/model/quiet_periods.h"
@@ -22,6 +23,7 @@ class ServerFailures {
 
   void sample();
   void logged(NodeIndex node, const ServerLogLine& line);
+  void zookeeper_damaged(NodeIndex node, bool is_corrupt);
   void got_disk_error(NodeIndex node);
   void log_directory_failed(NodeIndex node, const ServerLogLine& line);
   void exited(NodeIndex node, const std::string& reason, bool was_ready);
@@ -59,6 +61,7 @@ class ServerFailures {
   std::map<NodeIndex, StackTrace> open_traces_;
   std::map<NodeIndex, Process> processes_;
   std::map<NodeIndex, std::uint32_t> disk_errors_;  // the last incarnation that got one
+  EnsembleDamage ensemble_;
 };
 
 }  // namespace squall::scenarios

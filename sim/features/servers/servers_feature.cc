@@ -80,6 +80,12 @@ ServersFeature::ServersFeature(ClusterRun& run, ImpactMeter& impact, GroupChecks
   parts_ = std::make_unique<Parts>(run, impact.journal(), groups, transactions);
   programs->observe_servers(*parts_);
   run.hooks.on(RunStage::start, [this] { parts_->lines.cluster_started(); });
+  run.hooks.on(RunStage::start, [this, &listener = run.cluster.on_ensemble_damage] {
+    listener = [this, other = listener](NodeIndex node, bool is_corrupt) {
+      other(node, is_corrupt);
+      parts_->failures.zookeeper_damaged(node, is_corrupt);
+    };
+  });
   run.hooks.on_sample([this] { parts_->failures.sample(); });
   run.hooks.on(RunStage::stop, [this] { parts_->lines.cluster_stopping(); });
   run.hooks.on(RunStage::finish, [this] { parts_->failures.check(); });

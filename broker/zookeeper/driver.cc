@@ -11,6 +11,44 @@
 #include "core/runtime/events.h"
 
 namespace squall::zookeeper {
+namespace {
+
+void add_reported_sessions(const LinkMessage& message, std::vector<SessionId>& sessions) {
+  const auto* const aside = std::get_if<Aside>(&message);
+  if (aside == nullptr) return;
+  Word word;
+  JuteReader reader{aside->bytes};
+  reader.value(word);
+  if (const auto* const report = std::get_if<HeardOf>(&word.record))
+    sessions.insert(sessions.end(), report->sessions.begin(), report->sessions.end());
+}
+
+SessionStep session_step_of(const Server& server, Instant now, const ServerEvent& event, std::span<const MessageTo> sent,
+                            std::span<const SessionId> expired) {
+  using std::chrono::milliseconds;
+  const Zab& zab = server.zab();
+  SessionStep step{.now = now, .serves = zab.is_broadcasting(), .leads = zab.may_propose()};
+  const auto* const request = std::get_if<ClientSaid>(&event);
+  if (const Client* const client = request == nullptr ? nullptr : server.client_at(request->connection)) {
+    step.client = SessionStep::Entry{.id = client->session, .timeout = milliseconds{client->timeout_ms}};
+    step.is_client_accepted = client->phase == Client::Phase::open;
+  }
+  if (const auto* const received = std::get_if<MessageReceived>(&event)) {
+    step.is_leader_ping = received->link == zab.link_to_leader() && std::holds_alternative<Ping>(received->message);
+    if (zab.follower(received->link) != no_server) add_reported_sessions(received->message, step.reported);
+  }
+  if (step.is_leader_ping) {
+    for (const MessageTo& one : sent) add_reported_sessions(one.message, step.reported);
+  }
+  for (const SessionId id : expired) {
+    const auto stored = server.tree().sessions().find(id);
+    if (stored != server.tree().sessions().end())
+      step.expired.push_back({.id = id, .timeout = milliseconds{stored->second.timeout_ms}});
+  }
+  return step;
+}
+
+}  // namespace
 
 void NodeState::start_core(ServerRestored restored) {
   const std::int64_t tick_ms = to_ms(config.tick_time);
@@ -37,10 +75,13 @@ void NodeState::step(const ServerEvent& event) {
   const Seen before = look();
   const Instant now = world.now();
   const WallTime wall = world.wall_now();
+  const std::size_t earlier_messages = pending.zab.messages.size();
   server->step({now, wall}, event, pending);
   if (observer != nullptr) {
     const auto* notified = std::get_if<NotificationReceived>(&event);
     observer->stepped(notified == nullptr ? nullptr : &notified->notification, server->zab().leader());
+    observer->handled(
+        session_step_of(*server, now, event, std::span{pending.zab.messages}.subspan(earlier_messages), pending.expired));
   }
   note(before);
 }

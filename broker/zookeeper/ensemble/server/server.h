@@ -60,6 +60,11 @@ class Server {
   [[nodiscard]] bool listens_to(ConnectionId connection) const;
   // So long a connection may be silent: its session's timeout, once it has one.
   [[nodiscard]] std::optional<Duration> silence_max(ConnectionId connection) const;
+  // Null if the connection is closed.
+  [[nodiscard]] const Client* client_at(ConnectionId connection) const {
+    const auto found = clients_.find(connection);
+    return found == clients_.end() ? nullptr : &found->second;
+  }
 
   [[nodiscard]] const Zab& zab() const { return zab_; }
   [[nodiscard]] const Tree& tree() const { return *tree_; }

@@ -64,6 +64,7 @@ void ZabObserver::process_started(std::string data_dir) {
   is_electing_ = true;
   reported_leaders_.clear();
   scan_ = {};
+  sessions_.reset();
   if (!is_damaged()) return;
   forgotten_zxid_ = std::max(acknowledged_, ensemble_.committed);
   forgotten_epoch_ = std::max(forgotten_epoch_, std::exchange(durable_epochs_, {}).accepted);
@@ -227,6 +228,10 @@ void ZabObserver::stepped(const zookeeper::Notification* heard, zookeeper::Serve
                      "{} {} server {}, which {} of {} servers report as their leader", machine_.name(),
                      std::string_view{must_join ? "does not join" : "ends its election because of"}, elected.value(), members,
                      ensemble_.servers.size());
+}
+
+void ZabObserver::handled(const zookeeper::SessionStep& step) {
+  if (machine_.state() == sim::NodeState::running) sessions_.handled(step);
 }
 
 void ZabObserver::sending(const zookeeper::LinkMessage& message) {

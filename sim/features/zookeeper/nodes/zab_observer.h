@@ -11,6 +11,7 @@
 #include "sim/features/storage/nodes/storage_claims.h"
 #include "sim/features/storage/nodes/storage_invariants.h"
 #include "sim/features/zookeeper/nodes/committed_znodes.h"
+#include "sim/features/zookeeper/nodes/session_monitor.h"
 #include "sim/world/node.h"
 
 namespace squall::scenarios {
@@ -20,6 +21,7 @@ class ZabObserver;
 struct EnsembleState {
   std::vector<const ZabObserver*> servers;
   zookeeper::Zxid committed{};
+  SessionTimeouts session_timeouts{};
 };
 
 class ZabObserver final : public zookeeper::Observer {
@@ -42,6 +44,7 @@ class ZabObserver final : public zookeeper::Observer {
   void leading(zookeeper::Epoch epoch, zookeeper::Zxid applied) override;
   void sending(const zookeeper::LinkMessage& message) override;
   void log_replaced() override;
+  void handled(const zookeeper::SessionStep& step) override;
 
  private:
   // How far the files are known to be durable.
@@ -85,6 +88,7 @@ class ZabObserver final : public zookeeper::Observer {
   // Its promises before a start with a wiped or corrupt disk.
   zookeeper::Zxid forgotten_zxid_{};
   zookeeper::Epoch forgotten_epoch_{};
+  SessionMonitor sessions_{cluster_.checks, machine_.name(), ensemble_.session_timeouts};
 };
 
 }  // namespace squall::scenarios

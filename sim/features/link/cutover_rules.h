@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -18,12 +19,30 @@ struct MirroredRecords {
   Offset end;  // of the source's records in one replica of the destination
   Offset high_watermark;
   bool is_current_leader = false;
+  Offset log_start{0};
 };
 
 // A follower or a deposed leader may still have an uncommitted tail, which it truncates when it returns.
+// A skip to the source's log start raises the high watermark to that offset, and commits nothing.
 [[nodiscard]] inline bool ends_by_cutover(const MirroredRecords& replica, Offset cutover) {
-  return replica.end <= cutover || (!replica.is_current_leader && replica.high_watermark <= cutover);
+  return replica.end <= cutover ||
+         (!replica.is_current_leader && replica.high_watermark <= std::max(cutover, replica.log_start));
 }
+
+// The offsets at which leaders have ended one mirror partition. A failover does not wait for the followers, so the next leader
+// may lack the uncommitted tail, and end the mirror lower.
+class MirrorStops {
+ public:
+  // `committed` is the highest high watermark so far.
+  void add(Offset end, Offset committed) {
+    if (end >= committed) valid_.insert(end);
+  }
+  // Whether a leader has ended the mirror there without dropping a committed record.
+  [[nodiscard]] bool is_valid(Offset end) const { return valid_.contains(end); }
+
+ private:
+  std::set<Offset> valid_;
+};
 
 [[nodiscard]] inline Offset offset_in(const OffsetsByGroup& offsets, const OffsetsByGroup::key_type& key) {
   const auto found = offsets.find(key);

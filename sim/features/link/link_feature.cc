@@ -134,10 +134,12 @@ void LinkFeature::measure_lag(Instant since) {
 void LinkFeature::measure_recovery() {
   LinkImpact& impact = state_.impact;
   const ImpactBounds& bounds = source_.scenario.expect.impact;
-  if (bounds.failover_lost_max && impact.records_lost * source_.plan.scale > bounds.failover_lost_max->least()) {
+  std::int64_t lost = impact.records_lost;
+  for (const auto& [directory, partition] : state_.mirrors.partitions()) lost += partition.lost_after_cutover;
+  if (bounds.failover_lost_max && lost * source_.plan.scale > bounds.failover_lost_max->least()) {
     state_.from.impact.breach("failover_lost_max",
                               fmt::format("the destination lacks {} committed records, but failover_lost_max is {}",
-                                          impact.records_lost * source_.plan.scale, bounds.failover_lost_max->least()));
+                                          lost * source_.plan.scale, bounds.failover_lost_max->least()));
   }
   const auto began = state_.outage_began ? state_.outage_began : source_.region_lost_at;
   if (!began || impact.recovery_time) return;
@@ -284,6 +286,8 @@ LinkImpact LinkFeature::impact() const {
       if (partition.name.topic != topic) continue;
       const std::int64_t passed = partition.source.records_missing(partition.mirrored, BatchTree::none);
       row.records_mirrored += std::max<std::int64_t>(0, passed - partition.skipped);
+      row.records_lost += partition.lost_after_cutover;
+      impact.records_lost += partition.lost_after_cutover;
       impact.records_expired += partition.skipped;
     }
     impact.records_mirrored += row.records_mirrored;

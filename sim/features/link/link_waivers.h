@@ -24,7 +24,7 @@ inline const WaiverRule corrupt_header_mirrored_waiver{
 inline const WaiverRule mirror_loss_waiver{
     "mirror_loss", WaiverBasis::fault,
     "promotion_loses_nothing mirrored_offsets_valid/beyond_mirror failover_ends_transactions mirror_is_prefix/before_cutover "
-    "mirror_is_prefix/deleted_key mirror_is_prefix/gap_not_named",
+    "mirror_is_prefix/lost_end mirror_is_prefix/deleted_key mirror_is_prefix/gap_not_named",
     "the destination may have lost mirrored records or group offsets, and cannot copy them again after a cutover"};
 inline const WaiverRule mirror_damage_waiver{
     "mirror_damage", WaiverBasis::fault,

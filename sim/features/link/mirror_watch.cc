@@ -29,6 +29,17 @@ bool shows_finished_cutover(const raft::MetadataImage& image) {
   });
 }
 
+// `last` is the last batch of the source that the new leader has.
+void move_cutover(MirroredPartition& partition, Offset end, BatchTree::Index last) {
+  reached<"regression: an election moves the uncommitted end of a mirror">();
+  const BatchTree& source = partition.source;
+  partition.lost_after_cutover +=
+      source.records_missing(partition.mirrored, BatchTree::none) - source.records_missing(last, BatchTree::none);
+  partition.mirrored = last;
+  partition.own_from = end;
+  partition.inherited_end = std::min(partition.inherited_end, end + 1);  // at least the producer reset follows
+}
+
 }  // namespace
 
 bool MirrorWatch::is_mirrored(std::string_view topic) const { return std::ranges::count(source_.plan.link->topics, topic) > 0; }
@@ -95,6 +106,7 @@ void MirrorWatch::event(const runtime::ProductEvent& event) {
   const bool concerns_log = event.name == high_watermark_moved || event.name == leader_elected ||
                             event.name == log_start_moved || event.name == log_truncated || event.name == log_recovered ||
                             event.name == log_removed || event.name == log_moved || event.name == records_appended ||
+                            event.name == mirror_stopped ||
                             (event.name == remote_copy_started && source_.server_at(event.node) == nullptr);
   MirroredPartition* const partition = concerns_log ? partition_named(event.text("partition").value_or("")) : nullptr;
   if (partition == nullptr || !is_started_) return;
@@ -122,6 +134,13 @@ void MirrorWatch::event(const runtime::ProductEvent& event) {
     partition->mirrored = partition->source.cut(partition->mirrored, Offset{event.number("log_end").value_or(0)});
   if (event.name == leader_elected)
     partition->kept_end = std::min(partition->kept_end, Offset{event.number("log_end").value_or(0)});
+  if (event.name == leader_elected && partition->own_from >= partition->mirror_end) partition->may_move_end = true;
+  if (event.name == mirror_stopped) {
+    const Offset end{event.number("offset").value_or(0)};
+    partition->stops.add(end, partition->mirror_end);
+    if (partition->own_from > end && end >= partition->mirror_end)
+      move_cutover(*partition, end, partition->source.cut(partition->mirrored, end));
+  }
   if (event.name != high_watermark_moved) return;
   partition->mirror_end = std::max(partition->mirror_end, Offset{event.number("offset").value_or(0)});
 }
@@ -233,17 +252,26 @@ MirrorComparison MirrorWatch::compare_replica(MirroredPartition& partition, cons
   check.expect(!found.problem, "differs", subject, "{} {}", name, found.problem.value_or(""));
   check.expect(!found.first_local || is_writable(), "foreign_batch", subject,
                "{} has a batch at offset {} that the source never committed", name, found.first_local.value_or(no_offset));
+  const bool has_valid_end = found.first_local && partition.stops.is_valid(*found.first_local);
   if (found.first_local && partition.own_from) {
-    since_cutover(check).expect(found.first_local >= partition.own_from, "before_cutover", subject,
+    since_cutover(check).expect(found.first_local >= partition.own_from || has_valid_end, "before_cutover", subject,
                                 "{} has a batch at offset {} that the source never committed", name, *found.first_local);
   }
   const auto view = destination_.view().partition(status.topic, status.partition);
   const MirroredRecords records{.end = partition.source.end_of(found.last),
                                 .high_watermark = status.high_watermark,
-                                .is_current_leader = status.leads && view && view->leader_epoch == status.leader_epoch};
-  check.expect(!partition.own_from || ends_by_cutover(records, *partition.own_from), "beyond_cutover", subject,
-               "{} has the source's records up to offset {}, but the mirror stopped at {}", name,
-               partition.source.end_of(found.last), partition.own_from.value_or(no_offset));
+                                .is_current_leader = status.leads && view && view->leader_epoch == status.leader_epoch,
+                                .log_start = status.log_start};
+  // An earlier leader has returned before its successor's end was committed.
+  if (has_valid_end && partition.own_from && found.first_local != partition.own_from && found.last != BatchTree::none &&
+      partition.may_move_end && (records.is_current_leader || status.high_watermark > found.first_local))
+    move_cutover(partition, *found.first_local, found.last);
+  // A replica keeps an earlier, committed end only if a later leader has lost it.
+  (has_valid_end ? since_cutover(check) : check)
+      .expect(!partition.own_from || ends_by_cutover(records, *partition.own_from),
+              has_valid_end ? "lost_end" : "beyond_cutover", subject,
+              "{} has the source's records up to offset {}, but the mirror stopped at {}", name,
+              partition.source.end_of(found.last), partition.own_from.value_or(no_offset));
   check.expect(status.log_start <= partition.source_start || source_.plan.has_retention(status.topic), "log_start", subject,
                "{} starts at offset {}, but the source has deleted only the records below {}", name, status.log_start,
                partition.source_start);

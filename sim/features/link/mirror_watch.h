@@ -10,6 +10,7 @@
 
 #include "core/client/topic_partition.h"
 #include "sim/engine/cluster.h"
+#include "sim/features/link/cutover_rules.h"
 #include "sim/features/link/link_checks.h"
 #include "sim/features/link/link_waivers.h"
 #include "sim/features/link/mirror_comparison.h"
@@ -45,6 +46,9 @@ struct MirroredPartition {
   Offset inherited_end{0};                      // the log end at the cutover, after its markers
   Offset kept_end{0};                           // the part of that log which every later leader has had
   std::map<NodeIndex, std::pair<Offset, Offset>> compared{};  // by replica: its log start and end at the last comparison
+  MirrorStops stops{};
+  bool may_move_end = false;            // a leader was elected after the cutover, before the end was committed
+  std::int64_t lost_after_cutover = 0;  // the source's records that a later leader's end has dropped
 
   [[nodiscard]] Subject subject(std::string_view group = {}) const {
     return {.topic = name.topic, .partition = name.partition.value(), .group = group};

@@ -160,6 +160,22 @@ TEST(CutoverRules, OnlyAnUncommittedTailOfANonLeaderMayPassTheCutover) {
   EXPECT_FALSE(ends_by_cutover({.end = Offset{18}, .high_watermark = Offset{15}, .is_current_leader = false}, cutover));
 }
 
+TEST(CutoverRules, SkipToTheSourcesLogStartCommitsNothing) {
+  MirroredRecords follower{.end = Offset{48}, .high_watermark = Offset{32}, .log_start = Offset{32}};
+  EXPECT_TRUE(ends_by_cutover(follower, Offset{22}));
+  follower.high_watermark = Offset{33};
+  EXPECT_FALSE(ends_by_cutover(follower, Offset{22}));
+}
+
+TEST(CutoverRules, LaterLeaderMayDropOnlyUncommittedRecords) {
+  MirrorStops stops;
+  for (const int end : {20, 18, 17}) stops.add(Offset{end}, Offset{18});
+  EXPECT_TRUE(stops.is_valid(Offset{20}));
+  EXPECT_TRUE(stops.is_valid(Offset{18}));
+  EXPECT_FALSE(stops.is_valid(Offset{17}));
+  EXPECT_FALSE(stops.is_valid(Offset{19})) << "no leader stopped there";
+}
+
 TEST(CutoverRules, APromotedOffsetDiffersOnlyAsFarAsTheSourcesHasChanged) {
   EXPECT_TRUE(is_drained_offset(Offset{26}, Offset{26}, Offset{26}));
   EXPECT_FALSE(is_drained_offset(Offset{27}, Offset{26}, Offset{26}));

@@ -157,6 +157,9 @@ run = { duration = "5s", heal = "60s" }
         text = (pathlib.Path(__file__).parent / "skip_before_failover.toml").read_text()
         self.assertIn("mirror-skipped", self.run_text(text, "--verbose", base=""))
 
+    def test_a_scenario_of_release_0_2_0_that_ends_a_mirror_twice_passes(self):
+        self.run_text((pathlib.Path(__file__).parent / "skip_before_unclean_election.toml").read_text(), base="")
+
     def test_a_real_target_rejects_a_link(self):
         self.assertIn("link: this target cannot run a second cluster", self.run_text("[link]\n", "--target", "squall", code=2))
 

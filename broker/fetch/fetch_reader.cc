@@ -9,6 +9,7 @@
 #include "core/base/assert.h"
 #include "core/base/reached.h"
 #include "core/log/cleaner/consumer_read.h"
+#include "core/log/damage/scrub.h"
 
 namespace squall::broker {
 namespace {
@@ -104,6 +105,12 @@ void read_records(FetchService& fetch, const FetchPartition& wanted, const Fetch
                                .upper_bound = read.seen_end,
                                .min_one_message = first};
   auto result = read_local(*read.partition, wanted.fetch_offset, bounds, limits);
+  if (result && result->range.file != nullptr && limits.counts && (limits.from_replica() || limits.from_mirror) &&
+      pass.repeated.needs_check(read.partition->key(), wanted.fetch_offset)) {
+    reached<"regression: a repeated fetch makes the leader check its records">();
+    log::scrub_range(log, wanted.fetch_offset, result->range);
+    result = read_local(*read.partition, wanted.fetch_offset, bounds, limits);
+  }
   if (swaps != log.swap_count() && lower_read_bound(limits, read)) return read_records(fetch, wanted, limits, left, pass, read);
   if (!result && result.error() == log::LogError::offset_out_of_range && is_only_remote(log, wanted.fetch_offset)) {
     const Offset gap_end = read_remote(fetch, wanted.fetch_offset, bounds, limits, pass, read);
@@ -293,7 +300,8 @@ void FetchPass::clear() {
   due.clear();
   session.reset();
   has_downloads = false;
-  if (std::max(named.capacity(), items.capacity()) > kept_items) *this = FetchPass{};
+  if (std::max(named.capacity(), items.capacity()) <= kept_items) return;
+  repeated = std::exchange(*this, FetchPass{}).repeated;
 }
 
 void read_partitions(FetchService& fetch, const FetchLimits& limits, FetchPass& pass) {

@@ -15,6 +15,7 @@
 
 #include "broker/fetch/fetch_service.h"
 #include "broker/fetch/fetch_session.h"
+#include "broker/fetch/repeated_reads.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/topic_lookup.h"
 #include "core/log/log.h"
@@ -40,6 +41,7 @@ struct FetchLimits {
   // Returns why the client may not read the partition, or none. Empty without an authorizer.
   std::function<protocol::ErrorCode(const FetchKey&)> check_access{};
   std::uint64_t acl_version = 0;
+  bool from_mirror = false;  // the consumer is the leader of a mirror in a linked cluster
 
   [[nodiscard]] bool from_replica() const { return replica != no_node; }
 };
@@ -82,6 +84,7 @@ struct FetchPass {
   bool has_downloads = false;             // some read of this request has started one
   FetchSessionCache::SessionRef session;  // null: none
   std::int32_t session_epoch = 0;
+  RepeatedReads repeated;  // outlasts `clear`
 
   // While the fetch waits, the session may be evicted, or a later request may take it over: then nothing of it is ours.
   [[nodiscard]] bool owns_session() const {

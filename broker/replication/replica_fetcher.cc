@@ -8,7 +8,9 @@
 #include "core/base/assert.h"
 #include "core/base/reached.h"
 #include "core/log/cleaner/copy_check.h"
+#include "core/protocol/corrupt_batch.h"
 #include "core/runtime/deadline.h"
+#include "core/runtime/events.h"
 #include "core/runtime/peer_call.h"
 #include "core/runtime/together.h"
 #include "raft/metadata/metadata_image.h"
@@ -182,15 +184,33 @@ void ReplicaFetcher::take(FetchSource& source, const ReplicaKey& key, const prot
   ++writers_;
   if (answer.has_records && partition->online() && partition->log().lacks_files()) make_files();
   if (answer.has_records && !admits(*partition, data, *tag)) answer.error = ErrorCode::replica_not_available;  // backs off
+  const Offset end = answer.has_records && partition->online() ? partition->log().log_end_offset() : no_offset;
   const auto wanted = partition->fetch_answered(answer, writable(data.records.bytes));
   --writers_;
   if (answer.has_records) source.got_records(key);
+  if (end != no_offset && partition->online() && partition->log().log_end_offset() == end)
+    report_corruption(*partition, data.records.bytes);
   if (wanted && answer.error == ErrorCode::offset_moved_to_tiered_storage) {
     manager_.restorer_.add(partition, *wanted);
   } else if (wanted) {
     ends.emplace_back(partition, *wanted);
   }
   manager_.answered(partition, source_, source);
+}
+
+// The log has not accepted `records`. The fetch is repeated, which makes a Squall leader check them.
+void ReplicaFetcher::report_corruption(const Partition& partition, ByteView records) {
+  constexpr Duration report_interval = std::chrono::seconds{10};
+  // A late response may start below the log end.
+  const auto corrupt = protocol::find_corrupt_batch(records, Offset{0});
+  if (!corrupt || world_.now() < next_corruption_report_) return;
+  next_corruption_report_ = world_.now() + report_interval;
+  world_.emit(runtime::EventName::corrupt_batch_fetched,
+              {{"partition", log::directory_name(partition.name())},
+               {"leader", std::int64_t{source_.broker.value()}},
+               {"offset", std::max(corrupt->offset, partition.log().log_end_offset()).value()},
+               {"reason", corrupt->reason},
+               {"remedy", std::string_view{"if the leader does not log log-repaired, elect another in-sync replica"}}});
 }
 
 // A leader records a removal before it makes it, so a status that follows the response covers all its gaps.

@@ -46,6 +46,7 @@ class ReplicaFetcher {
   void make_files();
   void find_ends(const Ends& ends);
   [[nodiscard]] client::Result<Offset> ask_for_offset(const Partition& partition, LeaderEpoch epoch, LeaderOffset wanted);
+  void report_corruption(const Partition& partition, ByteView records);
   void pause();
   [[nodiscard]] MutableBytes writable(ByteView records);
 
@@ -66,6 +67,7 @@ class ReplicaFetcher {
   runtime::Counter& reassignment_bytes_ = world_.metrics().counter("squall_broker_reassignment_received_bytes_total");
   std::uint32_t refused_ = 0;  // sessions in a row that the broker did not go on with
   int writers_ = 0;            // fibers that are writing to a log
+  Instant next_corruption_report_{};
 };
 
 }  // namespace squall::broker

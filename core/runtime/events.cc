@@ -70,6 +70,7 @@ constexpr std::array every_fields{
     Fields{EventName::mirror_stopped, {"partition", "offset", "aborted"}},
     Fields{EventName::mirror_fetch_failed, {"link", "reason"}},
     Fields{EventName::mirror_skipped, {"partition", "from", "to"}},
+    Fields{EventName::corrupt_batch_fetched, {"partition", "leader", "offset", "reason", "remedy"}},
     Fields{EventName::local_log_start_moved, {"partition", "offset"}},
     Fields{EventName::remote_copy_started, {"partition", "segment", "from", "to"}},
     Fields{EventName::remote_copy_finished, {"partition", "segment", "from", "to", "bytes"}},

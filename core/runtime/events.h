@@ -87,6 +87,7 @@ namespace squall::runtime {
   X(mirror_stopped, 151, "mirror-stopped")                      \
   X(mirror_fetch_failed, 152, "mirror-fetch-failed")            \
   X(mirror_skipped, 153, "mirror-skipped")                      \
+  X(corrupt_batch_fetched, 154, "corrupt-batch-fetched")        \
   X(local_log_start_moved, 140, "local-log-start-moved")        \
   X(remote_copy_started, 141, "remote-copy-started")            \
   X(remote_copy_finished, 142, "remote-copy-finished")          \

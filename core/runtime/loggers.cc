@@ -86,6 +86,7 @@ std::size_t logger_of(EventName event) {
     case log_flushed:
     case log_dir_failed:
     case duplicate_batch:
+    case corrupt_batch_fetched:
     case sequence_gap:
     case checkpoint_ignored:
     case log_quarantined:

@@ -1,10 +1,13 @@
 #include "core/log/damage/scrub.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "core/log/damage/examine.h"
 #include "core/log/damage/transaction_check.h"
 #include "core/log/partition/log_state.h"
+#include "core/protocol/corrupt_batch.h"
+#include "core/runtime/cost.h"
 
 namespace squall::log {
 namespace {
@@ -22,6 +25,16 @@ void scrub_transaction_index(LogState& log, const std::shared_ptr<Segment>& segm
   const bool agrees = check.compare(*index, end, end_of_segment(log, *segment));
   log.used(segment);
   if (!agrees || segment->has_lost_transactions()) (void)rebuild_transaction_index(log, segment, hooks.on_read);
+}
+
+bool looks_intact(const LogState& log, ByteView records, Offset from) {
+  if (protocol::find_corrupt_batch(records, from)) return false;
+  Offset next = from;
+  protocol::BatchCursor cursor{records};
+  for (protocol::RecordBatchView batch; cursor.next(batch); next = batch.next_offset()) {
+    if (!has_expected_epoch(batch, log.epochs) || (batch.base_offset() > next && !may_be_compacted(log))) return false;
+  }
+  return next > from;
 }
 
 }  // namespace
@@ -47,6 +60,18 @@ void scrub_log(Log& self, const ScrubHooks& hooks) {
           {.flaw = flaw, .segment_end = end_of_segment(log, *segment), .is_in_active_segment = log.segments.back() == segment});
     }
   }
+}
+
+void scrub_range(Log& self, Offset from, const FileRange& range) {
+  LogState& log = self.state();
+  ByteBuffer records(range.bytes);
+  records.resize(runtime::pread_full(*range.file, records, range.position).value_or(0));
+  log.world.charge(runtime::Cost::checksummed_byte, records.size());
+  if (records.size() == range.bytes && looks_intact(log, records, from)) return;
+  const auto found = std::ranges::find_if(log.segments, [&](const auto& one) { return one->file() == range.file; });
+  if (found == log.segments.end()) return;
+  const std::shared_ptr<Segment> segment = *found;  // the list may change during the examination
+  (void)examine_for_use(log, segment);
 }
 
 }  // namespace squall::log

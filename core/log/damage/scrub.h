@@ -24,4 +24,8 @@ struct ScrubHooks {
 // deleted meanwhile gives no finding. May wait.
 void scrub_log(Log& log, const ScrubHooks& hooks);
 
+// Checks `range`, the result of a read from the offset `from`, because its reader may have rejected it. If it looks corrupt,
+// its segment is examined, which lists the damage. May wait.
+void scrub_range(Log& log, Offset from, const FileRange& range);
+
 }  // namespace squall::log

@@ -153,6 +153,7 @@ EventLevel level_of(EventName name) {
     case EventName::mirror_failed:
     case EventName::mirror_fetch_failed:
     case EventName::mirror_skipped:
+    case EventName::corrupt_batch_fetched:
     case EventName::coordinator_unavailable:
     case EventName::link_failed:
     case EventName::replication_reduced:

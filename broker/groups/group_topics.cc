@@ -4,6 +4,7 @@
 
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/node/metadata_image.h"
+#include "raft/metadata/staged_copy.h"
 
 namespace squall::broker {
 
@@ -16,6 +17,12 @@ std::optional<GroupTopics::Topic> MetadataTopics::find(std::string_view name) co
 std::optional<std::string> MetadataTopics::name_of(Uuid id) const {
   const MetadataImage::Topic topic = metadata_.image().find(id);
   return topic == nullptr ? std::nullopt : std::optional{topic->name};
+}
+
+bool MetadataTopics::had_id(std::string_view name, Uuid id) const {
+  const ConfigValues& settings = metadata_.image().config_of(ConfigResource::topic, name);
+  const auto ids = settings.find(raft::earlier_topic_ids_key);
+  return ids != settings.end() && ids->second.contains(id.to_string());
 }
 
 std::expected<std::set<std::string>, std::string> MetadataTopics::matching(const std::string& regex) const {

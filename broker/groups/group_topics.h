@@ -17,6 +17,7 @@ class MetadataTopics final : public GroupTopics {
   [[nodiscard]] std::expected<std::set<std::string>, std::string> matching(const std::string& regex) const override;
   [[nodiscard]] std::optional<Duration> group_setting(std::string_view group, std::string_view key) const override;
   [[nodiscard]] bool may_be_stale() const override { return control_.awaits_full_metadata(); }
+  [[nodiscard]] bool had_id(std::string_view name, Uuid id) const override;
 
  private:
   const AppliedMetadata& metadata_;

@@ -8,6 +8,7 @@
 #include "broker/link/source.h"
 #include "core/base/quote.h"
 #include "core/protocol/acl.h"
+#include "core/protocol/corrupt_batch.h"
 #include "core/protocol/messages/fetch.h"
 #include "core/protocol/messages/list_offsets.h"
 
@@ -43,6 +44,13 @@ LinkedTopic topic_from(const protocol::MetadataResponse::MetadataResponseTopic& 
 
 }  // namespace
 }  // namespace cluster_reader
+
+std::vector<std::int64_t> ends_of(const LinkedOffsets& offsets, const std::string& topic) {
+  std::vector<std::int64_t> ends;
+  auto at = offsets.found.lower_bound({.topic = topic, .partition = PartitionIndex{0}});
+  for (; at != offsets.found.end() && at->first.topic == topic; ++at) ends.push_back(at->second);
+  return ends;
+}
 
 std::string ClusterReader::about(const runtime::Endpoint& endpoint, std::string_view what) const {
   return fmt::format("the {} broker at {}: {}", role_, quote(to_string(endpoint)), what);
@@ -216,13 +224,19 @@ LinkedOffsets ClusterReader::read_offsets(const std::set<std::string>& names, cl
 // The request has one partition, because only the first partition of a response gets a batch regardless of the size limits.
 bool ClusterReader::has_no_batches(const client::TopicPartition& name, std::int64_t from, std::int64_t end) {
   const auto found = probe(name, from);
-  return found && found->high_watermark == end && !found->has_batch;
+  return found && found->problem.empty() && found->high_watermark == end && !found->has_batch;
 }
 
 bool ClusterReader::can_read(const std::string& topic) {
   const LinkedOffsets starts = read_start_offsets({topic});
-  return starts.errors.empty() && !starts.found.empty() &&
-         std::ranges::all_of(starts.found, [&](const auto& start) { return probe(start.first, start.second).has_value(); });
+  return starts.errors.empty() && !starts.found.empty() && std::ranges::all_of(starts.found, [&](const auto& start) {
+           const auto found = probe(start.first, start.second);
+           return found && found->problem.empty();
+         });
+}
+
+std::string ClusterReader::read_problem(const client::TopicPartition& name, std::int64_t offset) {
+  return probe(name, offset).value_or(Probe{}).problem;
 }
 
 std::optional<ClusterReader::Probe> ClusterReader::probe(const client::TopicPartition& name, std::int64_t from) {
@@ -245,8 +259,14 @@ std::optional<ClusterReader::Probe> ClusterReader::probe(const client::TopicPart
   if (!response || response->error_code != 0 || response->throttle_time_ms > 0) return std::nullopt;
   if (response->responses.size() != 1 || response->responses.front().partitions.size() != 1) return std::nullopt;
   const auto& found = response->responses.front().partitions.front();
-  if (found.error_code != 0) return std::nullopt;
-  return Probe{.high_watermark = found.high_watermark, .has_batch = !found.records.bytes.empty()};
+  std::string problem;
+  if (found.error_code != 0) {
+    problem = about(brokers_.at(leader.id), to_string(protocol::error_from_wire(found.error_code)));
+  } else if (const auto corrupt = protocol::find_corrupt_batch(found.records.bytes, Offset{from})) {
+    problem = about(brokers_.at(leader.id), fmt::format("the batch is corrupt: {}", corrupt->reason));
+  }
+  return Probe{
+      .high_watermark = found.high_watermark, .has_batch = !found.records.bytes.empty(), .problem = std::move(problem)};
 }
 
 }  // namespace squall::broker

@@ -41,6 +41,9 @@ struct LinkedOffsets {
   std::map<std::string, std::string> errors;  // by topic; a topic without one has all of its partitions in `found`
 };
 
+// The offsets of a topic's partitions, in their order.
+[[nodiscard]] std::vector<std::int64_t> ends_of(const LinkedOffsets& offsets, const std::string& topic);
+
 class ClusterReader {
  public:
   // `role` names the cluster in errors, and is a literal.
@@ -73,6 +76,8 @@ class ClusterReader {
   [[nodiscard]] bool has_no_batches(const client::TopicPartition& name, std::int64_t from, std::int64_t end);
   // Whether a fetch at the log start succeeds for each partition of a topic in `topics()`.
   [[nodiscard]] bool can_read(const std::string& topic);
+  // Why the leader of a partition in `topics()` does not serve the batch at `offset`. Empty if it does, or does not respond.
+  [[nodiscard]] std::string read_problem(const client::TopicPartition& name, std::int64_t offset);
 
   // The broker that gave the metadata.
   [[nodiscard]] const runtime::Endpoint& any_broker() const { return responder_; }
@@ -96,8 +101,9 @@ class ClusterReader {
   struct Probe {
     std::int64_t high_watermark = -1;
     bool has_batch = false;
+    std::string problem;  // the partition's error, or the corruption of the batch
   };
-  // Fetches one batch. Nothing after an error, or if throttling may have emptied the response.
+  // Fetches one batch. Nothing if the request fails, or if throttling may have emptied the response.
   [[nodiscard]] std::optional<Probe> probe(const client::TopicPartition& name, std::int64_t from);
   [[nodiscard]] LinkedOffsets read_offsets(const std::set<std::string>& names, client::OffsetSpec which,
                                            client::IsolationLevel isolation);

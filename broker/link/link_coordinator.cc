@@ -9,7 +9,6 @@
 #include "broker/link/group_offsets.h"
 #include "broker/link/source.h"
 #include "broker/link/topic_settings.h"
-#include "core/base/config_text.h"
 #include "core/base/quote.h"
 #include "core/base/reached.h"
 #include "core/protocol/mirror_notes.h"
@@ -28,9 +27,6 @@ constexpr Duration urgent_interval = std::chrono::milliseconds{250};
 // A check that finds no gap transfers a batch.
 constexpr Duration gap_check_interval = std::chrono::seconds{5};
 constexpr int intervals_per_access_check = 30;
-constexpr int busy_recopies_max = 3;
-constexpr int recopies_max = 10;
-constexpr int intervals_until_idle = 2;
 constexpr Duration new_mirror_wait_max = std::chrono::seconds{1};
 constexpr Duration new_mirror_poll = std::chrono::milliseconds{10};
 constexpr std::string_view offsets_topic = "__consumer_offsets";
@@ -65,14 +61,6 @@ raft::ConfigValues setting_fields(const raft::ConfigValues& settings) {
   raft::ConfigValues fields;
   for (const auto& [key, value] : settings) fields["setting." + key] = value;
   return fields;
-}
-
-// The end offsets of a topic's partitions.
-std::vector<std::int64_t> ends_of(const LinkedOffsets& offsets, const std::string& topic) {
-  std::vector<std::int64_t> ends;
-  auto at = offsets.found.lower_bound({.topic = topic, .partition = PartitionIndex{0}});
-  for (; at != offsets.found.end() && at->first.topic == topic; ++at) ends.push_back(at->second);
-  return ends;
 }
 
 }  // namespace
@@ -243,64 +231,6 @@ void LinkCoordinator::await_mirrors(const Pass& pass, const std::set<std::string
   }
 }
 
-// A busy source can overtake every new copy. The last attempts are kept for an idle source, as before a promotion.
-bool LinkCoordinator::may_copy_again(const Pass& pass, const std::string& topic) {
-  const raft::ConfigValues& settings = pass.image->config_of(ConfigResource::topic, topic);
-  const auto stored = settings.find(protocol::mirror_recopies_key);
-  const std::int64_t recopies = stored == settings.end() ? 0 : config_text::parse_integer(stored->second).value_or(0);
-  if (recopies < link_passes::busy_recopies_max) return true;
-  if (recopies >= link_passes::recopies_max) return false;
-  SourceEnds& seen = stale_source_ends_[topic];
-  if (auto ends = link_passes::ends_of(pass.source_ends, topic); ends != seen.offsets) {
-    seen = {.offsets = std::move(ends), .since = world_.now()};
-  }
-  return world_.now() >= seen.since + (std::chrono::milliseconds{link_integer(link_.settings, "sync.interval.ms")} *
-                                       link_passes::intervals_until_idle);
-}
-
-// A stale mirror is still the best copy after a disaster. It is deleted only while the source offers every partition in full.
-void LinkCoordinator::replace_stale_mirrors(Pass& pass) {
-  for (const std::string& topic : pass.present) {
-    const protocol::CopyState state = protocol::worst_copy_state(pass.image->config_of(ConfigResource::topic, topic));
-    if (state == protocol::CopyState::proven || !protocol::is_fetching(pass.mirrors.at(topic).state)) continue;
-    if (state != protocol::CopyState::stale) {
-      pass.note(topic, state == protocol::CopyState::copying ? "the mirror was stale, and is being copied again"
-                                                             : "the mirror may be stale, and is not verified yet");
-    } else if (link_text(link_.settings, "follow.log.start") == "false") {
-      pass.note(
-          topic,
-          "the mirror is stale, and follow.log.start=false keeps its records; delete it to copy it again, or fail it over");
-    } else if (!follows_setting(link_, "cleanup.policy")) {
-      pass.note(topic,
-                "the mirror is stale, and its own cleanup.policy may keep records that the source has removed; delete it to "
-                "copy it again, or fail it over");
-    } else if (pass.source_ends.errors.contains(topic) || pass.mirror_ends.errors.contains(topic) ||
-               !std::ranges::equal(link_passes::ends_of(pass.source_ends, topic), link_passes::ends_of(pass.mirror_ends, topic),
-                                   std::ranges::greater_equal{})) {
-      pass.note(topic, "the mirror is stale, and is copied again when the source has all of its partitions and offsets");
-    } else if (!may_copy_again(pass, topic)) {
-      pass.note(topic,
-                "the mirror is stale, and is kept because its earlier copies became stale too; raise delete.retention.ms on "
-                "the source, then delete the mirror to copy it again");
-    } else if (!source_->can_read(topic)) {
-      pass.note(topic, "the mirror is stale, and is copied again when all partitions of the source can be read");
-    } else {
-      stale_source_ends_.erase(topic);
-      world_.emit(
-          runtime::EventName::link_incomplete,
-          {{"link", link_.name},
-           {"subject", topic},
-           {"reason", std::string_view{"the mirror is stale: it may have missed tombstones or markers, and is copied again"}},
-           {"remedy", std::string_view{"if this repeats, raise delete.retention.ms on the source"}}});
-      update_mirror(pass, topic, "replace", {});
-      pass.note(topic, "the mirror was stale, and is being copied again");
-      pass.status.lag.erase(topic);
-      // Group offsets must not be clamped to the ends of the deleted copy.
-      std::erase_if(pass.mirror_ends.found, [&](const auto& entry) { return entry.first.topic == topic; });
-    }
-  }
-}
-
 void LinkCoordinator::create_mirror(Pass& pass, const std::string& topic, const SourceSettings& settings,
                                     const LinkedOffsets& starts) {
   const LinkedTopic& source = source_->topics().at(topic);
@@ -309,7 +239,7 @@ void LinkCoordinator::create_mirror(Pass& pass, const std::string& topic, const 
   raft::ConfigValues fields = link_passes::setting_fields(settings.followed);
   fields.merge(observations(topic, settings));
   // A string in a request has at most 32,767 bytes.
-  if (std::string list = fmt::to_string(fmt::join(link_passes::ends_of(starts, topic), ",")); list.size() <= INT16_MAX) {
+  if (std::string list = fmt::to_string(fmt::join(ends_of(starts, topic), ",")); list.size() <= INT16_MAX) {
     fields["starts"] = std::move(list);
   }
   fields["topic"] = topic;
@@ -355,8 +285,10 @@ void LinkCoordinator::follow_topics(Pass& pass) {
     } else {
       raft::ConfigValues stored = pass.image->config_of(ConfigResource::topic, topic);
       std::erase_if(stored, [&](const auto& entry) { return !follows_setting(link_, entry.first); });
-      if (stored != settings->followed)
+      if (stored != settings->followed) {
         update_mirror(pass, topic, "configure", link_passes::setting_fields(settings->followed));
+        if (pass.is_draining) pass.note(topic, "the topic's settings have changed on the source");
+      }
       annotate_mirror(pass, topic, *settings);
     }
   }
@@ -387,8 +319,8 @@ void LinkCoordinator::measure_lag(Pass& pass) {
   }
   for (const std::string& topic : pass.present) {
     if (pass.source_ends.errors.contains(topic) || pass.mirror_ends.errors.contains(topic)) continue;
-    const std::vector<std::int64_t> source = link_passes::ends_of(pass.source_ends, topic);
-    const std::vector<std::int64_t> mirror = link_passes::ends_of(pass.mirror_ends, topic);
+    const std::vector<std::int64_t> source = ends_of(pass.source_ends, topic);
+    const std::vector<std::int64_t> mirror = ends_of(pass.mirror_ends, topic);
     std::int64_t& lag = pass.status.lag[topic];
     for (std::size_t index = 0; index < source.size(); ++index) {
       const std::int64_t behind = source[index] - (index < mirror.size() ? mirror[index] : 0);
@@ -430,8 +362,8 @@ LinkOutcome<void> LinkCoordinator::copy_offsets(Pass& pass) {
 // The cleaner of older Kafka versions can remove the last batches below the high watermark (KAFKA-17076). The mirror then never
 // reaches it.
 bool LinkCoordinator::has_caught_up(const Pass& pass, const std::string& topic) {
-  const std::vector<std::int64_t> source = link_passes::ends_of(pass.source_ends, topic);
-  const std::vector<std::int64_t> mirror = link_passes::ends_of(pass.mirror_ends, topic);
+  const std::vector<std::int64_t> source = ends_of(pass.source_ends, topic);
+  const std::vector<std::int64_t> mirror = ends_of(pass.mirror_ends, topic);
   if (source == mirror) return true;
   // This pass has compared the settings, so the source topic is compacted too, and therefore not tiered.
   const raft::ConfigValues& settings = pass.image->config_of(ConfigResource::topic, topic);
@@ -470,8 +402,8 @@ LinkOutcome<void> LinkCoordinator::finish_drain(Pass& pass, const std::optional<
   raft::ConfigValues& drained = drained_.emplace();
   raft::ConfigValues fields;
   for (const std::string& topic : equal) {
-    const std::vector<std::int64_t> ends = link_passes::ends_of(pass.source_ends, topic);
-    if (link_passes::ends_of(stable, topic) != ends) {
+    const std::vector<std::int64_t> ends = ends_of(pass.source_ends, topic);
+    if (ends_of(stable, topic) != ends) {
       reached<"link: a drain waits for the source's last stable offset">();
       pass.note(topic,
                 "the source has an open transaction or new records; stop its producers, and abort a hanging transaction with "
@@ -502,6 +434,7 @@ LinkStatus LinkCoordinator::run_pass() {
     reached<"link: the coordinator cannot use its source">();
     // The next pass starts from bootstrap.servers, and reads the key stores again.
     source_.reset();
+    waiting_.clear();
     pass.status.error = std::move(connected.error());
     return std::move(pass.status);
   }
@@ -512,6 +445,7 @@ LinkStatus LinkCoordinator::run_pass() {
   LinkOutcome<void> done = copy_offsets(pass);
   if (done && pass.is_draining) done = finish_drain(pass, drained_before);
   if (!done) pass.status.error = std::move(done.error());
+  report_stalls(pass);
   is_urgent_ = pass.is_draining || pass.has_changed;
   return std::move(pass.status);
 }

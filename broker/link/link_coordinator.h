@@ -76,14 +76,22 @@ class LinkCoordinator {
   void annotate_mirror(Pass& pass, const std::string& topic, const SourceSettings& settings);
   void create_mirror(Pass& pass, const std::string& topic, const SourceSettings& settings, const LinkedOffsets& starts);
   void await_mirrors(const Pass& pass, const std::set<std::string>& created);
-  void replace_stale_mirrors(Pass& pass);
-  [[nodiscard]] bool may_copy_again(const Pass& pass, const std::string& topic);
   void update_mirror(Pass& pass, const std::string& topic, std::string_view action, raft::ConfigValues fields);
   void measure_lag(Pass& pass);
   [[nodiscard]] LinkOutcome<void> copy_offsets(Pass& pass);
   [[nodiscard]] bool has_caught_up(const Pass& pass, const std::string& topic);
   [[nodiscard]] LinkOutcome<void> finish_drain(Pass& pass, const std::optional<raft::ConfigValues>& before);
   [[nodiscard]] LinkOutcome<void> report(std::string_view action, const raft::ConfigValues& fields);
+
+  // stalled_mirrors.cc
+  void report_stalls(Pass& pass);
+  [[nodiscard]] std::string stall_cause(const Pass& pass, const client::TopicPartition& name, std::int64_t offset);
+
+  // stale_mirrors.cc
+  void replace_stale_mirrors(Pass& pass);
+  [[nodiscard]] std::string_view replace_stale_mirror(Pass& pass, const std::string& topic);
+  [[nodiscard]] bool may_copy_again(const Pass& pass, const std::string& topic);
+  void discard_copy(Pass& pass, const std::string& copy);
 
   runtime::World& world_;
   const BrokerConfig& config_;
@@ -108,6 +116,11 @@ class LinkCoordinator {
     Instant since;
   };
   std::map<std::string, SourceEnds> stale_source_ends_;  // by topic, while its next copy waits for an idle source
+  struct Waiting {
+    std::int64_t offset = 0;
+    Instant since;
+  };
+  std::map<client::TopicPartition, Waiting> waiting_;  // the high watermarks of the mirror partitions that lag
 };
 
 }  // namespace squall::broker

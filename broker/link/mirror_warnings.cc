@@ -14,6 +14,7 @@
 #include "core/base/config_text.h"
 #include "core/base/plural.h"
 #include "raft/metadata/links.h"
+#include "raft/metadata/staged_copy.h"
 
 namespace squall::broker {
 namespace link_warnings {
@@ -68,7 +69,7 @@ void add_topic_warnings(const Mirror& mirror, Warnings& warnings) {
         "source cluster, or name the groups with --set groups=");
   }
   if (const std::int64_t count = mirror.number(protocol::mirror_recopies_key); count > 0) {
-    add("copied_again", fmt::format("the mirror was stale, and was deleted to be copied again ({}); applications that read it "
+    add("copied_again", fmt::format("the mirror was stale, and was replaced by a new copy ({}); applications that read it "
                                     "before may have missed tombstones, and must read it from the start",
                                     counted(count, "time")));
   }
@@ -216,6 +217,12 @@ std::map<std::string, std::vector<protocol::MirrorWarning>> mirror_warnings(cons
   for (const auto& [name, mirror] : mirrors) {
     link_warnings::Warnings& warnings = all[name];
     link_warnings::add_topic_warnings(mirror, warnings);
+    if (const auto copy = protocol::is_writable(mirror.state) ? raft::staged_copy_of(image, name) : std::nullopt) {
+      warnings.push_back(
+          {.kind = "stale",
+           .message = fmt::format("the mirror was failed over without all records of its new copy; read them from topic '{}'",
+                                  copy->topic->name)});
+    }
     for (std::int32_t index = 0; index < std::ssize(mirror.notes); ++index) {
       const protocol::MirrorNotes& notes = mirror.notes[static_cast<std::size_t>(index)];
       if (std::string why = link_warnings::staleness(mirror, notes, now_ms); !why.empty()) {

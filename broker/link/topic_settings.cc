@@ -36,25 +36,21 @@ SourceSettings from_result(const raft::LinkImage& link,
   return settings;
 }
 
-}  // namespace
-}  // namespace topic_settings
-
-std::map<std::string, LinkOutcome<SourceSettings>> read_topic_settings(ClusterReader& source, const raft::LinkImage& link,
-                                                                       const std::set<std::string>& topics) {
+std::map<std::string, LinkOutcome<SourceSettings>> read_from(ClusterReader& source, const runtime::Endpoint& broker,
+                                                             const raft::LinkImage& link, const std::set<std::string>& topics) {
   std::map<std::string, LinkOutcome<SourceSettings>> settings;
-  if (topics.empty()) return settings;
   protocol::DescribeConfigsRequest request;
   for (const std::string& topic : topics) {
     request.resources.push_back({.resource_type = std::to_underlying(raft::ConfigResource::topic),
                                  .resource_name = topic,
                                  .configuration_keys = std::nullopt});
   }
-  const auto response = source.call(source.any_broker(), request);
+  const auto response = source.call(broker, request);
   if (response) {
     for (const auto& result : response->results) {
       if (!topics.contains(result.resource_name)) continue;
       if (result.error_code == 0) {
-        settings.emplace(result.resource_name, topic_settings::from_result(link, result));
+        settings.emplace(result.resource_name, from_result(link, result));
         continue;
       }
       const auto code = protocol::error_from_wire(result.error_code);
@@ -66,6 +62,26 @@ std::map<std::string, LinkOutcome<SourceSettings>> read_topic_settings(ClusterRe
   }
   for (const std::string& topic : topics) {
     settings.emplace(topic, std::unexpected(response ? "the source did not describe its settings" : response.error()));
+  }
+  return settings;
+}
+
+}  // namespace
+}  // namespace topic_settings
+
+// Brokers can have different defaults. Asking them in turn would change the mirror in every pass, and no drain would end.
+std::map<std::string, LinkOutcome<SourceSettings>> read_topic_settings(ClusterReader& source, const raft::LinkImage& link,
+                                                                       const std::set<std::string>& topics) {
+  std::map<NodeId, std::set<std::string>> by_leader;
+  for (const std::string& topic : topics) {
+    const std::vector<LinkedTopic::Leader>& leaders = source.topics().at(topic).leaders;
+    by_leader[leaders.empty() ? no_node : leaders.front().id].insert(topic);
+  }
+  std::map<std::string, LinkOutcome<SourceSettings>> settings;
+  for (const auto& [leader, names] : by_leader) {
+    const auto known = source.brokers().find(leader);
+    const bool is_reachable = known != source.brokers().end() && source.connect(known->second).has_value();
+    settings.merge(topic_settings::read_from(source, is_reachable ? known->second : source.any_broker(), link, names));
   }
   return settings;
 }

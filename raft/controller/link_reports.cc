@@ -11,6 +11,7 @@
 #include "core/base/reached.h"
 #include "core/protocol/mirror_notes.h"
 #include "raft/controller/links.h"
+#include "raft/controller/mirror_replacement.h"
 #include "raft/controller/mirror_states.h"
 #include "raft/controller/topics.h"
 
@@ -160,44 +161,24 @@ protocol::CopyState copy_state(const MetadataImage& image, const std::string& to
   return protocol::worst_copy_state(image.config_of(ConfigResource::topic, topic));
 }
 
-// Replaces a stale mirror by an empty topic with the same replicas and settings. The new topic id makes every replica drop its
-// log, also one that is offline now; the source's leader epochs could not tell the two copies apart.
-Verdict copy_again(const Report& report, const TopicImage& topic, Records& records) {
+Verdict copy_again(const Report& report, std::string_view action, const TopicImage& topic, Records& records) {
   const MetadataImage& image = report.context.image;
   if (copy_state(image, topic.name) != protocol::CopyState::stale) return outdated();
-  ConfigValues settings = image.config_of(ConfigResource::topic, topic.name);
-  settings.erase(std::string{protocol::mirror_starts_known_key});
-  settings[std::string{protocol::mirror_epoch_key}] =
-      std::to_string(std::max(report.number("mirror.epoch") + 1, image.end_offset.value()));
-  std::string& recopies = settings[std::string{protocol::mirror_recopies_key}];
-  recopies = std::to_string(config_text::parse_integer(recopies).value_or(0) + 1);
-  protocol::TopicRecord created;
-  created.name = topic.name;
-  created.topic_id = Uuid::random(report.context.random);
-  Records partitions;
-  for (std::int32_t index = 0; std::cmp_less(index, topic.partitions.size()); ++index) {
-    const PartitionImage& old = *topic.partition(index);
-    Assignment replicas;
-    for (const NodeId replica : old.replicas) {
-      if (std::ranges::count(old.removing_replicas(), replica) == 0) replicas.push_back(replica.value());
-    }
-    auto partition = new_partition(image, created.topic_id, index, replicas);
-    if (!partition) return nobody_active(index);
-    partition->leader_epoch = old.leader_epoch.value() + 1;  // some clients ignore metadata with a lower one
-    partitions.emplace_back(std::move(*partition));
-    protocol::MirrorNotes notes = protocol::mirror_notes_of(settings, index);
-    notes.copy = protocol::CopyState::copying;
-    notes.sync = {};
-    notes.unproven_before = Offset{0};
-    settings[protocol::mirror_notes_key(index)] = protocol::mirror_notes_text(notes);
-  }
-  reached<"link: a stale mirror is copied again">();
-  protocol::RemoveTopicRecord removed;
-  removed.topic_id = topic.id;
-  records.emplace_back(removed);
-  records.emplace_back(std::move(created));
-  for (const auto& [key, value] : settings) records.emplace_back(config_record(ConfigResource::topic, topic.name, key, value));
-  std::ranges::move(partitions, std::back_inserter(records));
+  const auto copy = staged_copy_of(image, topic.name);
+  if (action == "stage") return copy ? Verdict{} : stage_copy(report.context, topic, records);
+  if (!copy || copy->phase != StagedCopy::Phase::complete) return outdated();
+  return install_copy(report.context, topic, *copy, records);
+}
+
+// The epoch rejects a report from before the copy's installation.
+Verdict discard_copy(const Report& report, Records& records) {
+  const std::string name = report.text("topic");
+  const ConfigValues& settings = report.context.image.config_of(ConfigResource::topic, name);
+  const auto copy = mirror_of(settings);
+  if (!copy) return std::nullopt;
+  if (!settings.contains(copy_of_key) || copy->link != report.link.name || copy->epoch != report.number("mirror.epoch"))
+    return outdated();
+  records.emplace_back(protocol::RemoveTopicRecord{report.context.image.find(name)->id});
   return std::nullopt;
 }
 
@@ -209,7 +190,7 @@ Verdict update_mirror(const Report& report, std::string_view action, Records& re
     return outdated();
   }
   if (action == "configure") return follow_settings(report, topic, records);
-  if (action == "replace") return copy_again(report, *report.context.image.find(topic), records);
+  if (action == "stage" || action == "install") return copy_again(report, action, *report.context.image.find(topic), records);
   if (action == "annotate") {
     store_observations(report, topic, records);
     return std::nullopt;
@@ -254,8 +235,12 @@ Verdict decide_coordinator_report(const DecisionContext& context, const std::str
   if (auto wrong = link_reports::check_source(report, records)) return wrong;
   if (action == "connected") return std::nullopt;
   if (action == "create") return link_reports::create_mirror(report, records);
-  if (action == "grow" || action == "configure" || action == "replace" || action == "annotate") {
+  if (action == "grow" || action == "configure" || action == "stage" || action == "install" || action == "annotate") {
     return link_reports::update_mirror(report, action, records);
+  }
+  if (action == "discard") return link_reports::discard_copy(report, records);
+  if (action == "replace") {
+    return Refusal{protocol::ErrorCode::invalid_request, "The stale mirror is kept until the link's coordinator is upgraded."};
   }
   if (action == "drained") return link_reports::finish_drain(report, records);
   return Refusal{protocol::ErrorCode::invalid_request, fmt::format("Unknown report: {}", quote(action))};

@@ -12,6 +12,7 @@
 #include "raft/controller/mirror_partitions.h"
 #include "raft/controller/mirror_states.h"
 #include "raft/metadata/mirror_end.h"
+#include "raft/metadata/staged_copy.h"
 
 namespace squall::raft {
 namespace link_actions {
@@ -101,7 +102,8 @@ Verdict create(const DecisionContext& context, const std::string& name, const Ac
   return change_settings(context, link, action, records);
 }
 
-// A former mirror keeps only the ends of its partitions (mirror_end.h), which Kafka ignores like any unknown topic setting.
+// A former mirror keeps only the ends of its partitions (mirror_end.h) and its earlier ids, which Kafka ignores like any
+// unknown topic setting.
 Verdict erase(const MetadataImage& image, const LinkImage& link, Records& records) {
   for (const std::string& topic : mirror_topics(image, link.name)) {
     const ConfigValues& settings = image.config_of(ConfigResource::topic, topic);
@@ -109,11 +111,18 @@ Verdict erase(const MetadataImage& image, const LinkImage& link, Records& record
       return invalid(fmt::format("Link '{}' still mirrors topic '{}'; promote it, fail it over or delete the topic first.",
                                  link.name, topic));
     }
+    if (const auto copy = staged_copy_of(image, topic)) {
+      return invalid(fmt::format("Topic '{}' has records that '{}' lacks; copy those that you need, and then delete it.",
+                                 copy->topic->name, topic));
+    }
     for (const auto& [key, value] : settings) {
+      if (key == earlier_topic_ids_key) continue;
       if (!key.starts_with(protocol::mirror_key_prefix) || key.starts_with(mirror_end_key_prefix)) continue;
       records.emplace_back(config_record(ConfigResource::topic, topic, key, std::nullopt));
     }
   }
+  for (const std::string& orphan : staged_copies(image, link.name))
+    records.emplace_back(protocol::RemoveTopicRecord{image.find(orphan)->id});
   for (const auto& [key, value] : image.config_of(link_resource, link.name)) store(link.name, key, std::nullopt, records);
   return std::nullopt;
 }
@@ -150,11 +159,14 @@ Verdict change_states(const MetadataImage& image, const LinkImage& link, const A
   if (is_named && listed.empty()) return invalid("The list of topics is empty.");
   for (const std::string& topic : std::set<std::string>{listed.begin(), listed.end()}) {
     const auto mirror = find_mirror(image, topic);
-    if (!mirror || mirror->link != link.name) {
+    if (!mirror || mirror->link != link.name || image.config_of(ConfigResource::topic, topic).contains(copy_of_key)) {
       return invalid(fmt::format("Topic '{}' is not a mirror of link '{}'.", quote(topic), link.name));
     }
     if (is_legal_transition(mirror->state, goal.mirror)) {
       change_mirror_state(image, topic, goal.mirror, records);
+      const auto copy = protocol::is_fetching(goal.mirror) ? std::nullopt : staged_copy_of(image, topic);
+      if (copy && copy->phase != StagedCopy::Phase::installing)
+        records.emplace_back(protocol::RemoveTopicRecord{copy->topic->id});
     } else if (!is_skipped(mirror->state, goal.mirror, is_named)) {
       const std::string remedy = mirror->state == MirrorState::failed
                                      ? fmt::format(" ({}); resume it, fail it over or delete the topic", mirror->reason)

@@ -12,6 +12,7 @@
 #include "raft/controller/mirror_states.h"
 #include "raft/metadata/image_records.h"
 #include "raft/metadata/mirror_end.h"
+#include "raft/metadata/staged_copy.h"
 
 namespace squall::raft {
 namespace {
@@ -170,6 +171,12 @@ void decide_while_stopping(const MetadataImage& image, const TopicImage& topic, 
   if (ends.size() < topic.partitions.size()) return;
   change_mirror_state(image, topic.name, state == MirrorState::promoting ? MirrorState::promoted : MirrorState::failed_over,
                       records);
+  const auto copy = staged_copy_of(image, topic.name);
+  if (!copy) return;
+  for (std::int32_t index = 0; const protocol::MirrorNotes& notes : copy->notes) {
+    if (ends[index++].offset < notes.sync.offset) return;  // only the staged copy has those records
+  }
+  records.emplace_back(protocol::RemoveTopicRecord{copy->topic->id});
 }
 
 }  // namespace
@@ -199,6 +206,9 @@ Verdict decide_mirror_report(const DecisionContext& context, const ReportResourc
   if (topic == nullptr || !mirror) return Refusal{ErrorCode::unknown_topic_or_partition, "The topic is not a mirror."};
   MirrorReports reports;
   if (auto wrong = read_reports(resource, *topic, *mirror, reports)) return wrong;
+  // The notes of a copy that is being installed are final, and another report of this request may delete the topic.
+  const bool is_staged = context.image.config_of(ConfigResource::topic, topic->name).contains(copy_of_key);
+  if (is_staged && mirror->state == MirrorState::paused) return std::nullopt;
   if (auto wrong = store_notes(context.image, resource, *topic, reports, records)) return wrong;
   if (protocol::is_fetching(mirror->state)) decide_while_mirroring(context.image, *topic, reports, records);
   if (protocol::is_stopping(mirror->state)) decide_while_stopping(context.image, *topic, mirror->state, reports, records);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/config_text.h"
+#include "raft/metadata/staged_copy.h"
 
 namespace squall::raft {
 namespace {
@@ -80,7 +81,7 @@ bool is_read_only_mirror(const ConfigValues& topic_settings) {
 std::vector<std::string> mirror_topics(const MetadataImage& image, std::string_view link) {
   std::vector<std::string> topics;
   for (const auto& [resource, values] : image.configs) {
-    if (resource.first != ConfigResource::topic) continue;
+    if (resource.first != ConfigResource::topic || values->contains(copy_of_key)) continue;
     const auto owner = values->find(protocol::mirror_link_key);
     if (owner != values->end() && owner->second == link) topics.push_back(resource.second);
   }

@@ -165,6 +165,15 @@ class CompactionTest(Linked):
         self.assertEqual(self.mirror.settings(TOPIC, "t")["unclean.leader.election.enable"], "true")
         self.assertEqual(self.mirror.committed("billing", "t"), {0: 1})
 
+    def test_a_replaced_mirror_keeps_its_group_offsets(self):
+        self.miss_a_tombstone_and_a_marker()
+        self.links("alter", "dr", "--set", "groups.exclude.pattern=billing")
+        self.mirror.commit("billing", "t", 2)
+        self.links("promote", "dr")
+        self.assertEqual(self.kinds(), ["copied_again"])
+        self.links("delete", "dr")
+        self.assertEqual(self.mirror.committed("billing", "t"), {0: 2})
+
     def test_a_mirror_that_stays_stale_is_not_promoted_and_its_failover_says_so(self):
         self.miss_a_tombstone_and_a_marker("--set", "follow.log.start=false")
         self.links("resume", "dr")

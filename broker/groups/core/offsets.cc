@@ -39,7 +39,7 @@ bool is_offset_served(const CommittedOffset& committed, const GroupTopics& topic
 
 bool CommittedOffset::is_of_current_topic(const GroupTopics& topics, std::string_view topic) const {
   const auto current = topics.find(topic);
-  return current && current->id == topic_id;
+  return current && (current->id == topic_id || topics.had_id(topic, topic_id));
 }
 
 bool GroupCoordinator::write_offset(const OffsetCommitKey& key, protocol::OffsetCommitValue value, bool is_from_link) {

@@ -63,6 +63,8 @@ class GroupTopics {
   }
   // Whether an earlier coordinator may have known topics that are missing here.
   [[nodiscard]] virtual bool may_be_stale() const { return false; }
+  // Whether the topic had this id before a cluster link replaced it by a copy with the same offsets.
+  [[nodiscard]] virtual bool had_id(std::string_view /*name*/, Uuid /*id*/) const { return false; }
 
  protected:
   ~GroupTopics() = default;

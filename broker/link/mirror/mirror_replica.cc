@@ -38,9 +38,20 @@ MirrorLog MirrorReplica::log() const {
           .is_compacted = own.config().cleanup_compact};
 }
 
+// The controller deletes the stale mirror when its staged copy is proven, so the copy must be committed first.
+bool MirrorReplica::has_notes_to_store() const {
+  if (!core.has_new_notes() || !core.setup().is_staged) return core.has_new_notes();
+  const protocol::MirrorNotes notes = core.next_notes();
+  return protocol::is_fetching(core.setup().state) &&
+         (notes.copy != protocol::CopyState::proven || partition->high_watermark() >= notes.sync.offset);
+}
+
 protocol::MirrorNotes MirrorReplica::final_notes() const {
   protocol::MirrorNotes notes = core.next_notes();
   notes.source_end = core.source_high_watermark();
+  const bool has_installed_copy =
+      notes.sync.offset != no_offset && notes.sync.source_epoch == no_epoch && log().end >= notes.sync.offset;
+  if (notes.copy == protocol::CopyState::copying && has_installed_copy) notes.copy = protocol::CopyState::proven;
   std::vector<const log::ProducerEntry*> transactional;
   for (const auto& [id, producer] : partition->log().producers().producers()) {
     const std::int64_t remainder = id.value() % protocol::producer_id_range;

@@ -6,11 +6,13 @@
 
 #include "broker/config/link_settings.h"
 #include "broker/control/quorum_member.h"
+#include "broker/link/mirror/copy_installer.h"
 #include "broker/link/mirror/mirror_replica.h"
 #include "broker/link/mirror/source_link.h"
 #include "core/runtime/metric_page.h"
 #include "raft/controller/mirror_partitions.h"
 #include "raft/metadata/links.h"
+#include "raft/metadata/staged_copy.h"
 #include "raft/shell/metadata_loader.h"
 
 namespace squall::broker {
@@ -33,18 +35,35 @@ MirrorReplicaRef start_mirror_replica(Instant now, const PartitionRef& partition
   const auto link = raft::find_link(image, mirror.link);
   const auto fetch_bytes = static_cast<std::uint64_t>(link ? source_limits(*link).partition_bytes : 0);
   const raft::ConfigValues& settings = image.config_of(raft::ConfigResource::topic, partition->name().topic);
+  const auto copy_of = settings.find(raft::copy_of_key);
   const MirrorSetup setup{.state = mirror.state,
                           .leader_epoch = partition->leader_epoch(),
                           .source_topic_id = mirror.source_topic_id,
                           .window_bytes = 2 * fetch_bytes,
                           .follows_log_start = follows_source_start(link),
-                          .is_start_known = settings.contains(protocol::mirror_starts_known_key)};
+                          .is_start_known = settings.contains(protocol::mirror_starts_known_key),
+                          .is_staged = copy_of != settings.end()};
   const protocol::MirrorNotes notes = protocol::mirror_notes_of(settings, partition->name().partition.value());
-  return std::make_shared<MirrorReplica>(MirrorReplica{.partition = partition,
-                                                       .link = mirror.link,
-                                                       .mirror_epoch = mirror.epoch,
-                                                       .core = MirrorCore{setup, notes},
-                                                       .fetched_at = now});
+  return std::make_shared<MirrorReplica>(
+      MirrorReplica{.partition = partition,
+                    .link = mirror.link,
+                    .mirror_epoch = mirror.epoch,
+                    .core = MirrorCore{setup, notes},
+                    .fetched_at = now,
+                    .source_topic = setup.is_staged ? copy_of->second : partition->name().topic});
+}
+
+// A leader that could not read the staged copy has begun a copy of its own, which the staged one must not continue.
+void start_installation(const std::shared_ptr<MirrorContext>& context, const MirrorReplicaRef& replica,
+                        const raft::StagedCopy& copy) {
+  const auto index = static_cast<std::size_t>(replica->index());
+  const protocol::MirrorNotes notes = replica->core.next_notes();
+  if (copy.phase != raft::StagedCopy::Phase::installing || index >= copy.notes.size()) return;
+  if (notes.copy >= protocol::CopyState::unverified || notes.sync.source_epoch != no_epoch) return;
+  replica->installation = {.copy = nullptr, .end = copy.notes[index].sync.offset, .progress_at = context->world.now()};
+  auto installer = context->installer.lock();
+  if (installer == nullptr) context->installer = installer = std::make_shared<CopyInstaller>(context);
+  installer->add(replica);
 }
 
 }  // namespace
@@ -72,6 +91,7 @@ void MirrorService::follow(const raft::MetadataImage& image, const PartitionTabl
   for (const auto& [name, replicas] : topics_) names.push_back(name);
   for (const std::string& link : raft::link_names(image)) {
     for (std::string& name : raft::mirror_topics(image, link)) names.push_back(std::move(name));
+    for (std::string& name : raft::staged_copies(image, link)) names.push_back(std::move(name));
   }
   for (const std::string& name : names) (void)follow_topic(image, name, table);
   follow_links(image);
@@ -87,6 +107,7 @@ bool MirrorService::follow_topic(const raft::MetadataImage& image, const std::st
   const auto count = static_cast<std::int32_t>(mirror && topic != nullptr ? topic->partitions.size() : 0);
   const raft::ConfigValues& settings = image.config_of(raft::ConfigResource::topic, name);
   const bool follows_start = mirror && follows_source_start(raft::find_link(image, mirror->link));
+  const auto copy = raft::staged_copy_of(image, name);
   for (std::int32_t index = 0; index < count; ++index) {
     const PartitionRef& partition = table.find(name, index);
     if (!mirror || partition == nullptr || !partition->leads() || !partition->is_mirror()) continue;
@@ -98,6 +119,9 @@ bool MirrorService::follow_topic(const raft::MetadataImage& image, const std::st
     MirrorCore& core = after[index]->core;
     if (continues) core.notes_stored(protocol::mirror_notes_of(settings, index));
     if (!continues && has_same_log) core.succeed(known->second->core);
+    if (copy && !continues) start_installation(context_, after[index], *copy);
+    if (auto& installation = after[index]->installation; installation && copy)
+      installation->copy = table.find(copy->topic->id, index);
     if (core.has_new_notes()) context_->report_due.notify_all();
   }
   for (const auto& [index, replica] : before) replica->is_retired = !after.contains(index) || after.at(index) != replica;
@@ -166,7 +190,7 @@ void MirrorService::send_reports() {
         if (!replica->is_live() || !replica->has_report() || count >= mirror_reports_max) continue;
         auto report = replica->core.report(replica->log());
         const bool stops = report && report->kind == protocol::MirrorReport::Kind::stop;
-        if (!omits_notes && (stops || replica->core.has_new_notes())) {
+        if (!omits_notes && (stops || replica->has_notes_to_store())) {
           notes[index] = {.leader_epoch = replica->core.setup().leader_epoch,
                           .notes = stops ? replica->final_notes() : replica->core.next_notes()};
         }

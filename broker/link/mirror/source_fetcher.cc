@@ -8,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/link/mirror/copy_installer.h"
 #include "broker/link/mirror/source_link.h"
 #include "core/base/config_text.h"
 #include "core/protocol/messages/describe_configs.h"
@@ -96,7 +97,10 @@ SourceFetcher::Round SourceFetcher::plan() {
   Round round;
   for (const MirrorReplicaRef& replica : replicas_) {
     if (!replica->is_live()) continue;
-    if (const auto request = replica->core.next_request(now, replica->log())) {
+    if (replica->installation) {
+      replica->fetched_at = now;
+      round.ready_at = std::min(round.ready_at, now + installation_poll);
+    } else if (const auto request = replica->core.next_request(now, replica->log())) {
       replica->announce(link_.context());
       auto& list = request->is_fetch() ? round.fetches : round.lookups;
       list.push_back({.replica = replica, .request = *request});

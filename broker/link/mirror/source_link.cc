@@ -202,7 +202,9 @@ void SourceLink::assign() {
   for (const MirrorReplicaRef& replica : replicas_) {
     const NodeId leader = leader_of(*replica);
     if (leader != no_node) {
-      wanted[{leader, turns[leader]++ % limits_.fetchers}].push_back(replica);
+      // A request cannot name a partition twice, so staged copies have their own fetchers.
+      const std::uint32_t first = replica->core.setup().is_staged ? limits_.fetchers : 0;
+      wanted[{leader, first + (turns[leader]++ % limits_.fetchers)}].push_back(replica);
     } else if (replica->is_live() && replica->core.failure().empty()) {
       refresh_metadata();
     }

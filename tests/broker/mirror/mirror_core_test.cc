@@ -69,6 +69,27 @@ TEST(MirrorCore, AFetchNamesTheLogEndAndItsEpoch) {
             (SourceRequest{.offset = Offset{100}, .last_epoch = LeaderEpoch{3}, .source_epoch = LeaderEpoch{4}}));
 }
 
+TEST(MirrorCore, RejectedResponseIsAppendedUpToItsCorruptBatch) {
+  Mirror mirror;
+  ByteBuffer corrupt = batch_at(101, 3);
+  corrupt.back() ^= 1U;
+  const ByteBuffer records = joined(batch_at(100, 3), corrupt);
+  EXPECT_EQ(mirror.fetch({.records = records}).append_bytes, records.size());
+  EXPECT_EQ(mirror.fetch({.records = records}).append_bytes, records.size() - corrupt.size());
+  mirror.log.end = Offset{101};
+  (void)mirror.fetch({.records = corrupt});
+  EXPECT_EQ(mirror.fetch({.records = corrupt}).problem,
+            "the source returned a corrupt batch at offset 101: the CRC does not match");
+}
+
+TEST(MirrorCore, FlippedMagicByteIsNoOldMessageFormat) {
+  Mirror mirror;
+  ByteBuffer records = batch_at(100, 3);
+  records[16] = 0;
+  EXPECT_TRUE(mirror.fetch({.records = records}).problem.contains("magic byte"));
+  EXPECT_FALSE(mirror.core.has_report());
+}
+
 TEST(MirrorCore, OnlyWholeBatchesAreAppended) {
   Mirror mirror;
   const ByteBuffer whole = joined(batch_at(100, 3), batch_at(150, 4));
@@ -231,7 +252,8 @@ TEST(MirrorCore, AHoleInAnUncompactedSourceIsStoredBeforeItIsPassed) {
 TEST(MirrorCore, AnOldMessageFormatFails) {
   Mirror mirror;
   ByteBuffer records = batch_at(100, 4);
-  records.at(16) = 1;  // the magic byte
+  records.at(16) = 1;    // the magic byte
+  records.at(17) ^= 1U;  // an old message has no CRC there
   EXPECT_EQ(mirror.fetch({.records = records}).append_bytes, 0U);
   EXPECT_TRUE(mirror.report().reason.contains("message format"));
 }

@@ -7,6 +7,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/reached.h"
+#include "core/protocol/corrupt_batch.h"
 #include "core/protocol/record_batch.h"
 
 namespace squall::broker {
@@ -78,7 +79,7 @@ void MirrorCore::note_proof(const MirrorLog& log) {
                       sync.retention_ms != noted.retention_ms ||
                       (sync.source_end > sync.offset && sync.source_end != noted.source_end) ||
                       std::abs(sync.since_ms - noted.since_ms) >= sync_point_interval_ms(sync.retention_ms);
-  if (is_due && log.is_compacted) notes_.sync = sync;
+  if (is_due && (log.is_compacted || setup_.is_staged)) notes_.sync = sync;
   notes_.copy = proof_.state();
   notes_.unproven_before = proof_.unproven_before();
 }
@@ -166,21 +167,15 @@ void MirrorCore::fail_as_truncated(const MirrorLog& log, const std::string& evid
 }
 
 // A response may end inside a batch.
-void MirrorCore::take_batches(Instant now, ByteView records, MirrorEffects& effects) {
+void MirrorCore::take_batches(ByteView records, MirrorEffects& effects) {
   SQUALL_ASSERT(is_mirroring(), "a failed or stopped mirror accepts no batches");
   protocol::BatchCursor cursor{records};
   for (protocol::RecordBatchView batch; cursor.next(batch);) {
     if (batch.partition_leader_epoch() >= setup_.leader_epoch) return see_source_epoch(batch.partition_leader_epoch());
     effects.append_bytes += batch.size_bytes();
   }
-  const auto error = cursor.error();
-  if (effects.append_bytes > 0 || !error || error == protocol::BatchError::truncated) return;
-  if (error == protocol::BatchError::old_magic) {
+  if (effects.append_bytes == 0 && cursor.error() == protocol::BatchError::old_magic)
     failure_ = "the source has records in message format 0 or 1, which cannot be mirrored byte for byte";
-  } else {
-    effects.problem = fmt::format("the source returned a corrupt batch: {}", to_string(*error));
-    back_off(now);
-  }
 }
 
 MirrorEffects MirrorCore::recounted(Instant now, const SourceFetched& response, const MirrorLog& log) {
@@ -213,7 +208,15 @@ MirrorEffects MirrorCore::fetched(Instant now, const SourceRequest& request, con
   // The high watermark of a new leader may be lower than that of its predecessor.
   source_high_watermark_ = std::max(source_high_watermark_, response.high_watermark);
   MirrorEffects effects;
-  take_batches(now, response.records, effects);
+  // The log checks each CRC, so the batches are searched only after it has rejected them, or if the first is unreadable.
+  protocol::RecordBatchView first;
+  const bool is_suspect = log.end == last_append_at_ || !protocol::BatchCursor{response.records}.next(first);
+  const auto corrupt = is_suspect ? protocol::find_corrupt_batch(response.records, Offset{0}) : std::nullopt;
+  if (corrupt && corrupt->position == 0) {
+    back_off(now);
+    return {.problem = fmt::format("the source returned a corrupt batch at offset {}: {}", log.end.value(), corrupt->reason)};
+  }
+  take_batches(corrupt ? response.records.first(corrupt->position) : response.records, effects);
   proof_.fetched(fetched_range(response.records.first(effects.append_bytes), log.end), log.start >= log.end,
                  std::max(response.high_watermark, log.end), request.source_epoch, response.evidence);
   note_proof(log);
@@ -228,7 +231,7 @@ MirrorEffects MirrorCore::fetched(Instant now, const SourceRequest& request, con
     return {};
   }
   // An append may still fail. The backoff ends when a fetch finds the log where the previous append has left it.
-  if (effects.problem.empty() && (effects.append_bytes == 0 || log.end != last_append_at_)) backoff_ = {};
+  if (effects.append_bytes == 0 || log.end != last_append_at_) backoff_ = {};
   if (effects.append_bytes > 0) last_append_at_ = log.end;
   window_used_ += effects.append_bytes;
   const Offset start = std::min(response.log_start, log.high_watermark);

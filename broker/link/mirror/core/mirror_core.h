@@ -73,6 +73,7 @@ struct MirrorSetup {
   std::uint64_t window_bytes = 0;
   bool follows_log_start = true;  // follow.log.start
   bool is_start_known = false;    // see protocol::mirror_starts_known_key
+  bool is_staged = false;         // see raft/metadata/staged_copy.h
 };
 
 class MirrorCore {
@@ -126,7 +127,7 @@ class MirrorCore {
   void back_off(Instant now);
   void fail_as_truncated(const MirrorLog& log, const std::string& evidence);
   MirrorEffects rejected(Instant now, protocol::ErrorCode error);
-  void take_batches(Instant now, ByteView records, MirrorEffects& effects);
+  void take_batches(ByteView records, MirrorEffects& effects);
   MirrorEffects recounted(Instant now, const SourceFetched& response, const MirrorLog& log);
   MirrorEffects skip_to(Instant now, Offset start, const MirrorLog& log);
   void note_proof(const MirrorLog& log);

@@ -20,7 +20,7 @@ bool offset_has_expired(const AuditStep& step, const ClassicModel& classic, cons
 }
 
 bool has_current_topic_id(const AuditStep& step, const CommitKey& key, const protocol::OffsetCommitValue& value) {
-  return step.step.at.topics->name_of(value.topic_id) == key.first;
+  return step.step.at.topics->name_of(value.topic_id) == key.first || step.step.at.topics->had_id(key.first, value.topic_id);
 }
 
 bool must_serve_offset(const AuditStep& step, const CommitKey& key, const protocol::OffsetCommitValue& value) {

@@ -37,6 +37,13 @@ CoordinatorShard::CoordinatorShard(runtime::World& world, PartitionRef partition
       batch_bytes_max_{largest_batch_of(partition_->log().config())},
       transaction_appended_{world} {}
 
+void CoordinatorShard::warn_too_large(const std::string& what) const {
+  const std::string reason = what + " was not stored in " + log::directory_name(partition_->name()) +
+                             ", because it exceeds max.message.bytes or segment.bytes; raise the limit, and then restart this "
+                             "broker or move the partition's leader";
+  world_.emit(EventName::coordinator_unavailable, {{"topic", partition_->name().topic}, {"reason", reason}});
+}
+
 bool CoordinatorShard::remains() const {
   return !stopped_ && partition_->online() && partition_->leaderships_ended() == leadership_;
 }
@@ -194,8 +201,10 @@ bool CoordinatorShard::append_batch() {
   SQUALL_ASSERT(builder_.record_count() > 0, "every append makes progress");
   SQUALL_ASSERT(!transaction || steps - written_.size() <= 1, "a transactional batch has the records of one step");
   const bool ends_transactional_step = transaction && written_.size() < steps;
+  const bool is_too_large = builder_.size_bytes() > largest_batch_of(partition_->log().config());  // the limit was lowered
   const auto appended =
       partition_->append(builder_.finish(), transaction ? log::AppendOrigin::coordinator : log::AppendOrigin::client);
+  if (!appended && is_too_large) warn_too_large("a batch");
   if (!appended) return false;
   if (ends_transactional_step) {
     SQUALL_ASSERT(unappended_.contains(transaction->producer_id), "every queued transactional step is tracked");

@@ -47,6 +47,8 @@ class CoordinatorShard {
   [[nodiscard]] bool has_finished_loading() const { return loaded_; }
   // The size limit of an appended batch.
   [[nodiscard]] std::size_t batch_bytes_max() const { return batch_bytes_max_; }
+  // Logs a warning with the remedy. `what` names the data that was not stored, as in "a batch".
+  void warn_too_large(const std::string& what) const;
 
   // Whether a request may step the state machine now. If not: NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, or, for a request
   // that `writes` while the ISR is too small, COORDINATOR_NOT_AVAILABLE.

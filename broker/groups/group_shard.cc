@@ -206,6 +206,7 @@ void GroupShard::emit(const GroupNews& news) const {
     world().metrics().counter("squall_broker_group_rebalances_total").add();
     world().emit(EventName::group_rebalancing,
                  {{"group", news.group}, {"generation", news.generation}, {"members", members}, {"reason", news.reason}});
+    if (news.reason == record_too_large_reason) warn_too_large("the record of group '" + news.group + "'");
   }
 }
 

@@ -33,6 +33,12 @@ bool same_names(const std::vector<std::string>& left, const std::vector<std::str
   return left == right || std::set(left.begin(), left.end()) == std::set(right.begin(), right.end());
 }
 
+// An upgrade adopts the classic assignment with a hash of 0, which is also the hash of a group without topics.
+bool assigns_partitions(const ConsumerGroup& consumer) {
+  return consumer.epoch == consumer.assignment_epoch &&
+         std::ranges::any_of(consumer.members, [&](const auto& one) { return !consumer.target_of(one.first).empty(); });
+}
+
 }  // namespace
 
 GroupCoordinator::Verdict GroupCoordinator::update_consumer(const GroupMoment& at, Group& group, const std::string& id,
@@ -53,16 +59,18 @@ GroupCoordinator::Verdict GroupCoordinator::update_consumer(const GroupMoment& a
   }
   if (subscribes_anew || consumer.topics_may_have_changed) {
     consumer.topics_may_have_changed = false;
-    resolve_regexes(at, group);
+    const bool matches_changed = resolve_regexes(at, group);
     const std::int64_t hash = hash_of(*at.topics, consumer.subscriptions());
     const std::string_view reason = is_new ? "member-joined" : subscribes_anew ? "member-changed" : "topics-changed";
-    if (subscribes_anew || hash != consumer.metadata_hash) begin_epoch(group, hash, reason);
+    // The hash covers the topics of all members together, so it misses a topic that only some of them gain or lose.
+    const bool is_outdated = hash != consumer.metadata_hash || matches_changed || (hash == 0 && assigns_partitions(consumer));
+    if (subscribes_anew || is_outdated) begin_epoch(group, hash, reason);
   }
   if (consumer.epoch > consumer.assignment_epoch) assign_targets(at, group);
   return std::nullopt;
 }
 
-void GroupCoordinator::resolve_regexes(const GroupMoment& at, Group& group) {
+bool GroupCoordinator::resolve_regexes(const GroupMoment& at, Group& group) {
   ConsumerGroup& consumer = *group.consumer;
   std::set<std::string> used;
   for (const auto& [id, member] : consumer.members) {
@@ -73,6 +81,7 @@ void GroupCoordinator::resolve_regexes(const GroupMoment& at, Group& group) {
     if (!used.contains(expression)) unused.push_back(expression);
   }
   for (const std::string& expression : unused) erase(protocol::ConsumerGroupRegularExpressionKey{group.id, expression});
+  bool has_changed = false;
   for (const std::string& expression : used) {
     auto topics = at.topics->matching(expression);
     if (topics && at.topic_filter != nullptr) {
@@ -84,8 +93,9 @@ void GroupCoordinator::resolve_regexes(const GroupMoment& at, Group& group) {
     record.topics.assign(topics->begin(), topics->end());
     record.version = known == consumer.regexes.end() ? 1 : known->second.version + 1;
     record.timestamp = at.wall_ms;
-    (void)write(protocol::ConsumerGroupRegularExpressionKey{group.id, expression}, 0, record);
+    if (write(protocol::ConsumerGroupRegularExpressionKey{group.id, expression}, 0, record)) has_changed = true;
   }
+  return has_changed;
 }
 
 void GroupCoordinator::begin_epoch(Group& group, std::int64_t metadata_hash, std::string_view reason) {
@@ -100,7 +110,7 @@ void GroupCoordinator::begin_epoch(Group& group, std::int64_t metadata_hash, std
   protocol::ConsumerGroupMetadataValue record;
   record.epoch = consumer.epoch + 1;
   record.metadata_hash = metadata_hash;
-  (void)write(protocol::ConsumerGroupMetadataKey{group.id}, 0, record);
+  if (!write(protocol::ConsumerGroupMetadataKey{group.id}, 0, record)) effects_.news.back().reason = record_too_large_reason;
   consumer.settling = true;
 }
 

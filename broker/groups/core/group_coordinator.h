@@ -25,6 +25,9 @@
 
 namespace squall::broker {
 
+// The reason in a `GroupNews` about a record that was not written, and that no request gets an error for.
+inline constexpr std::string_view record_too_large_reason = "record-too-large";
+
 struct CommittedOffset {
   std::int64_t offset = -1;
   std::int32_t leader_epoch = -1;
@@ -237,7 +240,8 @@ class GroupCoordinator {
   // Takes over what a member says of itself, and whatever follows from it for the group.
   [[nodiscard]] Verdict update_consumer(const GroupMoment& at, Group& group, const std::string& id,
                                         const protocol::ConsumerGroupMemberMetadataValue& metadata);
-  void resolve_regexes(const GroupMoment& at, Group& group);
+  // Returns whether an expression that is in use matches other topics than before.
+  [[nodiscard]] bool resolve_regexes(const GroupMoment& at, Group& group);
   void begin_epoch(Group& group, std::int64_t metadata_hash, std::string_view reason);
   void assign_targets(const GroupMoment& at, Group& group);
   void move_on(const GroupMoment& at, Group& group, const std::string& id, const std::optional<PartitionSet>& reported);

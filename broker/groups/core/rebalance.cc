@@ -94,7 +94,7 @@ void GroupCoordinator::complete_join(const GroupMoment& at, Group& group) {
                              .group = group.id,
                              .generation = classic.generation - 1,
                              .members = 0,
-                             .reason = "record-too-large"});
+                             .reason = record_too_large_reason});
     return;
   }
   ++classic.generation;

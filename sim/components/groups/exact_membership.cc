@@ -189,8 +189,16 @@ void check_sender(const Transition& step) {
   expected.topics = request.topics.value_or(expected.topics);
   expected.regex = request.regex.value_or(expected.regex);
   step.run.expect(settings_of(member) == settings_of(expected), "description", "{} has other settings than it sent", id);
-  check_group_epoch(step, member.topics != old.topics || member.regex != old.regex,
-                    step.former_id(id).empty() || member.assignor != old.assignor);
+  bool must_advance = member.topics != old.topics || member.regex != old.regex;
+  bool may_advance = step.former_id(id).empty() || member.assignor != old.assignor;
+  for (const auto& [other_id, other] : step.after.members) {
+    const Member before = former_member(step, other_id);
+    must_advance = must_advance || (!other.regex.empty() && other.subscription != before.subscription);
+    // An expression may gain or lose a topic that its member also names. The audit requires a record of that change.
+    may_advance = may_advance || (!other.regex.empty() && !other.topics.empty());
+  }
+  // An upgrade may adopt partitions that nobody subscribes to. The audit rejects them as targets.
+  check_group_epoch(step, must_advance, may_advance || (!step.before.is_consumer && subscribed_partitions(step).empty()));
 
   // Squall: a heartbeat without progress writes no record.
   const bool progresses = member.epoch != old.epoch || member.assigned != old.assigned || member.revoking != old.revoking;
@@ -246,10 +254,7 @@ void check_load(const Transition& step) {
     return std::tuple_cat(settings_of(member), std::tie(id, member.subscription, member.epoch, member.previous_epoch,
                                                         member.assigned, member.revoking, member.target));
   };
-  // An upgrade can leave targets that nobody subscribes to, and the load may replace them.
-  const bool has_epoch =
-      after.epoch == before.epoch || (facts.subscribed_partitions.empty() && after.epoch == before.epoch + 1);
-  run.expect(has_epoch && after.target_epoch == before.target_epoch &&
+  run.expect(after.epoch == before.epoch && after.target_epoch == before.target_epoch &&
                  std::ranges::equal(before.members, after.members, {}, stored, stored),
              "description", "{} loads as {}", before, after);
 }

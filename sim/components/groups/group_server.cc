@@ -80,8 +80,6 @@ class Server::Model final : public scenarios::AuditHost {
         {&checks.assignments, "illegal_choice"}, {&checks.timeouts, "internal_state"}};
     run.expect(false, codes.contains(&check) ? codes.at(&check) : "description", "{}", what);
   }
-  // The exact rules forbid them in a new epoch.
-  [[nodiscard]] bool permits_unsubscribed_targets() const override { return true; }
 
   ComponentRun& run;
   broker::GroupConfig config;

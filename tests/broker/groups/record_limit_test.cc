@@ -91,5 +91,13 @@ TEST_F(GroupRecordLimit, EmptyGroupAboveALoweredLimitIsReportedAndKeepsItsOffset
   EXPECT_EQ(committed(), 7);
 }
 
+TEST_F(GroupRecordLimit, EpochOfAnEmptyConsumerGroupAboveALoweredLimitIsReported) {
+  (void)heed(joining("a"));
+  config.record_bytes_max = 130;
+  restart();
+  EXPECT_EQ(error(heed(beat("a", -1))), ErrorCode::none);
+  EXPECT_EQ(news.back().reason, "record-too-large");
+}
+
 }  // namespace
 }  // namespace squall::broker

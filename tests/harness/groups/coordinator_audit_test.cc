@@ -465,6 +465,19 @@ TEST_F(Audited, AGroupMustDowngradeIfItsRecordFits) {
   expect_violation("group_rebalances_valid", "does not downgrade");
 }
 
+TEST_F(Audited, AnEmptyGroupMustBeStoredIfItsRecordFits) {
+  const std::string member = stable_member();
+  send(commit_request(member, 1));
+  config.record_bytes_max = audit_config.record_bytes_max = 170;
+  load();
+  leave(member);
+  EXPECT_THAT(violations, IsEmpty());
+  ++audit_config.record_bytes_max;
+  load();
+  leave(member);
+  expect_violation("group_state_matches_log", "differs from its record");
+}
+
 TEST_F(Audited, AnOffsetMustNotExpireEarly) {
   config.offsets_retention = 5min;
   load();

@@ -55,8 +55,6 @@ class AuditHost {
                                 const MemberTimeout& /*timeout*/) {}
   // A generation or group epoch began, or a member joined or was fenced.
   virtual void membership_work(const std::string& /*group*/) {}
-  // Whether a member may keep a target outside its subscription. An upgrade or an ACL change that starts no epoch causes that.
-  [[nodiscard]] virtual bool permits_unsubscribed_targets() const { return false; }
 
  protected:
   ~AuditHost() = default;

@@ -91,9 +91,7 @@ void ConsumerAudit::check_targets(const AuditStep& step, const TopicSizes& topic
     const bool is_subscribed = std::ranges::all_of(target, [&](const auto& one) {
       return subscribed.contains(one.first) && one.second >= 0 && one.second < topics.at(one.first);
     });
-    if (topics.empty() && step.host.permits_unsubscribed_targets()) continue;
-    step.expect(step.checks.assignments, is_subscribed || step.host.permits_unsubscribed_targets(),
-                "has a target for {} with a partition outside its subscription", id);
+    step.expect(step.checks.assignments, is_subscribed, "has a target for {} with a partition outside its subscription", id);
     all.insert(all.end(), target.begin(), target.end());
     fewest = std::min(fewest, target.size());
     most = std::max(most, target.size());

@@ -85,6 +85,7 @@ void ApiFeature::sample(ClusterRun& run) {
     run.checks.waivers().open(no_headroom_waiver, {}, {run.cluster.now(), headroom_loss_cause(run)});
   watches_->stability.sample();
   watches_->handover.sample();
+  watches_->exchanges.sample_disks();
 }
 
 ApiFeature::~ApiFeature() = default;

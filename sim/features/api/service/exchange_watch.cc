@@ -129,7 +129,20 @@ ExchangeWatch::ExchangeWatch(Cluster& cluster, ClusterModel& model, CheckList& c
       damage_{damage},
       has_api_tests_{std::ranges::any_of(cluster.plan.workloads, &WorkloadPlan::tests_api)},
       may_compact_{settings_mention(cluster.plan, "compact")},
-      may_throttle_{settings_mention(cluster.plan, "throttled")} {}
+      may_throttle_{settings_mention(cluster.plan, "throttled")},
+      disks_(cluster.first_node + cluster.servers.size()) {}
+
+void ExchangeWatch::sample_disks() {
+  if (cluster_.inspector == nullptr) return;
+  for (const ServerNode& server : cluster_.servers)
+    disks_[server.node].sample(cluster_.now(), cluster_.inspector->machine_work(server.node).disks);
+}
+
+Duration ExchangeWatch::disk_wait(const Exchange& exchange) {
+  DiskBacklog& backlog = disks_.at(exchange.server);
+  backlog.sample(cluster_.now(), cluster_.inspector->machine_work(exchange.server).disks);
+  return backlog.since(exchange.first_in_line);
+}
 
 SenderKind ExchangeWatch::sender_of(const Exchange& exchange) const {
   if (cluster_.server_at(exchange.client) != nullptr) return SenderKind::server;
@@ -360,9 +373,10 @@ void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSumma
   // It may wait for the previous transaction's markers and its last state record, and then for its own writes.
   if (has_transactional_id(exchange) || is_transaction_api(exchange.api))
     wait = std::chrono::seconds{1} + 4 * allowances.replication;
-  const Duration limit = allowances.response + wait + confirmation_wait(exchange, summary);
+  Duration limit = allowances.response + wait + confirmation_wait(exchange, summary);
   const Duration waited = cluster_.now() - exchange.first_in_line;
   if (timely_.try_pass(waited <= limit)) return;
+  if (waited > limit) limit += disk_wait(exchange);
   timely_.expect(waited <= limit, "slow_response", subject_of(exchange), [&] {
     return fmt::format("{} had no response for {} with no fault active; this run's settings and hardware explain at most {}",
                        text_of(exchange), show_rounded(waited), show_rounded(limit));
@@ -393,7 +407,11 @@ void ExchangeWatch::judge_fetch_wait(const Exchange& exchange, const ResponseSum
     subject.topic = topic->name;
     subject.partition = records.partition;
     for (const Mark& mark : {found->older, found->newer}) {
-      const bool was_late = mark.end > records.last_offset && mark.at < now - allowed;
+      bool was_late = mark.end > records.last_offset && mark.at < now - allowed;
+      if (was_late && now - std::max(mark.at, exchange.first_in_line) <= allowed + disk_wait(exchange)) {
+        reached<"regression: a Fetch waits for a busy disk">();
+        was_late = false;
+      }
       timely_.expect(!was_late, "fetch_waited", subject, [&] {
         return fmt::format("{} waited for {} although offset {} of {}/{} was available", text_of(exchange),
                            show_rounded(now - std::max(mark.at, exchange.first_in_line)), records.last_offset, topic->name,

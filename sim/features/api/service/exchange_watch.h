@@ -11,6 +11,7 @@
 #include "sim/engine/cluster.h"
 #include "sim/features/api/history/service_checks.h"
 #include "sim/features/api/service/damage_waivers.h"
+#include "sim/features/api/service/disk_backlog.h"
 #include "sim/features/api/service/error_rules.h"
 #include "sim/features/api/service/remote_read_failures.h"
 #include "sim/features/api/service/response_reader.h"
@@ -38,6 +39,11 @@ class ExchangeWatch final : public ExchangeListener {
   void answered(const Exchange& exchange) override;
   void abandoned(const Exchange& exchange) override;
   [[nodiscard]] bool wants_large_response(const Exchange& exchange) const override;
+
+  // Call about every 100 ms.
+  void sample_disks();
+  // By server.
+  [[nodiscard]] const std::vector<DiskBacklog>& disks() const { return disks_; }
 
  private:
   // The requests of one API from one node to another.
@@ -81,6 +87,8 @@ class ExchangeWatch final : public ExchangeListener {
   void judge_fetch_wait(const Exchange& exchange, const ResponseSummary& summary);
   // Whether the Fetch read `partition` from remote storage, and a download waited for room in its server's cache.
   [[nodiscard]] bool may_have_queued_for_cache(const Exchange& exchange, const std::string& partition) const;
+  // The longest time for which the request may have been queued at the disks of its server.
+  [[nodiscard]] Duration disk_wait(const Exchange& exchange);
   void note_cache_waits();
   void note_remote_read(const runtime::ProductEvent& event);
   void judge_repetition(const Exchange& exchange, const ResponseSummary* summary, Route& route);
@@ -107,6 +115,7 @@ class ExchangeWatch final : public ExchangeListener {
   bool has_api_tests_;
   bool may_compact_;
   bool may_throttle_;
+  std::vector<DiskBacklog> disks_;
 };
 
 }  // namespace squall::scenarios

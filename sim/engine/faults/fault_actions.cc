@@ -19,22 +19,6 @@ bool holds_last_copy(Cluster& cluster, ClusterModel& model, NodeIndex node, Harm
   return harm == Harm::stored && cluster.ensemble_at(node) != nullptr;
 }
 
-// The links between two sets of nodes, each once: from each of the one to each that is only in the other; if there are none
-// of those, among them all.
-std::vector<std::pair<NodeIndex, NodeIndex>> links_between(const std::vector<NodeIndex>& from,
-                                                           const std::vector<NodeIndex>& to) {
-  const auto at_this_end = [&](NodeIndex one) { return std::ranges::find(from, one) != from.end(); };
-  const bool inside = std::ranges::all_of(to, at_this_end);
-  std::vector<std::pair<NodeIndex, NodeIndex>> links;
-  for (const NodeIndex one : from) {
-    for (const NodeIndex other : to) {
-      if (one == other || (!inside && at_this_end(other))) continue;
-      if (std::ranges::find(links, std::pair{other, one}) == links.end()) links.emplace_back(one, other);
-    }
-  }
-  return links;
-}
-
 // The highest high watermark of the log on any running server.
 Offset committed_end(Cluster& cluster, std::string_view log) {
   Offset end{0};
@@ -116,6 +100,20 @@ std::string downtime_text(FaultKind kind, const std::string& node, Duration last
 }
 
 }  // namespace
+
+std::vector<std::pair<NodeIndex, NodeIndex>> links_between(const std::vector<NodeIndex>& from,
+                                                           const std::vector<NodeIndex>& to) {
+  const auto at_this_end = [&](NodeIndex one) { return std::ranges::find(from, one) != from.end(); };
+  const bool inside = std::ranges::all_of(to, at_this_end);
+  std::vector<std::pair<NodeIndex, NodeIndex>> links;
+  for (const NodeIndex one : from) {
+    for (const NodeIndex other : to) {
+      if (one == other || (!inside && at_this_end(other))) continue;
+      if (std::ranges::find(links, std::pair{other, one}) == links.end()) links.emplace_back(one, other);
+    }
+  }
+  return links;
+}
 
 FaultScheduler::Injected FaultScheduler::inject(const FaultSpec& spec, Random& random) {
   Injected injected;

@@ -108,6 +108,14 @@ void FaultScheduler::schedule(std::size_t index, Duration delay, EventNode event
   start_after(delay, action);
 }
 
+void FaultScheduler::on_fire(std::function<void(const Firing&)> observer) {
+  if (!observer) return;
+  on_fire_ = [earlier = std::move(on_fire_), added = std::move(observer)](const Firing& firing) {
+    if (earlier) earlier(firing);
+    added(firing);
+  };
+}
+
 bool FaultScheduler::fire(std::size_t index, EventNode event_node) {
   if (over_ || armed_[index].withdrawn) return false;
   roles_.set_event_node(event_node);

@@ -41,6 +41,11 @@ struct FaultStatus {
   std::uint64_t effects = 0;
 };
 
+// The links that a link fault affects, each once. They lead from each node in `from` to each node that is only in `to`. If
+// there is no such node, they connect all the nodes.
+[[nodiscard]] std::vector<std::pair<NodeIndex, NodeIndex>> links_between(const std::vector<NodeIndex>& from,
+                                                                         const std::vector<NodeIndex>& to);
+
 // Injects the process faults of nodes on which an external program runs.
 class ProgramFaults {
  public:
@@ -55,7 +60,8 @@ class FaultScheduler final {
   static constexpr std::size_t added_faults_max = 10'000;
 
   FaultScheduler(Cluster& cluster, ClusterModel& model, CheckList& checks);
-  void on_fire(std::function<void(const Firing&)> observer) { on_fire_ = std::move(observer); }
+  // Adds an observer, unless it is empty.
+  void on_fire(std::function<void(const Firing&)> observer);
 
   void add_cluster(FaultScheduler& other);
 

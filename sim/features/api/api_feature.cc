@@ -4,6 +4,7 @@
 #include "sim/features/api/history/api_waivers.h"
 #include "sim/features/api/service/exchange_watch.h"
 #include "sim/features/api/service/handover_watch.h"
+#include "sim/features/api/service/progress_watch.h"
 #include "sim/features/api/service/stability_watch.h"
 
 namespace squall::scenarios {
@@ -25,11 +26,13 @@ struct ApiFeature::Watches {
   ExchangeWatch exchanges;
   StabilityWatch stability;
   HandoverWatch handover;
+  ProgressWatch progress;
 
   Watches(ClusterRun& run, DamageWaivers& damage)
       : exchanges{run.cluster, run.model, run.checks, damage},
         stability{run.cluster, run.model, run.checks, exchanges.admin_requests()},
-        handover{run.cluster, run.model.quiet, run.checks} {}
+        handover{run.cluster, run.model.quiet, run.checks},
+        progress{run.cluster, run.model.quiet, run.checks} {}
 };
 
 ApiFeature::ApiFeature(ClusterRun& run, ImpactMeter& impact, const AdminChecks& checks)
@@ -63,6 +66,10 @@ ApiFeature::ApiFeature(ClusterRun& run, ImpactMeter& impact, const AdminChecks& 
     watches_->exchanges.event(event);
     watches_->stability.event(event);
     watches_->handover.event(event);
+    watches_->progress.event(event);
+  });
+  run.faults.on_fire([this](const Firing& firing) {
+    if (watches_) watches_->progress.fired(firing);
   });
   run.hooks.on_event([this](const runtime::ProductEvent& event) {
     using enum runtime::EventName;
@@ -86,6 +93,8 @@ void ApiFeature::sample(ClusterRun& run) {
   watches_->stability.sample();
   watches_->handover.sample();
   watches_->exchanges.sample_disks();
+  const bool is_operating = !run.faults.steps().idle() || run.hooks.is_disturbed() || run.cluster.voter_changes > 0;
+  watches_->progress.sample(is_operating, watches_->exchanges.disks());
 }
 
 ApiFeature::~ApiFeature() = default;

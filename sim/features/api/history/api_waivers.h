@@ -19,7 +19,7 @@ inline const WaiverRule damaged_test_log_waiver{"damaged_test_log", WaiverBasis:
 inline const WaiverRule metadata_copy_lost_waiver{
     "metadata_copy_lost", WaiverBasis::fault,
     "responses_valid/data_error responses_valid/malformed_response responses_valid/producer_id_reused timely_when_quiet "
-    "stable_when_quiet leaders_handed_over",
+    "stable_when_quiet leaders_handed_over recovers_during_fault",
     "lost metadata may restart the producer ids, change the cluster id or keep a server from starting"};
 inline const WaiverRule service_without_metadata_waiver{"service_without_metadata", WaiverBasis::fault,
                                                         "responses_valid api_conforms nothing_without_grant quotas_enforced",

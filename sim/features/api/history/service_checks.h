@@ -27,6 +27,9 @@ inline const CheckInfo work_bounded_check{
 inline const CheckInfo leaders_handed_over_check{"leaders_handed_over", CheckKind::liveness, Listed::always,
                                                  "A dead broker is fenced after its session timeout, and a controlled shutdown "
                                                  "moves the broker's partitions before its own timeout."};
+inline const CheckInfo recovers_during_fault_check{"recovers_during_fault", CheckKind::liveness, Listed::if_used,
+                                                   "While a fault lasts, a lagging follower leaves the ISR, and a silent "
+                                                   "leader or controller is replaced, within the configured timeouts."};
 inline const CheckInfo api_conforms_check{"api_conforms", CheckKind::safety, Listed::always,
                                           "Requests with boundary or invalid arguments get the responses that Kafka or "
                                           "ZooKeeper specifies, in every API version."};

@@ -10,12 +10,14 @@ import subprocess
 import unittest
 import urllib.request
 
+import wire_codec
 from cluster_harness import STEADY, Cluster, active, until
 from harness import PROGRAM, BrokerTest, consume, free_port, produce
 from wire_batches import crc32c
 
 VALUES = [b"amount=%05d " % i + b"x" * 600 for i in range(5000)]  # three segments of the smallest size
 CORRUPT_METADATA = 5
+PREFERRED_LEADER_NOT_AVAILABLE = 80
 SCRUB_SOON = {"squall_log_scrub_interval_ms": 100, "replica_high_watermark_checkpoint_interval_ms": 100,
               "squall_log_scrub_bytes_per_second": 20 << 20}
 
@@ -152,6 +154,30 @@ class OneNode(BrokerTest):
         self.assertEqual(broker.stop(), 0)
         self.assertNotIn("log-damaged", broker.start().output())
         self.assertFalse((broker.log_dir / "accepted-losses").exists())
+
+    def test_an_offline_partition_has_no_leader_until_an_unclean_election(self):
+        port = free_port()
+        broker = self.broker(log_segment_bytes=1 << 20, squall_metrics_port=port)
+        produce(broker, "orders", VALUES, "-X", "batch.num.messages=10")
+        self.assertEqual(broker.stop(), 0)
+        last = max((broker.log_dir / "orders-0").glob("*.log"))
+        last.unlink()
+        client = wire_codec.Client(broker.start().port, wire_codec.squall_messages())
+        self.addCleanup(client.close)
+
+        def is_shown_offline(api, version):
+            partition = client.call(api, version, topics=[{"name": "orders"}])["topics"][0]["partitions"][0]
+            return partition["leader_id"] == -1 and partition["offline_replicas"] == partition["replica_nodes"]
+        self.wait_for(broker, "the partition is offline")
+        self.assertTrue(until(lambda: is_shown_offline("Metadata", 9), 30, 0.05))
+        self.assertTrue(is_shown_offline("DescribeTopicPartitions", 0))
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as response:
+            self.assertIn("squall_controller_offline_partitions 1\n", response.read().decode())
+        for election_type, error in ((0, PREFERRED_LEADER_NOT_AVAILABLE), (1, 0)):
+            elected = client.call("ElectLeaders", 2, election_type=election_type, topic_partitions=None, timeout_ms=30000)
+            self.assertEqual(elected["replica_election_results"][0]["partition_result"][0]["error_code"], error)
+        self.wait_for(broker, f"event=records-lost partition=orders-0 from={int(last.stem)} to=5000")
+        self.assertTrue(consume(broker, "orders") == VALUES[:int(last.stem)])
 
     def test_a_corrupt_batch_is_never_served_and_its_loss_keeps_the_others(self):
         broker = self.broker(log_segment_bytes=1 << 20)

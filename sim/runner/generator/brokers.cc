@@ -26,6 +26,7 @@ constexpr auto broker_settings = std::to_array<Setting>({
     {"log.segment.delete.delay.ms", 80, Range::timer, 0, 400},
     {"squall.log.scrub.interval.ms", 40, Range::timer, 50, 400},
     {"squall.log.reserve.bytes", 25, Range::number, 0, 1 << 20},
+    {"squall.log.skip.missing.start.enable", 20, Range::flag},
     {"auto.create.topics.enable", 40, Range::flag},
     {"num.io.threads", 20, Range::number, 1, 4},
     {"squall.log.scrub.bytes.per.second", 20, Range::number, 4096, 1 << 20},

@@ -64,7 +64,7 @@ ApiFeature::ApiFeature(ClusterRun& run, ImpactMeter& impact, const AdminChecks& 
     if (event.name == runtime::EventName::leader_elected) deletions_.update(&event);
     if (!watches_) return;
     watches_->exchanges.event(event);
-    watches_->stability.event(event);
+    if (!is_pre_vote_behind_busy_disk(run.cluster, event, watches_->exchanges.disks())) watches_->stability.event(event);
     watches_->handover.event(event);
     watches_->progress.event(event);
   });

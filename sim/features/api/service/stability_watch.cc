@@ -26,6 +26,19 @@ bool is_log_of_mirror(const Cluster& cluster, std::string_view directory) {
 
 }  // namespace
 
+bool is_pre_vote_behind_busy_disk(Cluster& cluster, const runtime::ProductEvent& event, std::span<const DiskBacklog> disks) {
+  if (event.name != runtime::EventName::quorum_role_changed) return false;
+  const ServerNode* const server = cluster.server_at(event.node);
+  const bool returns = event.text("role") == "follower";
+  if (server == nullptr || (!returns && event.text("role") != "prospective")) return false;
+  const Duration timeout = server->config->milliseconds("controller.quorum.fetch.timeout.ms");
+  const Duration pre_vote = returns ? 2 * server->config->milliseconds("controller.quorum.election.timeout.ms") : Duration{};
+  // The leader may hold the next Fetch for a quarter of the timeout.
+  if (disks[event.node].since(event.at - timeout - pre_vote) < timeout * 3 / 4) return false;
+  if (!returns) reached<"regression: a voter's fetch timeout expires behind a busy disk">();
+  return true;
+}
+
 StabilityWatch::StabilityWatch(Cluster& cluster, ClusterModel& model, CheckList& checks, AdminRequests& requests)
     : cluster_{cluster},
       model_{model},

@@ -4,13 +4,20 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 
 #include "sim/engine/cluster.h"
 #include "sim/features/api/history/service_checks.h"
+#include "sim/features/api/service/disk_backlog.h"
 #include "sim/features/api/service/sent_requests.h"
 #include "sim/model/cluster_model.h"
 
 namespace squall::scenarios {
+
+// A voter fetches only after its sync, so a long writeback on its own disk can use up its fetch timeout. It then starts a
+// pre-vote, loses it, and follows again. The roles of a real election are never explained by this. `disks` is by server.
+[[nodiscard]] bool is_pre_vote_behind_busy_disk(Cluster& cluster, const runtime::ProductEvent& event,
+                                                std::span<const DiskBacklog> disks);
 
 class StabilityWatch {
  public:

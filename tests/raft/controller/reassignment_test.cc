@@ -83,12 +83,12 @@ TEST(Reassignment, IsCancelled) {
 
 TEST(Reassignment, IsNotCancelledIfOnlyAddedReplicasAreInSync) {
   Cluster cluster;
-  cluster.start_brokers(3);
+  cluster.start_brokers(5);
   cluster.create("t", {{0, 1}});
-  ASSERT_EQ(reassign(cluster, "t", Assignment{2, 1}), ErrorCode::none);
+  ASSERT_EQ(reassign(cluster, "t", Assignment{2, 1, 4}), ErrorCode::none);
   cluster.change_isr("t", {0, 2});
   cluster.fence(0);
-  ASSERT_EQ(told(cluster.partition("t")), "leader 2 isr[2] replicas[2,1,0] +[2] -[0]");
+  ASSERT_EQ(told(cluster.partition("t")), "leader 2 isr[2] replicas[2,1,4,0] +[2,4] -[0]");
   EXPECT_EQ(reassign(cluster, "t", std::nullopt), ErrorCode::invalid_replica_assignment);
 }
 
@@ -111,13 +111,13 @@ TEST(Reassignment, IsNotCancelledForReplicasThatWereEligibleUntilTheFeatureWasTu
 
 TEST(Reassignment, CancellationKeepsTheLastLeaderWhileTheEligibleReplicasAreDown) {
   Cluster cluster{elr_features};
-  cluster.start_brokers(3);
+  cluster.start_brokers(5);
   cluster.create("t", {{0, 1}}, {{"min.insync.replicas", "2"}});
-  ASSERT_EQ(reassign(cluster, "t", Assignment{2, 1}), ErrorCode::none);
+  ASSERT_EQ(reassign(cluster, "t", Assignment{2, 1, 4}), ErrorCode::none);
   cluster.change_isr("t", {0, 2});
   cluster.fence(0);
   EXPECT_EQ(reassign(cluster, "t", std::nullopt), ErrorCode::invalid_replica_assignment);
-  EXPECT_EQ(told(cluster.partition("t")), "leader 2 isr[2] elr[0] replicas[2,1,0] +[2] -[0]");
+  EXPECT_EQ(told(cluster.partition("t")), "leader 2 isr[2] elr[0] replicas[2,1,4,0] +[2,4] -[0]");
   cluster.fence(2);
   EXPECT_EQ(reassign(cluster, "t", std::nullopt), ErrorCode::invalid_replica_assignment);
   cluster.heartbeat(2);
@@ -139,17 +139,17 @@ TEST(Reassignment, AnotherTargetTakesThePlaceOfTheFirst) {
 
 TEST(Reassignment, OfALeaderlessPartitionKeepsWhoMayHaveTheLastRecords) {
   Cluster cluster{elr_features};
-  cluster.start_brokers(4);
+  cluster.start_brokers(5);
   cluster.create("t", {{0, 1}}, {{"min.insync.replicas", "2"}});
-  ASSERT_EQ(reassign(cluster, "t", Assignment{2, 1}), ErrorCode::none);
+  ASSERT_EQ(reassign(cluster, "t", Assignment{2, 1, 4}), ErrorCode::none);
   cluster.change_isr("t", {0, 2});
   cluster.fence(0);
   cluster.fence(2);
-  ASSERT_EQ(told(cluster.partition("t")), "leader -1 elr[0,2] last[2] replicas[2,1,0] +[2] -[0]");
+  ASSERT_EQ(told(cluster.partition("t")), "leader -1 elr[0,2] last[2] replicas[2,1,4,0] +[2,4] -[0]");
   ASSERT_EQ(reassign(cluster, "t", Assignment{3, 1}), ErrorCode::none);
-  EXPECT_EQ(told(cluster.partition("t")), "leader -1 elr[0,2] last[2] replicas[3,1,2,0] +[3] -[0,2]");
+  EXPECT_EQ(told(cluster.partition("t")), "leader -1 elr[0,2] last[2] replicas[3,1,2,4,0] +[3] -[0,2,4]");
   cluster.heartbeat(2);
-  EXPECT_EQ(told(cluster.partition("t")), "leader 2 isr[2] elr[0] replicas[3,1,2,0] +[3] -[0,2]");
+  EXPECT_EQ(told(cluster.partition("t")), "leader 2 isr[2] elr[0] replicas[3,1,2,4,0] +[3] -[0,2,4]");
 }
 
 TEST(Reassignment, ToWhatItAlreadyIsChangesNothing) {

@@ -47,16 +47,22 @@ void report_decision(MetadataObserver& observer, const MetadataImage& image, con
   }
 }
 
-void report_comparison(runtime::World& world, const ConfigSchema& schema, const MetadataImage& image,
-                       const ComparedElection& election) {
-  const std::string& topic = image.find(election.key.topic)->name;
-  const std::string partition = fmt::format("{}-{}", topic, election.key.partition);
-  world.metrics().counter("squall_controller_log_comparisons_total").add();
+// Precedes the new leader's events. If the election is not committed, the next controller compares the logs again.
+void announce_comparison(runtime::World& world, const MetadataImage& image, const ComparedElection& election) {
+  const std::string partition = fmt::format("{}-{}", image.find(election.key.topic)->name, election.key.partition);
   world.emit(runtime::EventName::logs_compared, {{"partition", partition},
                                                  {"leader", election.leader.value()},
                                                  {"last_leader", election.last_leader.value()},
                                                  {"log_end", election.log_end.value()},
                                                  {"missing", election.missing}});
+}
+
+// The election is committed.
+void report_comparison(runtime::World& world, const ConfigSchema& schema, const MetadataImage& image,
+                       const ComparedElection& election) {
+  const std::string& topic = image.find(election.key.topic)->name;
+  const std::string partition = fmt::format("{}-{}", topic, election.key.partition);
+  world.metrics().counter("squall_controller_log_comparisons_total").add();
   // A last leader that is elected again reports its own loss.
   const bool is_replaced = election.leader != election.last_leader;
   if (is_replaced && election.committed_end > election.log_end) {
@@ -407,18 +413,20 @@ std::expected<typename Request::Response, ErrorCode> ControllerNode::submit(cons
       end = state->quorum.core().log().end();
     }
   }
+  const auto compared = state->core.comparisons().describe(*state->core.image(), decision.records);
+  const Controller::Image compared_in = compared.empty() ? nullptr : state->core.image();
   if (!decision.records.empty()) {
-    const auto compared = state->core.comparisons().describe(*state->core.image(), decision.records);
     const ErrorCode logged = state->log_records(decision.records, decision.atomic, if_damaged(decision.records));
     if (logged != ErrorCode::none) return std::unexpected(logged);
-    for (const ComparedElection& election : compared)
-      report_comparison(state->world, state->config_schema, *state->core.image(), election);
+    for (const ComparedElection& election : compared) announce_comparison(state->world, *compared_in, election);
   }
   const Offset log_end = state->quorum.core().log().end();
   end = std::max(end, state->core.image()->end_offset);
   if (!decision.records.empty()) state->world.charge(runtime::Cost::metadata_record, decision.records.size());
   const ErrorCode outcome = state->await_commit(epoch, end, deadline);
   if (outcome != ErrorCode::none) return std::unexpected(outcome);
+  for (const ComparedElection& election : compared)
+    report_comparison(state->world, state->config_schema, *compared_in, election);
   if (observer != nullptr) observer->responding(epoch, log_end);
   if (end_offset != nullptr) *end_offset = end;
   return std::move(decision.response);

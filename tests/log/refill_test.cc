@@ -110,6 +110,17 @@ TEST_F(RefillTest, LeaderKeepsWhatItAppendsUntilThePause) {
   });
 }
 
+TEST_F(RefillTest, RecognisesARetryFromBeforeTheLastRoll) {
+  with_table([&](Log& log) {
+    write_and_corrupt(log);
+    put(log, "f=1", by(9, 1, false));
+    put(log, "g=1", by(9, 2, false));
+    close_segment(log);
+    put(repaired_log(*booted_, log, intact_), "f=1", by(9, 1, false));
+    EXPECT_EQ(current().log_end_offset(), Offset{8});
+  });
+}
+
 TEST_F(RefillTest, OnlyAnOfflinePartitionUsesSeveralCopies) {
   with_table([&](Log& log) {
     write_and_corrupt(log);
@@ -127,6 +138,16 @@ TEST_F(RefillTest, FollowerEndsWhereItsLeaderDoes) {
     EXPECT_EQ(repair_log(*booted_, log, {.replicas = leader.alone(), .leader = &leader}), RepairResult::repaired);
     EXPECT_EQ(damage_of(current()), std::nullopt);
     expect_state_at_start(current());
+  });
+}
+
+TEST_F(RefillTest, CopiesNoBatchWithARaisedBaseOffset) {
+  with_table([&](Log& log) {
+    write_and_corrupt(log);
+    ByteBuffer raised = batches({4, 5});
+    protocol::set_base_offset(raised, Offset{68});
+    MemorySource leader{raised};
+    EXPECT_EQ(repair_log(*booted_, log, {.replicas = leader.alone(), .leader = &leader}), RepairResult::no_copy);
   });
 }
 

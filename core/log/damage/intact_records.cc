@@ -40,15 +40,13 @@ ByteBuffer read_whole_batches(const Segment& segment, std::uint64_t from, std::u
   return {};
 }
 
-IntactRecords::Checked* IntactRecords::check(const std::shared_ptr<Segment>& segment) {
+IntactRecords::Checked* IntactRecords::check(const std::shared_ptr<Segment>& segment, Offset from) {
   LogState& log = log_.state();
-  const SegmentPoint first{0, segment->base_offset()};
   const SegmentPoint end{segment->size(), end_of_segment(log, *segment)};
-  Checked& known = checked_[first.offset];
-  if (known.segment == segment && known.end == end) return &known;
-  if (segment->integrity.trust == SegmentTrust::verified) {
-    known = {.segment = segment, .end = end, .ranges = {{.from = first, .to = end}}};
-  } else if (segment->is_damaged() && damage_of(log_).value_or(Damage{}).kind == DamageKind::outdated) {
+  Checked& known = checked_[segment->base_offset()];
+  if (known.segment == segment && from < known.end.offset) return &known;
+  // A verified segment is examined too: the copy's hashes would vouch for anything that has changed since.
+  if (segment->is_damaged() && damage_of(log_).value_or(Damage{}).kind == DamageKind::outdated) {
     known = {.segment = segment, .end = end};
   } else if (const std::optional<Examination> found = examine_segment(log, segment)) {
     known = {.segment = segment, .end = found->end, .ranges = certain_ranges(*segment, *found)};
@@ -61,7 +59,7 @@ IntactRecords::Checked* IntactRecords::check(const std::shared_ptr<Segment>& seg
 std::expected<RepairSource::Records, RepairResult> IntactRecords::fetch(Offset from, LeaderEpoch /*previous_epoch*/) {
   while (from < log_.log_end_offset()) {
     const std::shared_ptr<Segment> segment = log_.state().segment_of(from);
-    Checked* const checked = segment == nullptr ? nullptr : check(segment);
+    Checked* const checked = segment == nullptr ? nullptr : check(segment, from);
     if (checked == nullptr) return std::unexpected(RepairResult::postponed);
     const auto has_offset = [&](const BatchRun& one) { return one.from.offset <= from && from < one.to.offset; };
     const auto range = std::ranges::find_if(checked->ranges, has_offset);
@@ -97,7 +95,7 @@ std::optional<std::vector<Offset>> IntactRecords::holes() {
   std::vector<Offset> starts;
   for (const std::shared_ptr<Segment>& segment : std::vector{log_.state().segments}) {
     if (!segment->is_damaged()) continue;
-    const Checked* const checked = check(segment);
+    const Checked* const checked = check(segment, segment->base_offset());
     if (checked == nullptr) return std::nullopt;
     Offset next = std::max(segment->base_offset(), log_.local_log_start_offset());
     for (const BatchRun& range : checked->ranges) {

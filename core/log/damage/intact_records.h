@@ -33,8 +33,8 @@ class IntactRecords final : public RepairSource {
     std::vector<BatchRun> ranges{};  // unlike a run, the one range of an intact segment may have gaps
     SegmentPoint cursor{};           // the end of the last fetch
   };
-  // Null if the log changed meanwhile.
-  [[nodiscard]] Checked* check(const std::shared_ptr<Segment>& segment);
+  // Examines the segment, unless an earlier result covers `from`. Null if the log changed meanwhile.
+  [[nodiscard]] Checked* check(const std::shared_ptr<Segment>& segment, Offset from);
 
   Log& log_;
   std::map<Offset, Checked> checked_;  // by base offset

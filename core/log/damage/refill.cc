@@ -134,6 +134,7 @@ class Refill {
       return {};
     }
     if (!records) return std::unexpected(records.error());
+    if (!has_plausible_offsets(records->bytes, from, end)) return std::unexpected(RepairResult::no_copy);
     RefillStep done;
     protocol::BatchCursor cursor{records->bytes};
     for (protocol::RecordBatchView batch; done && next_offset() < end && cursor.next(batch) && batch.validate();) {
@@ -142,6 +143,19 @@ class Refill {
       if (done) copy_->add(batch);
     }
     return next_offset() > from ? RefillStep{} : std::unexpected(done ? RepairResult::no_copy : done.error());
+  }
+
+  // No CRC covers a base offset. A raised one overlaps the next batch, or passes an offset at which a batch must end.
+  [[nodiscard]] bool has_plausible_offsets(ByteView batches, Offset from, Offset end) const {
+    Offset previous_end{0};
+    protocol::BatchCursor cursor{batches};
+    for (protocol::RecordBatchView batch; cursor.next(batch) && batch.validate(); previous_end = batch.next_offset()) {
+      if (batch.base_offset() < previous_end) return false;
+      const Offset next = std::max(from, previous_end);
+      if (next >= end) break;
+      if (batch.base_offset() > next && batch.next_offset() > end && !has_compaction(log_)) return false;
+    }
+    return true;
   }
 
   [[nodiscard]] bool accepts(const protocol::RecordBatchView& batch, const RepairSource& source) {

@@ -87,9 +87,9 @@ void LogCopy::add(const protocol::RecordBatchView& batch) {
     segment_->note_aborted(
         {ended->producer_id, ended->first_offset, ended->last_offset, producers_.last_stable_offset_after(*ended)});
   end_ = batch.next_offset();
-  producers_.on_high_watermark(end_);
   pending_.insert(pending_.end(), batch.bytes().begin(), batch.bytes().end());
   if (pending_.size() < piece_bytes) return;
+  producers_.on_high_watermark(std::min(high_watermark_, original_->high_watermark()));
   write_pending();
   yield_to_requests(world_);
 }
@@ -157,6 +157,7 @@ void LogCopy::finish(Offset start, const std::optional<CompactionHistory>& histo
     (void)remote.truncate_from_end(manifest_.local_start);
     write_file(remote_checkpoint_name, as_bytes(fmt::format("{}\n{}", manifest_.start, remote.to_text())));
   }
+  if (gaps_end_ > Offset{0}) manifest_.cleaned = Offset{0};  // so that recovery takes no gap for corruption
   if (history) {
     manifest_.cleaned = history->cleaned_end;
     write_file(compaction_history_name, as_bytes(to_text(*history)));

@@ -76,6 +76,12 @@ std::shared_ptr<Log> open_refill(const LogState& old, const LogCopy& copy) {
   const auto report = load_log(*log, input);
   if (!report) return nullptr;
   note_load_damage(*log, input, *report);
+  // A snapshot has only the last batch of each producer, but the pause makes producers retry up to five.
+  if (!log->needs_replay && log->log_end == copy.end()) {
+    log->producers = copy.producers();
+    log->producers.set_end(log->log_end);
+    log->producers.on_high_watermark(log->high_watermark);
+  }
   log->unflushed_end = old.unflushed_end;
   old.dir->add(*log);
   return std::make_shared<Log>(std::move(log));

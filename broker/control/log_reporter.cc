@@ -8,6 +8,7 @@
 #include "broker/config/config.h"
 #include "broker/partition/partition_table.h"
 #include "core/log/damage/damage.h"
+#include "core/log/damage/damaged_start.h"
 #include "core/log/recovery/committed_end.h"
 #include "raft/controller/log_ranking.h"
 #include "raft/metadata/unclean_recovery.h"
@@ -33,7 +34,7 @@ raft::ReplicaLog log_report_of(const Partition& partition, LeaderEpoch epoch) {
   const log::Log& log = partition.log();
   const auto damage = log::damage_of(log);
   if (damage && damage->lacks_end(log.log_end_offset())) return report;
-  report.is_damaged = damage.has_value();
+  report.is_damaged = !log::is_intact_after_start(log);
   report.log_end = log.log_end_offset().value();
   report.high_watermark = log::known_committed_end(log).value();
   const std::vector<log::EpochStart> epochs = log.leader_epochs();

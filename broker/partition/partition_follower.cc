@@ -7,6 +7,7 @@
 #include "core/base/reached.h"
 #include "core/log/cleaner/copy_check.h"
 #include "core/log/damage/damage.h"
+#include "core/log/damage/damaged_start.h"
 #include "core/log/partition/log_start.h"
 #include "core/protocol/record_batch.h"
 
@@ -128,7 +129,7 @@ std::optional<FetchTag> Partition::carry_out(FollowerEffects effects, MutableByt
 FollowerEffects Partition::obey(const LogOrder& order, MutableBytes records) {
   SQUALL_ASSERT(!leads_ && order.tag.leader_epoch == leader_epoch(), "a follower changes its log only for the current leader");
   // A damaged log may diverge only because of its damage.
-  const bool may_lose = order.kind != LogOrderKind::append && !log::damage_of(*log_);
+  const bool may_lose = order.kind != LogOrderKind::append && log::is_intact_after_start(*log_);
   const Offset lost_from = may_lose ? std::max(order.offset, log_->log_start_offset()) : no_offset;
   const Offset lost_to = may_lose ? log_->high_watermark() : no_offset;
   std::expected<void, log::LogError> done;

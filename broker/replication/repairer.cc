@@ -181,12 +181,17 @@ log::RepairResult Repairer::carry_out(Repair& repair, const PartitionRef& partit
   std::vector<std::unique_ptr<log::RepairSource>> owned;
   std::vector<log::RepairSource*> sources;
   std::vector<log::RepairSource*> in_sync;
+  std::vector<log::RepairSource*> other_followers;
   for (const NodeId peer : state->replicas) {
     if (peer == config_.node_id) continue;
     sources.push_back(
         owned.emplace_back(peer == leader ? peers.leader_source(peer, log, repair.leader_epoch) : peers.source(peer, log))
             .get());
-    if (leader == config_.node_id ? state->in_sync_replicas.contains(peer) : peer == leader) in_sync.push_back(sources.back());
+    if (leader == config_.node_id ? state->in_sync_replicas.contains(peer) : peer == leader) {
+      in_sync.push_back(sources.back());
+    } else if (state->in_sync_replicas.contains(peer)) {
+      other_followers.push_back(sources.back());
+    }
   }
   std::unique_ptr<log::RepairSource> store;
   if (remote_ != nullptr && leader == config_.node_id && log.config().remote_storage &&
@@ -199,7 +204,9 @@ log::RepairResult Repairer::carry_out(Repair& repair, const PartitionRef& partit
                              .store = store.get(),
                              .is_offline = repair.decision.is_offline,
                              .is_retry = repair.has_failed,
-                             .may_delete = repair.state.may_delete_log()};
+                             .may_delete = repair.state.may_delete_log(),
+                             .other_followers = other_followers,
+                             .copies_min = partition->min_in_sync()};
   switch (repair.decision.step) {
     case RepairStep::copy:
     case RepairStep::copy_offline: return copy(repair, log, plan);

@@ -163,6 +163,11 @@ TEST_F(RefillTest, WaitsForRoom) {
     MemorySource corrupt{first_file()->cached()};  // NOLINT(misc-const-correctness): the repair calls it through `alone`
     EXPECT_EQ(repair_log(*booted_, log, {.replicas = corrupt.alone(), .in_sync = corrupt.alone(), .may_delete = true}),
               RepairResult::no_room);
+    plan.copies_min = 2;
+    plan.other_followers = corrupt.alone();
+    EXPECT_EQ(repair_log(*booted_, log, plan), RepairResult::no_room) << "only one ISR member is complete";
+    plan.other_followers = leader.alone();
+    EXPECT_EQ(repair_log(*booted_, log, plan), RepairResult::room_for_one);
     world_->usable_bytes = headroom_bytes + (2 * intact_.size());
     EXPECT_EQ(repair_log(*booted_, log, plan), RepairResult::repaired);
   });

@@ -83,6 +83,8 @@ bool has_passed_damage(const Log& log) {
   return damage->kind != DamageKind::outdated && std::ranges::none_of(first, state.segments.end(), &Segment::is_damaged);
 }
 
+bool is_intact_after_start(const Log& log) { return !damage_of(log) || lacks_only_start(log) || has_passed_damage(log); }
+
 bool has_room_for_start(const Log& log) {
   const LogState& state = log.state();
   const std::optional<DamagedStart> start = find_damaged_start(state);
@@ -110,7 +112,8 @@ std::optional<StartCopy> find_start_copy(const Log& log, RepairSource& source) {
   bool is_known = true;
   const auto probe = [&](Offset offset) {
     const auto records = source.fetch(offset, no_epoch);
-    is_known = records || records.error() == RepairResult::no_copy;
+    // A source that has gone offline gives the same error as one that lacks the offset.
+    is_known = records || (records.error() == RepairResult::no_copy && source.bounds());
     if (records) {
       copy.first = offset;
     } else {
@@ -118,8 +121,8 @@ std::optional<StartCopy> find_start_copy(const Log& log, RepairSource& source) {
     }
   };
   const auto is_open = [&] { return is_known && from < std::min(end, copy.first); };
-  if (is_open()) probe(from);
   for (const Offset segment_end : start->ends) {
+    if (is_open() && from < segment_end) probe(from);
     if (is_open() && from < segment_end && segment_end <= copy.first) probe(std::min(segment_end, end) - 1);
   }
   // The source may have rolled its segments at other offsets.

@@ -20,6 +20,9 @@ namespace squall::log {
 // Whether the log is listed as damaged, but its start has passed all damaged segments.
 [[nodiscard]] bool has_passed_damage(const Log& log);
 
+// Whether the log is undamaged, apart from oldest segments that are gone or deleted.
+[[nodiscard]] bool is_intact_after_start(const Log& log);
+
 // Whether copying those segments leaves a tenth of the disk free, or takes at most 1% of the free space. May wait.
 [[nodiscard]] bool has_room_for_start(const Log& log);
 

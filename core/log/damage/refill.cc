@@ -285,6 +285,7 @@ RepairResult refill_from_best_source(LogManager& logs, Log& log, RepairSources r
   if (damage.kind == DamageKind::outdated && !plan.is_offline) return RepairResult::peer_differs;
   if (damage.kind == DamageKind::outdated && damage.from < log.log_start_offset() && log.config().remote_storage)
     return RepairResult::no_copy;
+  if (has_old_messages(log)) return RepairResult::no_copy;
   IntactRecords own{log};
   const std::optional<std::vector<Offset>> holes = own.holes();
   if (!holes) return RepairResult::postponed;

@@ -295,6 +295,13 @@ RepairResult salvage_segment(LogState& log, const std::shared_ptr<Segment>& segm
 
 }  // namespace
 
+bool has_old_messages(Log& log) {
+  const auto skip = [](const std::shared_ptr<Segment>& /*segment*/, const Examination& /*found*/) {
+    return RepairResult::repaired;
+  };
+  return for_damaged_segments(log.state(), skip) == RepairResult::no_copy;
+}
+
 RepairResult repair_segments(Log& self, RepairSources sources) {
   LogState& log = self.state();
   const std::optional<Damage> damage = damage_of(self);

@@ -48,6 +48,9 @@ using RepairSources = std::span<RepairSource* const>;
 // If all do, only a missing end stays listed.
 [[nodiscard]] RepairResult repair_segments(Log& log, RepairSources sources);
 
+// Whether a damaged segment has messages of the formats 0 or 1, which no copy may replace.
+[[nodiscard]] bool has_old_messages(Log& log);
+
 // Whether a source is used that may not have all that was lost. The damage stays listed then.
 enum class Shortfall : std::uint8_t { rejected, accepted };
 // Appends the missing end from the most advanced source. Nobody else may append. If the source has compacted records that

@@ -49,11 +49,19 @@ bool serves_whole_log(RepairSource& source, const Log& log) {
   return true;
 }
 
-// ISR membership does not show that a replica is intact, so this reads the whole log of one.
-bool can_replace_without_room(const Log& log, RepairSources sources) {
+// ISR membership does not show that a replica is complete, so this reads their whole logs.
+bool can_replace_without_room(const Log& log, const RepairPlan& plan) {
   const std::uint64_t missing = missing_bytes(log.state());
-  return (missing == 0 || has_room_for_repair(log.state(), missing)) &&
-         std::ranges::any_of(sources, [&](RepairSource* source) { return serves_whole_log(*source, log); });
+  if (missing != 0 && !has_room_for_repair(log.state(), missing)) return false;
+  std::int64_t copies = 0;
+  for (const RepairSources sources : {plan.in_sync, plan.other_followers}) {
+    for (RepairSource* const source : sources) {
+      if (serves_whole_log(*source, log)) ++copies;
+      if (copies >= plan.copies_min) return true;
+    }
+    if (copies == 0) break;  // no complete replica would replicate to this one
+  }
+  return false;
 }
 
 }  // namespace
@@ -72,7 +80,7 @@ RepairResult repair_log(LogManager& logs, Log& log, const RepairPlan& plan) {
   // A compacted end may not fit the log's own records. The second round then refills the log.
   for (int round = 0; round < 2; ++round) {
     RepairResult result = restore_or_refill(logs, *current, plan);
-    if (result == RepairResult::no_room && plan.may_delete && can_replace_without_room(log, plan.in_sync))
+    if (result == RepairResult::no_room && plan.may_delete && can_replace_without_room(log, plan))
       return RepairResult::room_for_one;
     if (result != RepairResult::repaired || !plan.is_offline) return result;
     current = logs.find(log.partition());

@@ -22,7 +22,9 @@ struct RepairPlan {
   RepairSource* store = nullptr;
   bool is_offline = false;  // this replica leads, and nobody else uses its log
   bool is_retry = false;
-  bool may_delete = false;  // enough other replicas are in sync, so the result may be `room_for_one`
+  bool may_delete = false;          // enough other replicas are in sync, so the result may be `room_for_one`
+  RepairSources other_followers{};  // the rest of the ISR
+  std::int64_t copies_min = 1;      // of complete ISR members, for `room_for_one`
   // Ends all use of the log for the rest of the attempt. False if the replica's role has changed. May wait.
   std::function<bool()> pause = [] { return true; };
   // Runs the function while no log is created or removed. May wait.

@@ -161,6 +161,8 @@ void LogCopy::finish(Offset start, const std::optional<CompactionHistory>& histo
   if (history) {
     manifest_.cleaned = history->cleaned_end;
     write_file(compaction_history_name, as_bytes(to_text(*history)));
+  } else if (log.manifest.allows_gaps()) {
+    manifest_.cleaned = Offset{0};
   }
   write_file(partition_metadata_name, as_bytes(partition_metadata_text(manifest_.topic_id.to_string())));
   const std::string text = to_text(manifest_);

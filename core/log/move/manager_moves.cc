@@ -103,7 +103,9 @@ void ManagerState::resolve_switch(LogDir& dir, const std::string& marker) {
   const bool has_original = std::ranges::any_of(dirs, [&](const auto& other) { return has_entry(*other, name); });
   if (!dir.online()) return;
   if (has_copy && !has_original) {
-    if (!std::ranges::all_of(dirs, [](const auto& other) { return other->online(); })) return;
+    // The original of a move may be in an offline directory. A refill retires its original in this one.
+    const bool is_refill = has_entry(dir, with_kind(marker, "delete"));
+    if (!is_refill && !std::ranges::all_of(dirs, [](const auto& other) { return other->online(); })) return;
     if (!complete_switch(dir, future, *moved)) return;
   }
   remove_move_marker(dir, marker);

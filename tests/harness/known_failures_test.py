@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import sys
 import unittest
 
@@ -10,6 +11,7 @@ from scenario_runs import add_file_tests, describe, note, run
 PROGRAM = pathlib.Path(sys.argv.pop(1) if __name__ == "__main__" else "").resolve()
 BUILD = pathlib.Path(os.environ.get("SQUALL_BUILD", PROGRAM.parent.parent))
 FILES = list(pathlib.Path(__file__).resolve().parent.glob("known_failures/*.toml"))
+OWN_FILES = [path for path in FILES if not path.name.startswith("kafka_")]
 
 
 class KnownFailures(unittest.TestCase):
@@ -27,6 +29,11 @@ class Squall(KnownFailures):
     def check_file(self, path):
         self.assert_fails(path)
 
+    def test_the_manual_lists_the_same_files(self):
+        page = (pathlib.Path(__file__).resolve().parents[2] / "docs/reference/fuzz.md").read_text()
+        section = page.split("## Known failures")[1].split("\n## ")[0]
+        self.assertCountEqual(re.findall(r"`(\w+\.toml)`", section), [path.name for path in OWN_FILES])
+
 
 class OnKafka(KnownFailures):
     def check_file(self, path):
@@ -35,7 +42,8 @@ class OnKafka(KnownFailures):
         self.assertEqual(result["verdict"], "held", describe(result))
 
 
-add_file_tests(Squall, (path for path in FILES if not path.name.startswith("kafka_")))
+if OWN_FILES:
+    add_file_tests(Squall, OWN_FILES)
 add_file_tests(OnKafka, (path for path in FILES if path.name.startswith("kafka_")))
 
 if __name__ == "__main__":

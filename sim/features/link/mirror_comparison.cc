@@ -24,7 +24,7 @@ std::optional<Offset> first_needed_record(const BatchTree& source, const BatchTr
 }  // namespace
 
 MirrorComparison compare_mirror(const BatchTree& source, ByteView batches, Offset log_start, bool compacted,
-                                PreloadedRange held, std::optional<Offset> own_from) {
+                                PreloadedRange held, std::optional<Offset> own_from, std::span<const SourceHole> holes) {
   MirrorComparison result{.last = source.preloaded_until(Offset{held.end})};
   if (!compacted) log_start = std::max(log_start, Offset{held.from});
   const auto fail = [&](std::string problem) {
@@ -65,6 +65,8 @@ MirrorComparison compare_mirror(const BatchTree& source, ByteView batches, Offse
     const LoggedBatch& original = source.batch(step.index);
     const auto copy = copies.extract(step.index);
     if (missing || original.end <= log_start || (copy && !copy.mapped())) continue;
+    const auto has_batch = [&](const SourceHole& hole) { return hole.from <= original.base && original.end <= hole.to; };
+    if (std::ranges::any_of(holes, has_batch)) continue;
     missing = compacted ? first_needed_record(source, step, copy ? &*copy.mapped() : nullptr) : original.base;
     if (missing < log_start) missing.reset();
   }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 
 #include "sim/targets/batch_tree.h"
@@ -15,9 +16,16 @@ struct MirrorComparison {
   std::optional<std::string> problem{};
 };
 
+// Offsets that damage has removed from the source's log. The source's own checks judge that loss.
+struct SourceHole {
+  Offset from{0};
+  Offset to{0};
+};
+
 // With `compacted`, the replica may lack what a cleaner may remove. It has the preloaded batches `held` before `batches`.
 // Its own batches start at `own_from`.
 [[nodiscard]] MirrorComparison compare_mirror(const BatchTree& source, ByteView batches, Offset log_start, bool compacted,
-                                              PreloadedRange held = {}, std::optional<Offset> own_from = {});
+                                              PreloadedRange held = {}, std::optional<Offset> own_from = {},
+                                              std::span<const SourceHole> holes = {});
 
 }  // namespace squall::scenarios

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/base/reached.h"
+#include "core/log/damage/damage.h"
 #include "core/log/topic_partition.h"
 #include "core/runtime/events.h"
 #include "raft/metadata/links.h"
@@ -106,7 +107,7 @@ void MirrorWatch::event(const runtime::ProductEvent& event) {
   const bool concerns_log = event.name == high_watermark_moved || event.name == leader_elected ||
                             event.name == log_start_moved || event.name == log_truncated || event.name == log_recovered ||
                             event.name == log_removed || event.name == log_moved || event.name == records_appended ||
-                            event.name == mirror_stopped ||
+                            event.name == mirror_stopped || event.name == records_lost ||
                             (event.name == remote_copy_started && source_.server_at(event.node) == nullptr);
   MirroredPartition* const partition = concerns_log ? partition_named(event.text("partition").value_or("")) : nullptr;
   if (partition == nullptr || !is_started_) return;
@@ -150,6 +151,10 @@ void MirrorWatch::source_event(const runtime::ProductEvent& event, MirroredParti
   const Offset offset{event.number("offset").value_or(0)};
   if (event.name == high_watermark_moved) {
     read_source_replica(partition, event.node, offset);
+  } else if (event.name == records_lost) {
+    // A truncation has another reason, and leaves no hole.
+    if (log::parse_damage_kind(event.text("reason").value_or("")))
+      partition.source_holes.push_back({Offset{event.number("from").value_or(0)}, Offset{event.number("to").value_or(0)}});
   } else if (event.name == log_start_moved) {
     note_source_start(partition, offset);
   } else if (event.name == leader_elected) {
@@ -235,7 +240,8 @@ MirrorComparison MirrorWatch::compare_files(const MirroredPartition& partition, 
                                    starts_changed ? status.log_start.value() : held.end)};
   }
   const ByteBuffer batches = read(std::max(status.log_start, Offset{held.end}), status.log_end);
-  return compare_mirror(source, batches, status.log_start, may_be_compacted(status.topic), held, partition.own_from);
+  return compare_mirror(source, batches, status.log_start, may_be_compacted(status.topic), held, partition.own_from,
+                        partition.source_holes);
 }
 
 MirrorComparison MirrorWatch::compare_replica(MirroredPartition& partition, const MirrorReplica& replica) {

@@ -46,6 +46,7 @@ struct MirroredPartition {
   Offset inherited_end{0};                      // the log end at the cutover, after its markers
   Offset kept_end{0};                           // the part of that log which every later leader has had
   std::map<NodeIndex, std::pair<Offset, Offset>> compared{};  // by replica: its log start and end at the last comparison
+  std::vector<SourceHole> source_holes{};
   MirrorStops stops{};
   bool may_move_end = false;            // a leader was elected after the cutover, before the end was committed
   std::int64_t lost_after_cutover = 0;  // the source's records that a later leader's end has dropped

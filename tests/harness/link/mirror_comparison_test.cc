@@ -82,6 +82,15 @@ TEST_F(MirrorComparisonTest, FindsAGapAndAChangedByte) {
   EXPECT_EQ(problem({a0, batch_of(1, "x"), a2}), "has a batch at offset 1 that the source never committed");
 }
 
+TEST_F(MirrorComparisonTest, MayLackOnlyTheBatchesInAHoleOfTheSource) {
+  const ByteBuffer b3 = batch_of(3, "b");
+  commit({a0, b1, a2, b3});
+  const std::vector<SourceHole> holes{{Offset{1}, Offset{2}}};
+  EXPECT_EQ(compare_mirror(source, log_of({a0, a2, b3}), Offset{0}, false, {}, {}, holes).problem, std::nullopt);
+  EXPECT_EQ(compare_mirror(source, log_of({a0, b3}), Offset{0}, false, {}, {}, holes).problem,
+            "lacks the source's record at offset 2");
+}
+
 TEST_F(MirrorComparisonTest, PreloadedBatchesAreRequiredAndCounted) {
   source.set_preload({.batches = 100, .batch_records = 10});
   const ByteBuffer next = batch_of(1000, "a");

@@ -229,6 +229,7 @@ class Refill {
     // A source that has lost its leadership may have sent records of two histories.
     if ((!leads() && !first_.bounds()) || copy_->end() < log_.local_log_start_offset())
       return std::unexpected(RepairResult::postponed);
+    if (history && &first_ != &own_) reached<"log: the compacted section is copied from another replica">();
     copy_->finish(leader_start_, history);
     return check_copy();
   }

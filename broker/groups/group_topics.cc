@@ -30,7 +30,8 @@ std::expected<std::set<std::string>, std::string> MetadataTopics::matching(const
   if (!expression.ok()) return std::unexpected("SubscribedTopicRegex is not valid: " + expression.error());
   std::set<std::string> names;
   for (const auto& [name, topic] : metadata_.image().topics) {
-    if (name != offsets_topic_name && re2::RE2::FullMatch(name, expression)) names.insert(name);
+    if (name != offsets_topic_name && !raft::is_staged_copy_name(name) && re2::RE2::FullMatch(name, expression))
+      names.insert(name);
   }
   return names;
 }

@@ -19,6 +19,7 @@
 #include "core/runtime/cost.h"
 #include "core/runtime/deadline.h"
 #include "raft/controller/decision.h"
+#include "raft/metadata/staged_copy.h"
 
 namespace squall::broker {
 namespace metadata_api {
@@ -63,7 +64,7 @@ void list_offline(const Cluster& cluster, const PartitionImage& partition, bool 
 void describe(const Cluster& cluster, const TopicImage& topic, Answer& answer) {
   answer.name = topic.name;
   answer.topic_id = topic.id;
-  answer.is_internal = is_internal_topic(topic.name);
+  answer.is_internal = is_internal_topic(topic.name) || raft::is_staged_copy_name(topic.name);
   answer.partitions.reserve(topic.partitions.size());
   for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
     const PartitionImage& image = topic.partitions[i];
@@ -236,6 +237,7 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const No
   if (all) {
     const Cluster cluster{context, broker};
     for (const auto& [name, topic] : cluster.image->topics) {
+      if (raft::is_unlisted_copy(*cluster.image, name)) continue;
       if (may_access(context, name, Audit::none)) describe(cluster, *topic, response.topics.emplace_back());
     }
   } else {

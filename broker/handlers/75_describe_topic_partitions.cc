@@ -11,6 +11,7 @@
 #include "broker/node/metadata_source.h"
 #include "core/protocol/messages/describe_topic_partitions.h"
 #include "raft/controller/decision.h"
+#include "raft/metadata/staged_copy.h"
 
 namespace squall::broker {
 namespace describe_topic_partitions_api {
@@ -25,7 +26,9 @@ std::set<std::string> wanted_topics(const Request& request, const MetadataImage&
   std::set<std::string> names;
   for (const auto& topic : request.topics) names.insert(topic.name);
   if (request.topics.empty()) {
-    for (const auto& [name, topic] : image.topics) names.insert(name);
+    for (const auto& [name, topic] : image.topics) {
+      if (!raft::is_unlisted_copy(image, name)) names.insert(name);
+    }
   }
   if (request.cursor) names.erase(names.begin(), names.lower_bound(request.cursor->topic_name));
   return names;
@@ -44,7 +47,7 @@ std::optional<std::int32_t> describe(const ListenerView& brokers, const TopicIma
                                      std::int64_t& left, Response::DescribeTopicPartitionsResponseTopic& answer) {
   answer.name = topic.name;
   answer.topic_id = topic.id;
-  answer.is_internal = is_internal_topic(topic.name);
+  answer.is_internal = is_internal_topic(topic.name) || raft::is_staged_copy_name(topic.name);
   const auto count = static_cast<std::int32_t>(topic.partitions.size());
   for (std::int32_t i = first; i < count; ++i, --left) {
     if (left <= 0) return i;

@@ -135,9 +135,9 @@ void add_deletion_warnings(const MirrorNotes& notes, std::int32_t index, Warning
         {.kind = "unproven",
          .partition = index,
          .to = notes.unproven_before.value(),
-         .message =
-             "the source compacted offsets before they were copied; if the mirror lagged by more than the lowest "
-             "delete.retention.ms of that time, it may hold deleted keys and aborted records: delete it to copy it again"});
+         .message = "the source compacted offsets before they were copied; if the mirror lagged by more than the lowest "
+                    "delete.retention.ms of that time, it may hold deleted keys and aborted records; compare it with the "
+                    "source before you promote it"});
   }
   if (notes.deleted_before > Offset{0}) {
     warnings.push_back({.kind = "source_deleted",
@@ -220,8 +220,9 @@ std::map<std::string, std::vector<protocol::MirrorWarning>> mirror_warnings(cons
     if (const auto copy = protocol::is_writable(mirror.state) ? raft::staged_copy_of(image, name) : std::nullopt) {
       warnings.push_back(
           {.kind = "stale",
-           .message = fmt::format("the mirror was failed over without all records of its new copy; read them from topic '{}'",
-                                  copy->topic->name)});
+           .message = fmt::format(
+               "the mirror was failed over without all records of its new copy; a super user can read them from topic '{}'",
+               copy->topic->name)});
     }
     for (std::int32_t index = 0; index < std::ssize(mirror.notes); ++index) {
       const protocol::MirrorNotes& notes = mirror.notes[static_cast<std::size_t>(index)];

@@ -58,10 +58,11 @@ void LinkCoordinator::discard_copy(Pass& pass, const std::string& copy) {
 // Takes the next step, and returns what the mirror waits for.
 std::string_view LinkCoordinator::replace_stale_mirror(Pass& pass, const std::string& topic) {
   if (link_text(link_.settings, "follow.log.start") == "false")
-    return "the mirror is stale, and follow.log.start=false keeps its records; delete it to copy it again, or fail it over";
+    return "the mirror is stale, and follow.log.start=false keeps its records; fail it over to keep them, or set "
+           "follow.log.start=true to replace it once a new copy is complete";
   if (!follows_setting(link_, "cleanup.policy")) {
-    return "the mirror is stale, and its own cleanup.policy may keep records that the source has removed; delete it to "
-           "copy it again, or fail it over";
+    return "the mirror is stale, and its own cleanup.policy may keep records that the source has removed; fail it over to keep "
+           "them, or remove cleanup.policy from topic.settings.exclude to replace it once a new copy is complete";
   }
   if (pass.source_ends.errors.contains(topic) || pass.mirror_ends.errors.contains(topic) ||
       !std::ranges::equal(ends_of(pass.source_ends, topic), ends_of(pass.mirror_ends, topic), std::ranges::greater_equal{})) {
@@ -74,8 +75,11 @@ std::string_view LinkCoordinator::replace_stale_mirror(Pass& pass, const std::st
     return stale_mirrors::being_installed;
   }
   if (!may_copy_again(pass, topic)) {
+    if (raft::copy_attempts(pass.image->config_of(ConfigResource::topic, topic)) >= stale_mirrors::attempts_max) {
+      return "the mirror is stale, and the link has used all its attempts to copy it again; fail it over to keep its records";
+    }
     return "the mirror is stale, and is kept because its earlier copies became stale too; raise delete.retention.ms on "
-           "the source, then delete the mirror to copy it again";
+           "the source and pause its producers, and the link copies it again";
   }
   if (!source_->can_read(topic))
     return "the mirror is stale, and is copied again when all partitions of the source can be read";

@@ -71,7 +71,7 @@ Verdict stage_copy(const DecisionContext& context, const TopicImage& mirror, Rec
   // The cleaner must not remove a tombstone while the records before it are being installed.
   for (const char* key : {"min.compaction.lag.ms", "max.compaction.lag.ms"}) settings[key] = std::to_string(INT64_MAX / 2);
   const Uuid id = Uuid::random(context.random);
-  const std::string name = "__mirror_copy_" + id.to_string();
+  const std::string name = staged_copy_name(id);
   Records staged;
   if (auto wrong = mirror_replacement::create(image, {.name = name, .topic_id = id}, settings, mirror, mirror, staged))
     return wrong;

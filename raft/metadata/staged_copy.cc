@@ -7,12 +7,27 @@
 namespace squall::raft {
 namespace {
 
+constexpr std::string_view staged_copy_prefix = "__mirror_copy_";
+
 std::string_view copy_setting(const ConfigValues& settings, std::string_view key) {
   const auto found = settings.find(key);
   return found == settings.end() ? std::string_view{} : found->second;
 }
 
 }  // namespace
+
+std::string staged_copy_name(Uuid topic_id) { return std::string{staged_copy_prefix} + topic_id.to_string(); }
+
+bool is_staged_copy_name(std::string_view topic) {
+  return topic.starts_with(staged_copy_prefix) && Uuid::parse(topic.substr(staged_copy_prefix.size())).has_value();
+}
+
+bool is_unlisted_copy(const MetadataImage& image, std::string_view topic) {
+  if (!is_staged_copy_name(topic)) return false;
+  const std::string_view owner = copy_setting(image.config_of(ConfigResource::topic, topic), copy_of_key);
+  const auto mirror = mirror_of(image.config_of(ConfigResource::topic, owner));
+  return !owner.empty() && (!mirror || !protocol::is_writable(mirror->state));
+}
 
 std::optional<StagedCopy> staged_copy_of(const MetadataImage& image, std::string_view mirror) {
   const std::string_view name = copy_setting(image.config_of(ConfigResource::topic, mirror), copy_topic_key);

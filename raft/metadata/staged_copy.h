@@ -34,6 +34,12 @@ struct StagedCopy {
   std::vector<protocol::MirrorNotes> notes;  // by partition
 };
 
+[[nodiscard]] std::string staged_copy_name(Uuid topic_id);
+[[nodiscard]] bool is_staged_copy_name(std::string_view topic);
+// Whether a list of all topics omits this one, because some clients match a regex against internal topics too. A copy that
+// outlasts a failover is listed, so that kafka-topics can delete it.
+[[nodiscard]] bool is_unlisted_copy(const MetadataImage& image, std::string_view topic);
+
 [[nodiscard]] std::optional<StagedCopy> staged_copy_of(const MetadataImage& image, std::string_view mirror);
 // The names of a link's staged copies. `mirror_topics` omits them. O(topics with settings).
 [[nodiscard]] std::vector<std::string> staged_copies(const MetadataImage& image, std::string_view link);

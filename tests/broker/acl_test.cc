@@ -8,8 +8,10 @@
 
 #include "broker/config/authorizer_settings.h"
 #include "broker/security/acl/acl_index.h"
+#include "broker/security/acl/authorizer.h"
 #include "core/base/random.h"
 #include "core/client/admin.h"
+#include "raft/metadata/staged_copy.h"
 #include "tests/broker/fixture.h"
 
 namespace squall::broker {
@@ -130,6 +132,60 @@ TEST_F(AclAdminTest, CreatesDescribesAndDeletes) {
     EXPECT_EQ(admin.describe_acls({}, deadline).value(), std::vector{acls[0]});
     EXPECT_EQ(admin.delete_acls({.resource = AclResource::unknown}, deadline).error().code, ErrorCode::invalid_request);
   });
+}
+
+TEST_F(AclAdminTest, StagedCopyOfAMirrorIsReservedForBrokers) {
+  lone_cluster.talk([](runtime::World& world) {
+    Authorizer authorizer{world, {.enabled = true, .super_users = {"User:root"}, .allow_if_no_acl = true}};
+    authorizer.set_loaded();
+    MetadataImage image;
+    const auto grant = [&](const char* principal, AclResource resource) {
+      AclRecord acl;
+      acl.id = Uuid{1, image.access_control.size()};
+      acl.resource_type = std::to_underlying(resource);
+      acl.resource_name = resource == AclResource::cluster ? "kafka-cluster" : "*";
+      acl.pattern_type = std::to_underlying(AclPattern::literal);
+      acl.principal = principal;
+      acl.host = "*";
+      acl.operation = std::to_underlying(AclOperation::all);
+      acl.permission_type = std::to_underlying(AclPermission::allow);
+      image.access_control.set(acl.id, std::make_shared<const AclRecord>(acl));
+      authorizer.follow(image);
+    };
+    const auto permits = [&](const char* user, AclOperation operation, std::string_view topic) {
+      return authorizer.permits({.principal = Principal{.name = user},
+                                 .host = "10.0.0.1",
+                                 .operation = operation,
+                                 .resource = AclResource::topic,
+                                 .name = topic});
+    };
+    const std::string copy = raft::staged_copy_name(Uuid{7, 7});
+    EXPECT_FALSE(permits("ann", AclOperation::read, copy));
+    EXPECT_TRUE(permits("broker", AclOperation::describe, copy));
+    grant("User:*", AclResource::topic);
+    EXPECT_FALSE(permits("ann", AclOperation::read, copy));
+    grant("User:broker", AclResource::cluster);
+    for (const AclOperation operation : operations) {
+      EXPECT_FALSE(permits("ann", operation, copy));
+      EXPECT_TRUE(permits("ann", operation, "__mirror_copy_notes"));
+      EXPECT_TRUE(permits("broker", operation, copy) && permits("root", operation, copy));
+    }
+  });
+}
+
+TEST(StagedCopy, IsListedOnlyIfItOutlastsAFailover) {
+  MetadataImage image;
+  const auto configure = [&](const std::string& topic, const ConfigValues& values) {
+    image.configs.set({ConfigResource::topic, topic}, std::make_shared<const ConfigValues>(values));
+  };
+  const std::string copy = raft::staged_copy_name(Uuid{7, 7});
+  configure(copy, {{std::string{raft::copy_of_key}, "orders"}});
+  for (const auto state : {protocol::MirrorState::active, protocol::MirrorState::failed_over}) {
+    configure("orders", {{std::string{protocol::mirror_link_key}, "dr"},
+                         {std::string{protocol::mirror_state_key}, std::string{name_of(state)}}});
+    EXPECT_EQ(raft::is_unlisted_copy(image, copy), state == protocol::MirrorState::active);
+    EXPECT_FALSE(raft::is_unlisted_copy(image, "orders"));
+  }
 }
 
 TEST_F(AclAdminTest, ReportsADenial) {

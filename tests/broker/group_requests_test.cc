@@ -126,6 +126,7 @@ TEST_F(GroupRequests, Kip848AMemberSubscribesByARegularExpression) {
     ASSERT_EQ(joined->assignment->topic_partitions.size(), 1U);
     EXPECT_EQ(joined->assignment->topic_partitions[0].partitions.size(), 3U);
     create(caller, "orchids");
+    create(caller, "__mirror_copy_AAAAAAAAAAAAAAAAAAAAew");
     ConsumerGroupHeartbeatRequest next;
     next.group_id = "billing";
     next.member_id = "m";

@@ -182,6 +182,22 @@ class CompactionTest(Linked):
         self.assert_fails(self.links.run("failover", "dr"), 0, "the mirror is stale")
         self.assertEqual(table_of(self.west), {"deleted": "value"})
 
+    def test_the_remedy_for_a_kept_mirror_replaces_it_through_an_unlisted_copy(self):
+        self.miss_a_tombstone_and_a_marker("--set", "follow.log.start=false")
+        self.links("resume", "dr")
+        eventually(lambda: "set follow.log.start=true" in self.links.run("list").stdout, True)
+        listed = {}
+
+        def list_topics():
+            for response in (self.mirror.call("Metadata", 12, topics=None), self.mirror.call("DescribeTopicPartitions", 0, response_partition_limit=2000)):
+                listed.update({topic["name"]: topic["topic_id"] for topic in response["topics"]})
+            return listed["t"]
+
+        stale_id = list_topics()
+        self.links("alter", "dr", "--set", "follow.log.start=true")
+        eventually(lambda: list_topics() != stale_id, True)
+        self.assertEqual(set(listed) - {"__consumer_offsets"}, {"t"})
+
     def test_a_restart_within_the_retention_copies_nothing_again(self):
         self.start_both()
         self.assertEqual(self.source.create("t", 1, COMPACTED), 0)

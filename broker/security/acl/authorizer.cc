@@ -4,8 +4,25 @@
 #include <utility>
 
 #include "core/runtime/events.h"
+#include "raft/metadata/staged_copy.h"
 
 namespace squall::broker {
+namespace {
+
+// A staged copy has the records of its mirror under a name that the mirror's ACLs do not cover, so it also needs ClusterAction.
+// The default rule grants that only for Describe, which a follower needs for ListOffsets.
+bool is_reserved_for_brokers(const AclQuery& query, const AclIndex& index, bool allow_if_no_acl) {
+  if (query.resource != protocol::AclResource::topic || !raft::is_staged_copy_name(query.name)) return false;
+  const AclMatch match = index.match({.principal = query.principal,
+                                      .host = query.host,
+                                      .operation = protocol::AclOperation::cluster_action,
+                                      .resource = protocol::AclResource::cluster,
+                                      .name = protocol::cluster_resource_name});
+  if (!match.resource_has_acls) return !allow_if_no_acl || query.operation != protocol::AclOperation::describe;
+  return match.allow == nullptr || match.deny != nullptr;
+}
+
+}  // namespace
 
 Authorizer::Authorizer(runtime::World& world, AuthorizerSettings settings)
     : world_{world},
@@ -43,7 +60,7 @@ bool Authorizer::is_open(const AclQuery& query, std::int16_t api_key, std::strin
 
 Authorizer::Outcome Authorizer::decide(const AclQuery& query) const {
   if (is_super_user(query.principal)) return {.allowed = true};
-  if (!is_loaded_) return {};
+  if (!is_loaded_ || is_reserved_for_brokers(query, index_, settings_.allow_if_no_acl)) return {};
   const AclMatch match = index_.match(query);
   if (match.deny != nullptr) return {.deny_rule = match.deny};
   return {.allowed = match.allow != nullptr || (!match.resource_has_acls && settings_.allow_if_no_acl)};
@@ -52,8 +69,11 @@ Authorizer::Outcome Authorizer::decide(const AclQuery& query) const {
 bool Authorizer::authorize(const AclQuery& query, std::int16_t api_key) {
   const Outcome outcome = decide(query);
   (outcome.allowed ? allowed_ : denied_).add();
-  if (!outcome.allowed) audit_.denied(query, api_key, outcome.deny_rule, "no ACL allows it");
-  return outcome.allowed;
+  if (outcome.allowed) return true;
+  const bool is_reserved = is_reserved_for_brokers(query, index_, settings_.allow_if_no_acl);
+  audit_.denied(query, api_key, outcome.deny_rule,
+                is_reserved ? "the temporary copy of a mirror also needs ClusterAction on the cluster" : "no ACL allows it");
+  return false;
 }
 
 bool Authorizer::permits_some_resource(const AclQuery& query) const {

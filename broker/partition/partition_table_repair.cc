@@ -4,6 +4,7 @@
 
 #include "broker/node/metadata_image.h"
 #include "broker/partition/partition_table.h"
+#include "broker/partition/possible_loss.h"
 #include "core/base/reached.h"
 #include "core/log/damage/damaged_start.h"
 #include "core/log/damage/repair.h"
@@ -38,19 +39,34 @@ DamagedReplica describe_replica(const log::Log& log, const log::Damage& damage, 
           .can_withdraw = !directory.is_zero()};
 }
 
-Resignation::Role resignation_role(const Partition& partition, const PartitionImage& state, NodeId self,
-                                   const BrokerDirectory& brokers) {
+bool is_zookeeper_broker(const BrokerDirectory& brokers, NodeId self) {
+  const BrokerStanding* const standing = brokers.find(self);
+  return standing != nullptr && standing->epoch == no_broker_epoch;
+}
+
+// RECOVERING stays set through later epochs while the leader is offline. It shows an operator's election only if the partition
+// had neither a leader nor that state before. A controller that accepts a resignation clears both.
+Resignation::Role zookeeper_resignation_role(const Resignation& resignation, const PartitionImage& state, NodeId self) {
+  using enum Resignation::Role;
+  const bool is_recovering = state.recovery == raft::LeaderRecovery::recovering;
+  if (state.leader == self) return is_recovering && resignation.acts_as_leader() ? forced_leader : leader;
+  return state.leader == no_node && state.in_sync_replicas.contains(self) && !is_recovering ? last_leader : other;
+}
+
+Resignation::Role kraft_resignation_role(const Partition& partition, const PartitionImage& state, NodeId self) {
   using enum Resignation::Role;
   if (state.leader == self) {
-    // KRaft also elects the last known leader as recovering. In ZooKeeper mode, only an unclean election sets that state.
-    const BrokerStanding* const standing = brokers.find(self);
-    const bool uses_znodes = standing != nullptr && standing->epoch == no_broker_epoch;
+    // The last known leader is also elected as recovering, but not while it has the mark.
     const bool is_marked = state.directory_of(self) == raft::resigned_directory(partition.directory());
-    return state.recovery == raft::LeaderRecovery::recovering && (uses_znodes || is_marked) ? forced_leader : leader;
+    return state.recovery == raft::LeaderRecovery::recovering && is_marked ? forced_leader : leader;
   }
-  if (state.leader == no_node && (state.in_sync_replicas.contains(self) || state.last_known_leaders().contains(self)))
-    return last_leader;
-  return state.eligible_leader_replicas().contains(self) ? eligible : other;
+  const auto is_eligible = [&](NodeId node) { return state.eligible_leader_replicas().contains(node); };
+  if (state.leader == no_node) {
+    if (state.in_sync_replicas.contains(self) || state.last_known_leaders().contains(self)) return last_leader;
+    // The last leader cannot be elected before the ELR members, and only a leader can start their repair.
+    if (std::ranges::none_of(state.last_known_leaders(), is_eligible)) return other;
+  }
+  return is_eligible(self) ? eligible : other;
 }
 
 Resignation::Health leader_health(const PartitionTable::Repair& repair, const DamagedReplica& replica) {
@@ -98,7 +114,14 @@ PartitionRef PartitionTable::handle_damage(const Topic& held, const TopicImage& 
     replica.has_enough_in_sync = replica.has_other_in_sync && others >= held.config.min_insync_replicas;
     replica.allows_unclean_election = held.config.unclean_leader_election;
     replica.lacks_only_start = lacks_only_start;
-    decide_repair(*repair, replica, resignation_role(*partition, state, setup_.self, *brokers_), world_.now());
+    const bool uses_znodes = is_zookeeper_broker(*brokers_, setup_.self);
+    const Resignation::Role role = uses_znodes ? zookeeper_resignation_role(repair->resignation, state, setup_.self)
+                                               : kraft_resignation_role(*partition, state, setup_.self);
+    decide_repair(*repair, replica, role, world_.now());
+    // The resignation clears RECOVERING, so the next election will not report this.
+    const bool was_unclean = state.recovery == raft::LeaderRecovery::recovering && state.replicas.size() > 1;
+    if (uses_znodes && was_unclean && !had_resigned && repair->resignation.has_resigned())
+      report_possible_loss(world_, log, LossCause::unclean_election);
   } else {
     repair->resignation = {};
   }

@@ -166,8 +166,16 @@ void Controller::elect_missing() {
 }
 
 void Controller::leave_isrs(NodeId broker, std::vector<PartitionRef> partitions) {
+  const auto decide = [this, broker](PartitionRef ref, const Partition& partition) {
+    std::optional<LeaderAndIsr> next = shrink(*partition.state, broker);
+    // A resigned replica takes its election as RECOVERING for the acceptance of its loss, so none may inherit that state.
+    const auto live = cluster_.brokers.find(broker);
+    if (next && live != cluster_.brokers.end() && live->second.resigned.contains(ref))
+      next->recovery = LeaderRecovery::recovered;
+    return next;
+  };
   rewrite({.partitions = std::move(partitions),
-           .decide = [broker](PartitionRef, const Partition& partition) { return shrink(*partition.state, broker); },
+           .decide = decide,
            .written = {},
            .left = [this](PartitionRef ref) { batch_.publish(ref); },  // that the replica is offline is news
            .untold = broker});

@@ -1,5 +1,7 @@
 // Which damage takes a partition offline, and how the controller shows and ends that.
+#include "broker/zookeeper/client/session.h"
 #include "core/log/partition/log_state.h"
+#include "core/protocol/messages/leader_and_isr.h"
 #include "tests/broker/loss/loss_cluster.h"
 
 namespace squall::broker {
@@ -202,7 +204,117 @@ TEST_P(StaysOnline, UncleanElectionAcceptsTheLoss) {
   expect_both_start_at(Offset{0}, 61);
 }
 
+TEST_P(StaysOnline, FollowerWithoutItsStartReportsTheTruncationOfCommittedRecords) {
+  restart(first_);
+  produce("orders", 1);
+  stop(first_);
+  remove_segments(first_, {0, 1});
+  restart(second_);
+  elect_uncleanly();
+  start_nearly_full(first_);
+  wait_for_full_isr();
+  EXPECT_THAT(events_["records-lost"], HasSubstr("the leader lacks these committed records"));
+}
+
 INSTANTIATE_TEST_SUITE_P(BothModes, StaysOnline, testing::Bool());
+
+class StaysOnlineWithElr : public StaysOnline {
+ protected:
+  void SetUp() override {
+    StaysOnline::SetUp();
+    start_both();
+    set("min.insync.replicas", "2");
+  }
+};
+
+TEST_P(StaysOnlineWithElr, ResignedReplicaLeadsWhenItsSuccessorLeavesTheElr) {
+  stop(second_);
+  stop(first_);
+  remove_segments(first_, {bases_.size() - 1});
+  simulation.network().partition(node(1), node(2));
+  start_both();
+  wait([&] { return leads(second_); }, "the successor's election");
+  ASSERT_TRUE(state().eligible_leader_replicas().contains(NodeId{first_}));
+  node(second_).crash();
+  restart(second_);
+  heal_network();
+  expect_both_start_at(Offset{0});
+  expect_no_loss();
+}
+
+TEST_P(StaysOnlineWithElr, LongestLogWinsTheComparisonWithoutItsStart) {
+  ASSERT_TRUE(leads(first_));
+  produce("orders", 1);
+  const log::Segment& active = *replica(first_)->log().state().segments.back();
+  (void)node(first_).disk().rot("/a/orders-0/" + log::segment_file_name(active.base_offset(), log::log_suffix),
+                                active.size() - 1);
+  node(second_).crash();
+  node(first_).crash();
+  remove_segments(second_, {0});
+  run_for(15s);
+  ASSERT_TRUE(process(9)->image()->find("orders")->partitions[0].last_known_leaders().contains(NodeId{first_}));
+  start_both();
+  EXPECT_THAT(events_["logs-compared"], HasSubstr("orders-0"));
+  EXPECT_TRUE(leads(second_));
+  expect_both_start_at(Offset{0}, 61);
+}
+
+INSTANTIATE_TEST_SUITE_P(KRaft, StaysOnlineWithElr, testing::Values(false));
+
+// `first_` runs alone. It lacks its end, and is outside the ISR.
+class InheritedRecovery : public StaysOnline {
+ protected:
+  void SetUp() override {
+    StaysOnline::SetUp();
+    std::swap(first_, second_);
+    remove_segments(first_, {bases_.size() - 1});
+    restart(first_);
+  }
+};
+
+TEST_P(InheritedRecovery, ControllerFailoverAcceptsNoLoss) {
+  elect_uncleanly();
+  expect_stays_leaderless();
+  EXPECT_THAT(events_["loss-possible"], HasSubstr("orders-0 unclean-election"));
+  const LeaderEpoch before = state().leader_epoch;
+  talk([](runtime::World& world) {
+    zookeeper::SessionOptions options;
+    options.servers = {{.host = "z1", .port = 2181}};
+    zookeeper::Session session{world, options, nullptr};
+    world.sleep_until(world.now() + 1s);
+    EXPECT_TRUE(session.call(zookeeper::DeleteRequest{.path = "/controller"}));
+    (void)session.close(world.now() + 1s);
+  });
+  run_for(10s);
+  EXPECT_GT(state().leader_epoch, before);
+  expect_stays_leaderless();
+  elect_uncleanly();
+  EXPECT_THAT(events_["records-lost"], HasSubstr("an operator has accepted the loss"));
+}
+
+TEST_P(InheritedRecovery, EpochsOfAControllerThatIgnoresResignationsAcceptNoLoss) {
+  protocol::LeaderAndIsrRequest request;
+  request.controller_epoch = 100;
+  request.broker_epoch = -1;
+  auto& topic = request.topic_states.emplace_back();
+  topic.topic_name = "orders";
+  topic.topic_id = replica(first_)->topic_id();
+  auto& partition = topic.partition_states.emplace_back();
+  partition.replicas = {1, 2};
+  partition.isr = {first_};
+  partition.leader_recovery_state = 1;
+  for (const int leader : {first_, first_, -1, first_}) {
+    partition.leader = leader;
+    partition.leader_epoch = state().leader_epoch.value() + 1;
+    partition.partition_epoch = state().partition_epoch + 1;
+    talk([&](runtime::World& world) { EXPECT_TRUE(ask(world, {.host = node(first_).host(), .port = 9092}, request)); });
+    run_for(5s);
+    ASSERT_EQ(state().leader_epoch.value(), partition.leader_epoch);
+    expect_no_loss();
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(ZooKeeper, InheritedRecovery, testing::Values(true));
 
 }  // namespace
 }  // namespace squall::broker

@@ -194,7 +194,11 @@ std::expected<std::vector<std::string>, StartError> format_node(runtime::World& 
     if (const auto checked = check_dir(world, config, options, dir, plan); !checked) return std::unexpected(checked.error());
   }
   std::map<std::string, Uuid> recorded;
-  if (!plan.with_logs.empty()) recorded = recorded_directory_ids(world, config, plan.with_logs, plan.taken_ids);
+  if (!plan.with_logs.empty()) {
+    auto found = recorded_directory_ids(world, config, plan.with_logs, plan.taken_ids);
+    if (!found) return failed(ExitCode::bad_usage, found.error());
+    recorded = *std::move(found);
+  }
   std::vector<std::string> report;
   for (const std::string& dir : plan.unformatted) {
     if (const auto created = create_dirs(world, dir); !created) {

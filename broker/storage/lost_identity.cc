@@ -7,6 +7,8 @@
 #include <optional>
 #include <utility>
 
+#include "broker/storage/format.h"
+#include "core/log/directory/meta_properties.h"
 #include "core/log/files.h"
 #include "core/log/segment/batch_scanner.h"
 #include "core/protocol/framing.h"
@@ -102,6 +104,29 @@ Uuid most_assigned_directory(const raft::MetadataImage& image, NodeId node, std:
   return most == counts.end() ? Uuid{} : most->first;
 }
 
+// A reassignment can leave a few logs behind. The logs are foreign if another broker has a replica of them all, and `node` has
+// none of at least a quarter.
+std::expected<void, std::string> check_assignment(const raft::MetadataImage& image, NodeId node, const std::string& dir,
+                                                  std::span<const log::TopicPartition> partitions) {
+  std::map<NodeId, std::size_t> counts;
+  std::size_t known = 0;
+  std::vector<std::string> foreign;
+  for (const log::TopicPartition& name : partitions) {
+    const auto topic = image.find(name.topic);
+    const auto* const state = topic == nullptr ? nullptr : topic->partition(name.partition.value());
+    if (state == nullptr) continue;
+    ++known;
+    for (const NodeId replica : state->replicas) ++counts[replica];
+    if (!state->replicas.contains(node)) foreign.push_back(log::directory_name(name));
+  }
+  const auto owner = std::ranges::find(counts, known, [](const auto& entry) { return entry.second; });
+  if (owner == counts.end() || foreign.size() * 4 < known) return {};
+  return std::unexpected(
+      fmt::format("{}: its logs fit the assignment of node {}, and node {} has no replica of {} of them, such as {}; correct "
+                  "node.id or log.dirs, or, if a reassignment has left those logs behind, move them out of the directory",
+                  dir, owner->first, node, foreign.size(), foreign.front()));
+}
+
 }  // namespace
 
 std::vector<log::TopicPartition> stored_partitions(runtime::World& world, const std::string& dir) {
@@ -113,17 +138,38 @@ std::vector<log::TopicPartition> stored_partitions(runtime::World& world, const 
   return partitions;
 }
 
-std::map<std::string, Uuid> recorded_directory_ids(runtime::World& world, const BrokerConfig& config,
-                                                   std::span<const std::string> dirs, std::set<Uuid> taken) {
+std::expected<std::map<std::string, Uuid>, std::string> recorded_directory_ids(runtime::World& world,
+                                                                               const BrokerConfig& config,
+                                                                               std::span<const std::string> dirs,
+                                                                               std::set<Uuid> taken) {
   MetadataFileReader reader{world, raft::metadata_log_path(config.metadata_log_dir)};
   const auto image = reader.finish();
   std::map<std::string, Uuid> ids;
   for (const std::string& dir : dirs) {
-    Uuid id = most_assigned_directory(*image, config.node_id, stored_partitions(world, dir));
+    const std::vector<log::TopicPartition> partitions = stored_partitions(world, dir);
+    if (const auto own = check_assignment(*image, config.node_id, dir, partitions); !own) return std::unexpected(own.error());
+    Uuid id = most_assigned_directory(*image, config.node_id, partitions);
     if (id.is_zero() && dir == config.metadata_log_dir) id = reader.voter_directory(config.node_id);
     if (!id.is_zero() && taken.insert(id).second) ids[dir] = id;
   }
   return ids;
+}
+
+std::expected<void, std::string> check_logs_have_owner(runtime::World& world, const BrokerConfig& config) {
+  std::vector<std::string> dirs = config.is_broker ? config.log_dirs : std::vector<std::string>{};
+  dirs.push_back(config.metadata_log_dir);
+  for (const std::string& dir : dirs) {
+    // The format reports an unreadable file.
+    const auto properties = log::read_file(world, fmt::format("{}/{}", dir, log::meta_properties_name));
+    if (!properties || properties->has_value()) return {};
+  }
+  for (const std::string& dir : dirs) {
+    if (!stored_partitions(world, dir).empty() || (dir == config.metadata_log_dir && has_used_metadata_log(world, config))) {
+      return std::unexpected(
+          fmt::format("{}: {}; first check that they belong to node {}", dir, log::lost_meta_properties_text, config.node_id));
+    }
+  }
+  return {};
 }
 
 }  // namespace squall::broker

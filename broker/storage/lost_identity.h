@@ -4,6 +4,7 @@
 // All calls may wait, and write nothing.
 #pragma once
 
+#include <expected>
 #include <map>
 #include <set>
 #include <span>
@@ -21,8 +22,14 @@ namespace squall::broker {
 [[nodiscard]] std::vector<log::TopicPartition> stored_partitions(runtime::World& world, const std::string& dir);
 
 // The ids that the node's own metadata log gives to `dirs`, as far as it can be read. `taken` has those of its other
-// directories.
-[[nodiscard]] std::map<std::string, Uuid> recorded_directory_ids(runtime::World& world, const BrokerConfig& config,
-                                                                 std::span<const std::string> dirs, std::set<Uuid> taken);
+// directories. Fails if that log shows that one of `dirs` has another broker's replicas.
+[[nodiscard]] std::expected<std::map<std::string, Uuid>, std::string> recorded_directory_ids(runtime::World& world,
+                                                                                             const BrokerConfig& config,
+                                                                                             std::span<const std::string> dirs,
+                                                                                             std::set<Uuid> taken);
+
+// Fails if the node has logs, but no meta.properties with which a format could compare its node id. Only an operator may format
+// it then.
+[[nodiscard]] std::expected<void, std::string> check_logs_have_owner(runtime::World& world, const BrokerConfig& config);
 
 }  // namespace squall::broker

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
+#include "broker/storage/format.h"
 #include "core/log/files.h"
 #include "core/runtime/events.h"
 #include "tests/support/broker_cluster.h"
@@ -77,6 +78,20 @@ TEST(StartRecovery, FormatRestoresLostMetaPropertiesWithTheirDirectoryIds) {
     EXPECT_EQ(identities(), before);
     EXPECT_EQ(cluster.count(runtime::EventName::log_damaged), 0U);
   }
+}
+
+TEST(StartRecovery, FormatRejectsTheLogsOfAnotherBroker) {
+  CombinedCluster cluster{1, false};
+  ConfigValues other = cluster.member(1).values;
+  other["node.id"] = "2";
+  other["controller.quorum.voters"] = "2@n1:9093";
+  cluster.format_first_after([&](runtime::World& world) {
+    ASSERT_TRUE(world.remove("/a/meta.properties") && world.remove("/b/meta.properties"));
+    const auto done = format_node(world, broker_config_from(other).value().config, {.cluster_id = cluster.cluster_id});
+    ASSERT_FALSE(done.has_value());
+    EXPECT_THAT(done.error().message, testing::HasSubstr("its logs fit the assignment of node 1, and node 2 has no replica"));
+  });
+  cluster.expect_all_records();
 }
 
 TEST(StartRecovery, CombinedNodeRejoinsWithANewMetadataDisk) {

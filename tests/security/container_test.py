@@ -78,6 +78,18 @@ class Apache(ContainerTest):
         self.assertNotIn("warning", output)
         self.assertIn("5L6g3nShT-eMCtK--X86sw", (self.directory / "var/lib/kafka/data/meta.properties").read_text())
 
+    def test_logs_are_adopted_only_if_another_directory_confirms_the_node_id(self):
+        env = self.kraft() | {"CLUSTER_ID": "id", "KAFKA_LOG_DIRS": f"{self.directory}/a,{self.directory}/b"}
+        self.start(env)
+        self.stop()
+        (self.directory / "a/meta.properties").unlink()
+        self.assertIn("it keeps its logs", self.start(env))
+        self.stop()
+        for name in "ab":
+            (self.directory / name / "meta.properties").unlink()
+        self.assertIn("first check that they belong to node 4", self.expect(2, env))
+        self.assertEqual(list(self.directory.glob("*/meta.properties")), [])
+
     def test_the_default_id_never_formats_a_node_with_a_config_option(self):
         self.assertIn("not formatted", self.expect(5, self.kraft(), "--config", self.mount("empty", "")))
 

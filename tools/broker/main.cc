@@ -25,6 +25,7 @@
 #include "broker/security/tls/node_tls.h"
 #include "broker/storage/accept_loss.h"
 #include "broker/storage/format.h"
+#include "broker/storage/lost_identity.h"
 #include "broker/storage/repair_metadata.h"
 #include "broker/storage/verify.h"
 #include "broker/tiered/store/s3_files.h"
@@ -197,6 +198,15 @@ int format(const BrokerConfig& config, const squall::broker::FormatOptions& opti
     if (formatted->empty()) fmt::print("all directories are already formatted\n");
   });
   return code;
+}
+
+int format_automatically(const BrokerConfig& config, const squall::broker::FormatOptions& options) {
+  std::expected<void, std::string> owned;
+  {
+    squall::runtime::LinuxWorld world{{}};
+    world.run([&] { owned = squall::broker::check_logs_have_owner(world, config); });
+  }
+  return owned ? format(config, options) : complain(ExitCode::bad_usage, owned.error());
 }
 
 int verify(const BrokerConfig& config, bool json) {
@@ -377,7 +387,7 @@ int run(const Arguments& arguments) {
   if (arguments.format) return format(parsed->config, *arguments.format);
   const auto plan = arguments.kafka_env ? squall::broker::load_settings(*source).format : std::nullopt;
   if (const auto options = plan ? squall::tools::automatic_format_options(parsed->config, *plan) : std::nullopt) {
-    if (const int code = format(parsed->config, *options); code != 0) return code;
+    if (const int code = format_automatically(parsed->config, *options); code != 0) return code;
     (void)std::fflush(stdout);
   }
   return serve(parsed->config, arguments);

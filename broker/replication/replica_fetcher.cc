@@ -8,7 +8,9 @@
 #include "core/base/assert.h"
 #include "core/base/reached.h"
 #include "core/log/cleaner/copy_check.h"
+#include "core/log/segment/old_format.h"
 #include "core/protocol/corrupt_batch.h"
+#include "core/protocol/record_batch.h"
 #include "core/runtime/deadline.h"
 #include "core/runtime/events.h"
 #include "core/runtime/peer_call.h"
@@ -34,6 +36,12 @@ log::FetchedBatches fetched_batches(const Partition& partition, const protocol::
           .high_watermark = Offset{data.high_watermark},
           .leader_epoch = partition.leader_epoch(),
           .is_mirror = partition.is_mirror()};
+}
+
+bool starts_with_old_message(ByteView records) {
+  protocol::BatchCursor cursor{records};
+  protocol::RecordBatchView batch;
+  return !cursor.next(batch) && cursor.error() == protocol::BatchError::old_magic;
 }
 
 }  // namespace
@@ -202,7 +210,12 @@ void ReplicaFetcher::take(FetchSource& source, const ReplicaKey& key, const prot
 void ReplicaFetcher::report_corruption(const Partition& partition, ByteView records) {
   constexpr Duration report_interval = std::chrono::seconds{10};
   // A late response may start below the log end.
-  const auto corrupt = protocol::find_corrupt_batch(records, Offset{0});
+  auto corrupt = protocol::find_corrupt_batch(records, Offset{0});
+  std::string_view remedy = "if the leader does not log log-repaired, elect another in-sync replica";
+  if (!corrupt && starts_with_old_message(records)) {
+    corrupt = protocol::CorruptBatch{.reason = "the leader has records in message format 0 or 1"};
+    remedy = log::old_format_remedy;
+  }
   if (!corrupt || world_.now() < next_corruption_report_) return;
   next_corruption_report_ = world_.now() + report_interval;
   world_.emit(runtime::EventName::corrupt_batch_fetched,
@@ -210,7 +223,7 @@ void ReplicaFetcher::report_corruption(const Partition& partition, ByteView reco
                {"leader", std::int64_t{source_.broker.value()}},
                {"offset", std::max(corrupt->offset, partition.log().log_end_offset()).value()},
                {"reason", corrupt->reason},
-               {"remedy", std::string_view{"if the leader does not log log-repaired, elect another in-sync replica"}}});
+               {"remedy", remedy}});
 }
 
 // A leader records a removal before it makes it, so a status that follows the response covers all its gaps.

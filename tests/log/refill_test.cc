@@ -1,6 +1,7 @@
 // A log whose segments cannot get back their hashes is refilled into a new directory.
 #include <gtest/gtest.h>
 
+#include "core/log/damage/damaged_start.h"
 #include "core/log/damage/repair_plan.h"
 #include "core/log/damage/scrub.h"
 #include "core/log/directory/headroom.h"
@@ -83,6 +84,86 @@ TEST_F(RefillTest, KeepsTheStateAtTheLogStartThroughAPowerCutAtAnyCall) {
       expect_state_at_start(repaired_log(*booted_, log, intact_));
     });
   }
+}
+
+TEST_F(RefillTest, SwitchCompletesWhileAnotherDirectoryIsOffline) {
+  const auto fail_second = [](tests::DiskWorld& world) {
+    world.fault = [](std::string_view, const std::string& file) {
+      return file.starts_with("/d2") ? std::optional{runtime::IoError::io_failure} : std::nullopt;
+    };
+  };
+  dirs_ = {"/d1", "/d2"};
+  bool has_completed = false;
+  for (std::uint64_t call = 1; !has_completed && !HasFailure(); ++call) {
+    SCOPED_TRACE(call);
+    disk_ = {};
+    with_table([&](Log& log) { write_and_corrupt(log); });
+    const auto work = [&](LogManager& manager) {
+      if (const auto log = manager.find(orders)) (void)repair_log(manager, *log, {.replicas = MemorySource{intact_}.alone()});
+    };
+    has_completed = boot(work, End::crash, call, [&](tests::DiskWorld& world) { world.cut_after = call; });
+    Offset end = no_offset;
+    const auto read_end = [&](LogManager& manager) {
+      if (const auto log = manager.find(orders)) end = log->log_end_offset();
+    };
+    boot(read_end, End::crash, call, fail_second);
+    EXPECT_EQ(end, Offset{6});
+  }
+}
+
+TEST_F(RefillTest, ReplacesNoMessageOfAnOldFormat) {
+  with_table([&](Log& log) {
+    put(log, "a=1");
+    put(log, "b=1");
+    close_segment(log);
+    intact_ = first_file()->cached();
+  });
+  // Format 0 at offset 0, without a key and a value.
+  const ByteBuffer message{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 14, 167, 236, 104, 3, 0, 0, 255, 255, 255, 255, 255, 255, 255, 255};
+  disk_.put(path(segment_file_name(Offset{0}, log_suffix)), message);
+  with_table([&](Log& log) {
+    EXPECT_EQ(repair_log(*booted_, log, {.replicas = MemorySource{intact_}.alone(), .is_offline = true}),
+              RepairResult::no_copy);
+  });
+  EXPECT_EQ(first_file()->cached(), message);
+}
+
+TEST_F(RefillTest, KeepsThePermissionForGaps) {
+  config_.cleanup_compact = true;
+  with_table([&](Log& log) {
+    ByteBuffer fetched = make_batch({.base_offset = Offset{3}, .leader_epoch = epoch_});
+    ASSERT_TRUE(log.append(fetched, epoch_, AppendOrigin::replication) && log.truncate_to(Offset{0}));
+  });
+  config_.cleanup_compact = false;
+  with_table([&](Log& log) {
+    write_and_corrupt(log);
+    ASSERT_TRUE(log.state().manifest.allows_gaps());
+    EXPECT_TRUE(repaired_log(*booted_, log, intact_).state().manifest.allows_gaps());
+  });
+}
+
+TEST_F(RefillTest, PeerThatGoesOfflineDuringTheSearchMayHaveTheStart) {
+  struct Peer final : RepairSource {
+    std::expected<Records, RepairResult> fetch(Offset /*from*/, LeaderEpoch /*previous_epoch*/) override {
+      is_offline = goes_offline;
+      return std::unexpected(RepairResult::no_copy);
+    }
+    std::expected<Bounds, RepairResult> bounds() override {
+      if (is_offline) return std::unexpected(RepairResult::no_copy);
+      return Bounds{.end = Offset{3}};
+    }
+    bool goes_offline = false;
+    bool is_offline = false;
+  };
+  config_.cleanup_delete = true;
+  with_table([&](Log& log) { put_two_versions(log); });
+  disk_.erase(path(segment_file_name(Offset{0}, log_suffix)));
+  with_table([&](Log& log) {
+    Peer peer;
+    EXPECT_EQ(find_start_copy(log, peer).value_or(StartCopy{}).first, Offset{2});
+    peer.goes_offline = true;
+    EXPECT_FALSE(find_start_copy(log, peer).has_value());
+  });
 }
 
 TEST_F(RefillTest, EmptyLogKeepsItsEndAndItsEpoch) {

@@ -29,9 +29,10 @@ std::expected<void, StartError> check_directories(runtime::World& world, const B
 }
 
 std::expected<void, StartError> prepare_directories(runtime::World& world, const BrokerConfig& config) {
-  if (auto supported = check_message_formats(world, config); !supported) return supported;
   auto checked = check_directories(world, config);
-  if (checked || !checked.error().is_corrupt_metadata_log || !can_repair_metadata(config)) return checked;
+  if (!checked && (!checked.error().is_corrupt_metadata_log || !can_repair_metadata(config))) return checked;
+  if (auto supported = check_message_formats(world, config); !supported) return supported;
+  if (checked) return checked;
   const auto kept = repair_metadata(world, config);
   // The files of a dynamic quorum's voter are left as they are.
   if (!kept) return kept.error().code == ExitCode::bad_usage ? checked : std::unexpected(kept.error());

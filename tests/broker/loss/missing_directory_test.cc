@@ -24,6 +24,8 @@ class MissingDirectory : public LossCluster, public testing::WithParamInterface<
     node(1).disk().heal();
     if (!offline.empty()) (void)node(1).disk().fail({.operation = sim::DiskOperation::open, .path_prefix = offline});
     restart(1);
+    // A broker with other directories registers as unclean, so the controller waits up to 18 s for the other replica's log.
+    if (!GetParam()) simulation.run_for(22s);
   }
   void expect_offline_without(const std::string& dir) {
     EXPECT_FALSE(leads(1));

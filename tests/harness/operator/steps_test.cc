@@ -193,7 +193,7 @@ TEST(OperatorOutcome, StuckMoveOfAnUnrepairablePartitionMakesTheRunInconclusive)
   const Played run{{.topic = "config = { 'flush.messages' = 1 }",
                     .producer = "rate = '2/s'",
                     .rest = fault_at("2s", "bit_rot = { node = 'leader(orders/0)', file = 'segment', field = 'records' }") +
-                            fault_at("3s", "reassign = { partition = 'orders', to = [1, 2, 3] }"),
+                            fault_at("3s", "reassign = { partition = 'orders', to = [1, 2, 3], throttle = '1B/s' }"),
                     .seconds = 4},
                    Verdict::did_nothing};
   EXPECT_THAT(run.gates, testing::Contains(HasSubstr("orders/0 cannot be repaired after a storage fault")));

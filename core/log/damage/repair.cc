@@ -118,6 +118,7 @@ RepairResult restore_batches(LogState& log, const std::shared_ptr<Segment>& segm
 
 // Messages of the formats 0 and 1 are intact, so neither a repair nor an accepted loss may drop them.
 bool has_live_old_messages(const LogState& log, const Segment& segment, const Examination& found) {
+  // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the copy keeps the file open during the reads
   const auto file = segment.file();
   return std::ranges::any_of(found.flaws, [&](const SegmentFlaw& flaw) {
     const bool is_unparsed = flaw.kind == FlawKind::bad_magic || flaw.kind == FlawKind::bad_length;

@@ -70,7 +70,8 @@ void scrub_range(Log& self, Offset from, const FileRange& range) {
   if (records.size() == range.bytes && looks_intact(log, records, from)) return;
   const auto found = std::ranges::find_if(log.segments, [&](const auto& one) { return one->file() == range.file; });
   if (found == log.segments.end()) return;
-  const std::shared_ptr<Segment> segment = *found;  // the list may change during the examination
+  // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the list may change during the examination
+  const std::shared_ptr<Segment> segment = *found;
   (void)examine_for_use(log, segment);
 }
 

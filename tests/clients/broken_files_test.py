@@ -130,7 +130,10 @@ class BrokenFiles(BrokerTest):
 
     def test_damaged_metadata_is_told_as_what_it_is(self):
         def flip(data):
-            data[len(data) // 2] ^= 16
+            end = 0
+            while end <= len(data) // 2:
+                end += 12 + int.from_bytes(data[end + 8:end + 12], "big")
+            data[end - 1] ^= 16  # in the records of the middle batch, which its CRC covers
 
         def break_chain(data):
             data[8:12] = b"\x7f\xff\xff\xff"  # the length of the first batch

@@ -367,7 +367,9 @@ class ThreeReplicas(BrokerTest):
         self.assert_repaired()
 
     def test_the_only_eligible_replica_is_repaired_from_its_followers(self):
-        first, _, last = self.filled(min_insync_replicas=1, replica_high_watermark_checkpoint_interval_ms=100)
+        # The damaged broker registers as unclean, and is elected once the wait for the other logs has ended.
+        first, _, last = self.filled(min_insync_replicas=1, replica_high_watermark_checkpoint_interval_ms=100,
+                                     squall_unclean_recovery_timeout_ms=500)
         self.wait_for_watermarks()
         self.stop_all()
         segments(last)[1].unlink()

@@ -195,8 +195,10 @@ class Loss(Case):
         self.assertEqual((impact["records_lost"], impact["waived"]), (0, []))
 
     def test_a_wipe_of_the_last_electable_replica_is_impact(self):
-        impact = self.result(scenario('at = "1s"\npause = { node = "follower(orders/0)", for = "7s" }',
-                                      'at = "2s"\nwipe = { node = "leader(orders/0)", for = "200ms" }', brokers=2, duration="8s"))["impact"]
+        text = scenario('at = "1s"\npause = { node = "follower(orders/0)", for = "7s" }',
+                        'at = "2s"\nwipe = { node = "leader(orders/0)", for = "200ms" }', brokers=2, duration="8s")
+        # With a comparison of the logs, the controller would wait for the follower, and lose nothing.
+        impact = self.result(text.replace("config = { ", "config = { squall.unclean.recovery.timeout.ms = 0, "))["impact"]
         self.assertTrue(impact["waived"])
         self.assertEqual({loss["cause"] for loss in impact["losses"]}, {"disk-wipe"})
 

@@ -49,9 +49,9 @@ CHANGES["6e7312b2"] = {
     "own/inconclusive.toml@1#e4917a86": {"end": 3},
     "own/passed.toml@1#9f9316cf": {"end": 3},
     "dense/dedicated_controllers@1#e66d50ae": {"end": 11},
-    "dense/group@1#c38e2994": {"end": -29},
+    "dense/group@1#c38e2994": {"end": -11},
     "dense/one_node@1#3feb40c5": {"end": 122},
-    "dense/three_nodes@1#3d686361": {"end": -81},
+    "dense/three_nodes@1#3d686361": {"end": -111},
     "dense/zookeeper_mode@1#d69d0073": {"end": -60, "faults": -86},
 }
 

@@ -230,7 +230,9 @@ class StaysOnlineWithElr : public StaysOnline {
 TEST_P(StaysOnlineWithElr, ResignedReplicaLeadsWhenItsSuccessorLeavesTheElr) {
   stop(second_);
   stop(first_);
-  remove_segments(first_, {bases_.size() - 1});
+  // Damage that the start finds would remove the replica from the ELR.
+  (void)node(first_).disk().rot("/a/orders-0/" + log::segment_file_name(bases_[1], log::log_suffix), 65);
+  member(first_).values["squall.log.scrub.interval.ms"] = "1000";
   simulation.network().partition(node(1), node(2));
   start_both();
   wait([&] { return leads(second_); }, "the successor's election");
@@ -249,6 +251,7 @@ TEST_P(StaysOnlineWithElr, LongestLogWinsTheComparisonWithoutItsStart) {
   (void)node(first_).disk().rot("/a/orders-0/" + log::segment_file_name(active.base_offset(), log::log_suffix),
                                 active.size() - 1);
   node(second_).crash();
+  run_for(3s);  // so that the follower is fenced first
   node(first_).crash();
   remove_segments(second_, {0});
   run_for(15s);

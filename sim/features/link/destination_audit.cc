@@ -77,6 +77,8 @@ void judge_mirrored_records(LinkRunState& link, const MirroredPartition& partiti
                     "a read_committed consumer of the destination gets offset {} of {}, which is not committed", record.offset,
                     name);
       } else if (keeps_all && record.offset >= read.start && record.offset < read.end) {
+        const auto has_record = [&](const SourceHole& hole) { return hole.from <= record.offset && record.offset < hole.to; };
+        if (std::ranges::any_of(partition.source_holes, has_record)) continue;
         check.expect(is_read, "committed_missed", partition.subject(),
                      "a read_committed consumer of the destination misses the committed offset {} of {}", record.offset, name);
       }

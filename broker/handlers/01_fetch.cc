@@ -244,9 +244,6 @@ void confirm_ranges(FetchCall& call) {
   for (FetchItem& item : call.pass.items) {
     PartitionRead& read = item.read;
     if (read.error != ErrorCode::offset_out_of_range || item.wanted.fetch_offset < read.log_start) continue;
-    // As in Kafka, a follower reports its own range to a consumer, which then returns to the leader (KIP-392).
-    const bool follows = read.partition->core().follower() != nullptr && read.partition->leader_epoch() == read.epoch;
-    if (follows && !call.limits.reads_to_log_end) continue;
     call.context.slot.release();
     if (!since) since = call.context.world.now();
     if (!call.control.confirms_leadership(*read.partition, read.epoch, *since)) read.error = ErrorCode::not_leader_or_follower;

@@ -285,14 +285,14 @@ TEST(Replicas, WhoIsNoLeaderAnyMoreDoesNotRuleOnGaps) {
   });
 }
 
-TEST(Replicas, AFollowerReportsAFetchAfterItsLogEndAsOutOfRangeAtOnce) {
+TEST(Replicas, AFollowerSaysAtOnceThatItCannotTellWhatLiesBeyondItsEnd) {
   ReplicaCluster cluster;
   cluster.create("t");
   produce_first(cluster);
   cluster.talk([&](runtime::World& world) {
     Caller follower{world, "b1"};
     const Instant asked = world.now();
-    EXPECT_EQ(fetch_by_hand(follower, 7), wire(ErrorCode::offset_out_of_range));
+    EXPECT_EQ(fetch_by_hand(follower, 7), no_leader);
     EXPECT_LT(world.now() - asked, 50ms);
   });
 }

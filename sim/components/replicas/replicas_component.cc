@@ -337,7 +337,10 @@ class Client {
     std::int64_t used = 0;
     for (const SessionEntry& entry : session.entries) {
       const std::int32_t index = entry.wanted.partition;
-      const ExpectedRead read = predict(session, entry, used);
+      ExpectedRead read = predict(session, entry, used);
+      // Squall: only a leader reports an offset after its log end as out of range.
+      if (read.error == offset_out_of_range && entry.wanted.fetch_offset > Offsets{*target_, index}.end && !leads(index))
+        read.error = not_leader_or_follower;
       if (read.error == none && read.preferred < 0 && read.bytes == 0 && read.offsets == entry.reported) continue;
       if (!run_.expect(!left.empty() && left[0].partition_index == index, "fetch-session",
                        "partition {} is not next in the response", index))

@@ -68,7 +68,7 @@ class Cluster {
   [[nodiscard]] client::ClusterOptions bootstrap() const;
   [[nodiscard]] sim::Disk& victim_disk() { return servers_.at(victim).node->disk(); }
   [[nodiscard]] bool victim_leads(std::string_view topic) const;
-  // Of partition 0. Null unless the node runs and has it online.
+  // The result is for partition 0. It is null unless the node runs and has that partition online.
   [[nodiscard]] const log::Log* log_of(std::int32_t id, const std::string& topic) const;
   [[nodiscard]] bool victim_refuses_to_start() const;
   [[nodiscard]] const std::string& victim_error() const { return servers_.at(victim).error; }

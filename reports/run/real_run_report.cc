@@ -4,10 +4,12 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "core/base/text.h"
 #include "reports/run/json.h"
+#include "sim/runner/cluster_episodes.h"
 #include "sim/runner/hosted_result.h"
 
 namespace squall::scenarios {
@@ -61,6 +63,23 @@ std::string server_process_rows(const RunResult& result, const std::string& kept
   return text;
 }
 
+// A run that did not pass counts up to its last recovery. One injection may have an entry for each of its links or nodes.
+void add_checked_counts(const RunResult& result, Json& json) {
+  const bool has_passed = result.verdict == Verdict::held;
+  std::int64_t episodes = has_passed ? 1 : 0;
+  Instant checked_until = has_passed ? end_of_time : Instant{};
+  for (const TimelineEntry& entry : result.timeline) {
+    if (entry.text != episode_checked_text) continue;
+    ++episodes;
+    checked_until = std::max(checked_until, entry.at);
+  }
+  std::set<std::pair<Instant, std::string_view>> injections;
+  for (const FaultEntry& fault : result.faults) {
+    if (fault.effects > 0 && fault.injected_at < checked_until) injections.emplace(fault.injected_at, fault.kind);
+  }
+  json.add({{"episodes_checked", episodes}, {"faults_checked", injections.size()}});
+}
+
 }  // namespace
 
 std::string real_target_text(const RunResult& result, bool brief) {
@@ -92,8 +111,11 @@ std::string server_programs_text(const RunResult& result, bool brief) {
   std::string text = printable(fmt::format("server programs in virtual time: {}{}", fmt::join(hosted.programs, ", "),
                                            jvm == hosted.platform.end() ? "" : "; JVM " + jvm->second)) +
                      "\n";
-  for (const UnfiredFault& fault : hosted.unfired_faults)
+  const std::size_t listed = std::min<std::size_t>(hosted.unfired_faults.size(), 10);
+  for (const UnfiredFault& fault : std::span{hosted.unfired_faults}.first(listed))
     text += fmt::format("  never fired    {}: {}\n", printable(fault.name), fault.reason);
+  if (const std::size_t more = hosted.unfired_faults.size() - listed; more > 0)
+    text += fmt::format("  never fired    {} more; see --json\n", more);
   std::vector<std::string> exercised = exercised_checks(result);
   // An impact bound can fail without counting a comparison.
   for (const Finding& finding : result.findings) {
@@ -132,6 +154,7 @@ Json server_programs_json(const RunResult& result) {
                             {"unfired_faults", Json::array(hosted.unfired_faults, unfired_json)},
                             {"exits", std::move(exits)},
                             {"inputs", object_of(hosted.inputs)}});
+  if (!result.applications) add_checked_counts(result, json);
   if (!hosted.ignored_remedy.empty()) json.add("ignored_remedy", hosted.ignored_remedy);
   if (!hosted.kept_directory.empty()) json.add("directory", hosted.kept_directory);
   return json;

@@ -42,6 +42,8 @@ std::string sweep_json(const SweepOutcome& outcome, const SweepFindings& finding
     if (const auto found = findings.programs.failures.find(run->key.id); found != findings.programs.failures.end()) {
       for (const auto& [key, value] : found->second.members()) one.add(key, value);
     }
+    if (const auto bug = findings.programs.known_bugs.find(run->key.id); bug != findings.programs.known_bugs.end())
+      one.add("resembles", bug->second);
     return one;
   };
   const auto failure_group = [&](const FailureGroup& group) { return failure_group_json(group, findings, reader); };
@@ -77,6 +79,8 @@ std::string sweep_json(const SweepOutcome& outcome, const SweepFindings& finding
     json.add("server_programs", Json::object({{"name", findings.server_programs},
                                               {"ignored", Json::array(findings.programs.ignored_settings)},
                                               {"unfired_faults", Json::array(findings.programs.unfired_faults, unfired_json)},
+                                              {"faults_checked", findings.programs.faults_checked},
+                                              {"episodes_checked", findings.programs.episodes_checked},
                                               {"runs_with_exits", Json::array(findings.programs.server_exits)}}));
   }
   if (const SweptPrograms& programs = findings.programs; !programs.modes.empty()) {

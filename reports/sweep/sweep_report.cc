@@ -123,6 +123,13 @@ std::string swept_server_programs_lines(const SweepOutcome& outcome, const Sweep
   for (const std::string& key : findings.programs.ignored_settings) text += ", " + key;
   // The faults of different generated scenarios share their names.
   if (!outcome.generated) text += unfired_fault_lines(findings.programs);
+  if (const std::int64_t faults = findings.programs.faults_checked; outcome.generated && faults > 0) {
+    text += fmt::format("\n{} with an effect checked in {}, {:.0f} per CPU-hour", counted(faults, "fault"),
+                        counted(findings.programs.episodes_checked, "episode"),
+                        static_cast<double>(faults) * 3600 / outcome.cpu.count());
+  }
+  for (const auto& [id, bug] : findings.programs.known_bugs)
+    text += fmt::format("\n{} resembles a known Kafka bug: {}", printable(id), bug);
   const std::set<std::string>& exits = findings.programs.server_exits;
   if (exits.empty()) return text + '\n';
   return text + fmt::format("\nserver exits not caused by the harness in {}, such as {}\n", counted(exits.size(), "new run"),

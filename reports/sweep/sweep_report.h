@@ -77,6 +77,9 @@ struct SweptPrograms {
   std::set<std::string> ignored_settings{};  // by server programs
   std::map<std::pair<std::string, std::string>, std::uint64_t> unfired_faults{};  // runs, by scenario and fault
   std::map<std::string, SweptApplications> applications{};                        // by scenario
+  std::map<std::string, std::string> known_bugs{};                                // that a failure resembles, by run id
+  std::int64_t faults_checked = 0;
+  std::int64_t episodes_checked = 0;
 };
 
 // The impact, failure groups and replay commands of a finished sweep, shared by its text, JSON and JUnit output.

@@ -17,6 +17,7 @@
 #include "sim/features/link/link_feature.h"
 #include "sim/features/replication/gauges.h"
 #include "sim/runner/abstract_state.h"
+#include "sim/runner/cluster_episodes.h"
 #include "sim/runner/features.h"
 #include "sim/runner/gates.h"
 #include "sim/runner/hosted_result.h"
@@ -119,7 +120,7 @@ class ScenarioRun {
       return std::unexpected(std::move(*missing));
     if (auto up = phases_.set_up(); !up) return std::unexpected(up.error());
     const std::function<void()> serve = [this] { options_.serve(first_.run, first_.impact); };
-    phases_.run_under_faults(options_.serve ? serve : nullptr);
+    phases_.run_under_faults(options_.serve ? serve : episodes_);
     phases_.recover();
     phases_.end_workloads();
     if (scale_.set_timed) scale_.set_timed(false);
@@ -278,6 +279,7 @@ class ScenarioRun {
   AssembledCluster& first_;
   std::unique_ptr<LinkFeature> link_;  // null without a [link]
   RunPhases phases_;
+  std::function<void()> episodes_ = cluster_episodes(first_.features);
   std::uint64_t break_events_ = 0;
 };
 

@@ -62,11 +62,13 @@ std::optional<std::size_t> FaultScheduler::find(std::string_view name) const {
 }
 
 std::expected<Addition, std::string> FaultScheduler::add(FaultSpec spec) {
-  SQUALL_ASSERT(started_ && !over_ && cluster_.plan.outside_clients, "faults are added only while a cluster is served");
+  SQUALL_ASSERT(started_ && !over_ && (cluster_.plan.outside_clients || episode_of(spec) > 0),
+                "faults are added only by an episode, or while a cluster is served");
   std::vector<FaultSpec>& faults = cluster_.plan.faults;
   // The fault of an episode is in the plan from the start, and its times count from now.
   if (const auto planned = episode_of(spec) > 0 ? find(spec.name) : std::nullopt) {
     faults[*planned].since += cluster_.now() - cluster_.begun;
+    armed_[*planned].withdrawn = false;
     await_trigger(*planned);
     return Addition{.state = Addition::State::scheduled};
   }
@@ -165,7 +167,9 @@ std::vector<std::string> FaultScheduler::heal_all() {
     if (is_waiting(armed_[index])) note(armed_[index]);
     armed_[index].withdrawn = true;
   }
-  cluster_.timeline.add(cluster_.now(), EntryKind::heal, "all faults are healed on request");
+  for (Armed& armed : armed_) armed.withdrawn = armed.withdrawn || episode_of(*armed.spec) > 0;
+  cluster_.timeline.add(cluster_.now(), EntryKind::heal,
+                        cluster_.plan.outside_clients ? "all faults are healed on request" : "the episode's faults are healed");
   restore_cluster();
   return names;
 }

@@ -19,6 +19,7 @@
 #include "sim/features/api/topic_audit.h"
 #include "sim/features/records/history/history_checks.h"
 #include "sim/features/security/access_client.h"
+#include "sim/scenario/language/fault_episodes.h"
 #include "sim/targets/node_inspector.h"
 #include "sim/verdict/impact/admin_timer.h"
 
@@ -56,6 +57,7 @@ class AdminClient {
         world_.sleep_until(std::min(next, world_.now() + std::chrono::milliseconds{500}));
       }
       if (!cluster_.sending) break;
+      if (cluster_.healed && has_episodes(cluster_.plan.faults)) continue;  // the cluster must become stable after each
       model_.quiet.operation_issued(plan_.index, cluster_.now());
       do_one(plan_.operations[random_.below(plan_.operations.size())]);
       timer_.discard();

@@ -1,14 +1,11 @@
 #include "sim/features/applications/episode_sequence.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <chrono>
 #include <memory>
 #include <string>
 #include <utility>
 
-#include "core/base/assert.h"
 #include "sim/features/applications/episode_progress.h"
 #include "sim/scenario/language/fault_episodes.h"
 #include "sim/verdict/phase_names.h"
@@ -25,39 +22,26 @@ constexpr Duration episode_results_limit = std::chrono::seconds{15};
 // The feeds have their full rate for this long before and after an injection.
 constexpr Duration episode_busy_time = std::chrono::seconds{2};
 
-std::string episode_start_text(std::int64_t number) { return fmt::format("episode {} starts", number); }
 constexpr std::string_view episode_end_text = "the applications have recovered";
-
-// 0 if there is none.
-std::int64_t episode_after(const Plan& plan, std::int64_t number) {
-  if (number == 0) return 1;
-  std::int64_t next = 0;
-  for (const FaultSpec& fault : plan.faults) {
-    if (const std::int64_t own = episode_of(fault); own > number && (next == 0 || own < next)) next = own;
-  }
-  return next;
-}
 
 }  // namespace
 
 EpisodeSequence::EpisodeSequence(ClusterRun& run, const Deployments& deployments, TrafficWatch& traffic, Outcomes& outcomes,
                                  Feeds& feeds)
-    : run_{run}, deployments_{deployments}, traffic_{traffic}, outcomes_{outcomes}, feeds_{feeds} {
+    : run_{run},
+      deployments_{deployments},
+      traffic_{traffic},
+      outcomes_{outcomes},
+      feeds_{feeds},
+      faults_{run, episode_trigger_limit} {
   if (!has_episodes(cluster_.plan.faults)) return;
-  run.faults.on_fire([this](const Firing& firing) {
-    if (episode_of(cluster_.plan.faults[firing.fault]) == 0) return;
-    injected_at_ = cluster_.now();
-    last_injected_ = number_;
-  });
   run.hooks.on(RunStage::started, [this] { start(1); });
   run.hooks.on(RunStage::load_ended, [this] {
-    const bool awaits_first_fault = stage_ == Stage::faults && number_ > std::max<std::int64_t>(1, last_injected_);
-    const std::int64_t next = awaits_first_fault ? number_ : episode_after(cluster_.plan, number_);
+    const bool awaits_first_fault =
+        stage_ == Stage::faults && faults_.number() > std::max<std::int64_t>(1, faults_.last_injected());
+    const std::int64_t next = awaits_first_fault ? faults_.number() : episode_after(cluster_.plan, faults_.number());
     if (next == 0) return;
-    const std::string text = fmt::format("episode {} never started, because {}", next,
-                                         is_over_ ? "the applications did not recover in time" : "the fault phase ended first");
-    cluster_.timeline.add(cluster_.now(), EntryKind::phase, text);
-    if (cluster_.scenario.expect.faults_min != 0) run_.hooks.add_unmet_requirement(text);
+    faults_.leave_out(next, is_over_ ? "the applications did not recover in time" : "the fault phase ended first");
   });
   run.hooks.on_sample([this] { sample(); }, Turn::late);
 }
@@ -68,16 +52,11 @@ void EpisodeSequence::enter(Stage stage) {
 }
 
 void EpisodeSequence::start(std::int64_t number) {
-  number_ = number;
   waiting_rate_ = 0;
-  injected_at_ = cluster_.now();
   enter(Stage::faults);
-  cluster_.timeline.add(cluster_.now(), EntryKind::phase, episode_start_text(number));
+  faults_.start(number);
   for (const FaultSpec& fault : cluster_.plan.faults) {
-    if (episode_of(fault) != number) continue;
-    waiting_rate_ = std::max(waiting_rate_, episode_setting(fault, "waiting_rate"));
-    const bool is_armed = fault.at_launch || run_.faults.add(fault).has_value();
-    SQUALL_ASSERT(is_armed, "the plan has the faults of all episodes");
+    if (episode_of(fault) == number) waiting_rate_ = std::max(waiting_rate_, episode_setting(fault, "waiting_rate"));
   }
 }
 
@@ -87,7 +66,7 @@ void EpisodeSequence::sample() {
   const bool is_fault_near = stage_ == Stage::faults && await_faults();
   if (stage_ != Stage::faults && stage_ != Stage::nothing && now >= next_poll_) await_recovery();
   if (now - cluster_.begun < episodes_duration_min) return;
-  if (waiting_rate_ > 0 && !is_fault_near && now - injected_at_ >= episode_busy_time)
+  if (waiting_rate_ > 0 && !is_fault_near && now - faults_.injected_at() >= episode_busy_time)
     feeds_.slow_down(waiting_rate_, RunDriver::step);
   is_over_ = stage_ == Stage::nothing;
 }
@@ -98,19 +77,14 @@ bool EpisodeSequence::await_faults() {
   bool is_fault_near = false;
   for (const FaultStatus& status : run_.faults.statuses()) {
     const FaultSpec& fault = *status.spec;
-    if (episode_of(fault) != number_) continue;
+    if (!faults_.awaits(status)) continue;
     const bool is_scheduled = status.state == FaultStatus::State::scheduled;
-    // A trigger, or the request for which a fault waits, may never come.
-    const bool may_never_end = is_scheduled ? fault.trigger != TriggerKind::at_time
-                                            : status.state == FaultStatus::State::active && status.until == end_of_time;
-    const Duration waited = now - std::max(injected_at_, cluster_.begun + fault.since);
-    if (may_never_end && waited - episode_trigger_limit >= Duration{fault.delay.greatest()}) continue;
     goes_on = true;
     if (is_scheduled && now - stage_start_ + episode_busy_time >= Duration{fault.at.least()}) is_fault_near = true;
   }
   if (goes_on) return is_fault_near;
   const bool are_healed = std::ranges::all_of(cluster_.plan.faults, [this](const FaultSpec& fault) {
-    return episode_of(fault) != number_ || run_.faults.heal_one(fault.name).has_value();
+    return episode_of(fault) != faults_.number() || run_.faults.heal_one(fault.name).has_value();
   });
   enter(are_healed ? Stage::cluster : Stage::nothing);
   return false;
@@ -168,7 +142,7 @@ void EpisodeSequence::await_results() {
     return;
   }
   cluster_.timeline.add(now, EntryKind::phase, std::string{episode_end_text});
-  const std::int64_t next = episode_after(cluster_.plan, number_);
+  const std::int64_t next = episode_after(cluster_.plan, faults_.number());
   next == 0 ? enter(Stage::nothing) : start(next);
 }
 

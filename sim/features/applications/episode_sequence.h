@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "sim/engine/cluster_run.h"
+#include "sim/engine/faults/episode_faults.h"
 #include "sim/features/applications/feed/feeds.h"
 #include "sim/features/applications/outcome/outcomes.h"
 #include "sim/features/applications/programs/steady_watch.h"
@@ -45,12 +46,10 @@ class EpisodeSequence {
   TrafficWatch& traffic_;
   Outcomes& outcomes_;
   Feeds& feeds_;
-  std::int64_t last_injected_ = 0;  // the latest episode that has injected a fault
-  std::int64_t number_ = 0;
+  EpisodeFaults faults_;
   std::int64_t waiting_rate_ = 0;
   Stage stage_ = Stage::faults;
   Instant stage_start_{};
-  Instant injected_at_{};  // the last fault of the episode, or its start
   Instant next_poll_{};
   Instant inputs_until_{};  // the inputs before this time must be finished
   std::optional<SteadyWatch> steady_;

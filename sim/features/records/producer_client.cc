@@ -9,6 +9,7 @@
 #include "sim/features/records/producer_churn.h"
 #include "sim/features/records/record_clients.h"
 #include "sim/model/payload.h"
+#include "sim/scenario/language/fault_episodes.h"
 #include "sim/verdict/impact/meter.h"
 
 namespace squall::scenarios {
@@ -198,8 +199,9 @@ class ProducerClient final : public client::DeliveryListener {
       options.on_resent_in_doubt = [this](std::uint64_t first, std::uint64_t last) {
         resent_in_doubt(outstanding_[first], outstanding_[last]);
       };
-    // The probes write after the heal.
-    if (is_only_writer() && !cluster_.plan.disables("squall.restart.sequence.check.enable"))
+    // The probes write after the heal, and between episodes.
+    if (is_only_writer() && !has_episodes(cluster_.plan.faults) &&
+        !cluster_.plan.disables("squall.restart.sequence.check.enable"))
       options.is_first_writer = [&cluster = cluster_] { return !cluster.healed; };
     return options;
   }

@@ -8,6 +8,18 @@
 
 namespace squall::scenarios {
 
+void note_read_keys(PartitionHistory& history, std::span<const client::ConsumedRecord> records,
+                    std::span<const ObservedRecord> observed) {
+  CompactedKeys* const keys = history.compacted_keys();
+  for (std::size_t at = 0; keys != nullptr && at < records.size(); ++at) {
+    const ByteView key = records[at].record.key.value_or(ByteView{});
+    if (key.size() != sizeof(std::int64_t) || observed[at].state != TagState::intact) continue;  // no workload's record
+    if (observed[at].tag.workload == preload_workload) continue;                                 // no record replaces it
+    const std::int64_t offset = observed[at].offset;
+    keys->seen(load_be<std::int64_t>(key.data()), offset, offset < history.lost_from(records.front().fetch_sent));
+  }
+}
+
 Reader::Reader(Cluster& cluster, ClusterModel& model, HistoryChecks& checks, ImpactMeter& impact, client::Consumer& consumer,
                const ClientNode* node)
     : cluster_{cluster},
@@ -136,15 +148,7 @@ void Reader::observe_run(std::span<const client::ConsumedRecord> records) {
                 .log_start = news.log_start ? news.log_start->value() : -1,
                 .create_time = watched.create_time,
                 .sweep = sweep_});
-  if (CompactedKeys* const keys = model_.history.partition(watched.id).compacted_keys()) {
-    for (std::size_t at = 0; at < records.size(); ++at) {
-      const ByteView key = records[at].record.key.value_or(ByteView{});
-      if (key.size() != sizeof(std::int64_t) || batch_[at].state != TagState::intact) continue;  // no workload's record
-      if (batch_[at].tag.workload == preload_workload) continue;                                 // no record replaces it
-      const std::int64_t offset = batch_[at].offset;
-      keys->seen(load_be<std::int64_t>(key.data()), offset, offset < history.lost_from(records.front().fetch_sent));
-    }
-  }
+  note_read_keys(model_.history.partition(watched.id), records, batch_);
   const std::int64_t of_workloads = impact_.read(meter_, partition, watched.id, batch_);
   if (member_ != nullptr) member_->records += of_workloads;
 }

@@ -61,4 +61,8 @@ class Reader {
   std::vector<ObservedRecord> batch_;
 };
 
+// Tells the history of a compacted partition which keys a fetch has returned. `observed` describes `records`.
+void note_read_keys(PartitionHistory& history, std::span<const client::ConsumedRecord> records,
+                    std::span<const ObservedRecord> observed);
+
 }  // namespace squall::scenarios

@@ -57,6 +57,8 @@ ReplicaComparison::ReplicaComparison(Cluster& cluster, const ClusterModel& model
 std::optional<ComparedReplicas> ReplicaComparison::run() {
   // After this time, the polled view shows any ISR change that preceded the responses.
   constexpr Duration view_delay = std::chrono::milliseconds{600};
+  partitions_.clear();
+  result_ = {};
   if (const auto image = cluster_.newest_image()) {
     for (const auto& [name, topic] : image->topics) {
       for (std::int32_t index = 0; const auto view = cluster_.view().partition(name, index); ++index) {
@@ -143,6 +145,7 @@ void ReplicaComparison::compare_partition(const Committed& partition) {
   }
   const auto starts_late = [](const Copy& copy) { return copy.files.start() > copy.required_from; };
   if ((found.difference || std::ranges::any_of(copies, starts_late)) && may_be_compacted(partition.topic)) {
+    if (cluster_.sending) return;  // a record after `partition.end` may already have replaced an earlier one
     ++result_.compacted_partitions;
     found = compare_records(partition, copies);
   }

@@ -20,7 +20,7 @@ class ReplicaComparison {
  public:
   ReplicaComparison(Cluster& cluster, const ClusterModel& model, RunDriver& driver, CheckList& checks);
 
-  // Call it once, when the clients have ended and the servers still run. Empty if the run stops before the comparison.
+  // Call it while the servers run and no topic changes. Empty if the run stops before the comparison.
   [[nodiscard]] std::optional<ComparedReplicas> run();
   // The first comparison that was due but impossible; empty if there is none. The run cannot pass with one.
   [[nodiscard]] const std::string& missed() const { return missed_; }

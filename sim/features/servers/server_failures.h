@@ -25,6 +25,7 @@ class ServerFailures {
   void logged(NodeIndex node, const ServerLogLine& line);
   void zookeeper_damaged(NodeIndex node, bool is_corrupt);
   void got_disk_error(NodeIndex node);
+  void forget_disk_errors() { disk_errors_.clear(); }
   void log_directory_failed(NodeIndex node, const ServerLogLine& line);
   void exited(NodeIndex node, const std::string& reason, bool was_ready);
   // Call it at the end, so that the other checks can first show what a failure does to clients.

@@ -70,6 +70,9 @@ struct ServersFeature::Parts final : ServerProgramObserver {
   ServerFailures failures{run.cluster, run.model.quiet, run.model.atlas, run.checks};
   IsrRecovery recovery{run.cluster, run.driver, run.checks};
   ReplicaComparison comparison{run.cluster, run.model, run.driver, run.checks};
+  // Clients are active between episodes, so only the final comparison may fail the run.
+  CheckList interim_checks;
+  ReplicaComparison interim_comparison{run.cluster, run.model, run.driver, interim_checks};
   ServerEvidence evidence;
   std::function<void(const OutputLine&)> on_output;
 };
@@ -101,6 +104,18 @@ ServersFeature::~ServersFeature() = default;
 
 void ServersFeature::observe_output(std::function<void(const OutputLine&)> observer) {
   if (parts_) parts_->on_output = std::move(observer);
+}
+
+std::optional<std::string> ServersFeature::end_episode() {
+  if (!parts_) return std::nullopt;
+  if (parts_->run.cluster.plan.has_brokers()) static_cast<void>(parts_->interim_comparison.run());
+  if (const auto& found = parts_->interim_checks.findings(); !found.empty()) return found.front().what;
+  if (const std::string& missed = parts_->interim_comparison.missed(); !missed.empty()) return missed;
+  for (const ServerFailure& failure : parts_->failures.all()) {
+    if (failure.explanation.empty()) return failure.node + " " + failure.what;
+  }
+  parts_->failures.forget_disk_errors();
+  return std::nullopt;
 }
 
 ServerEvidence ServersFeature::finish(std::vector<TimelineEntry>& timeline) {

@@ -3,6 +3,8 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
+#include <string>
 #include <vector>
 
 namespace squall::scenarios {
@@ -25,6 +27,9 @@ class ServersFeature {
   [[nodiscard]] bool is_active() const { return parts_ != nullptr; }
   // `observer` gets every line, and may be empty.
   void observe_output(std::function<void(const OutputLine&)> observer);
+  // Compares the replicas' files, which advances the run. Returns a reason to expect a failure at the end of the run, if it
+  // finds one. Otherwise the disk errors so far no longer explain a server's failure.
+  [[nodiscard]] std::optional<std::string> end_episode();
   // Adds the selected log lines to the journal and to a copy of the run's timeline. Call it once, and only if it is active.
   [[nodiscard]] ServerEvidence finish(std::vector<TimelineEntry>& timeline);
 

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 
+#include "sim/runner/generator/program_episodes.h"
 #include "sim/runner/generator/shared_parts.h"
 #include "sim/search/generator/script.h"
 
@@ -67,7 +68,14 @@ void fit_settings_to_kafka(Draft& draft) {
 
 void limit_restarts(const Draft& draft, std::vector<Table>& faults, const Choices& choices) {
   const bool rolls = std::ranges::any_of(faults, [](const Table& one) { return one.has("rolling_restart"); });
-  std::int64_t left = rolls ? 0 : choices.one_of("count", {1, 1, 2, 2, 3});
+  limit_restarts_to(rolls ? 0 : choices.one_of("count", {1, 1, 2, 2, 3}), draft, faults);
+}
+
+void remove_restarting_actions(Draft& draft) {
+  std::erase_if(draft.actions, [](const Action& one) { return std::ranges::count(restarting_actions, one.name) > 0; });
+}
+
+void limit_restarts_to(std::int64_t left, const Draft& draft, std::vector<Table>& faults) {
   for (Table& fault : faults) {
     const auto* const action = std::ranges::find_if(restarting_actions, [&](std::string_view one) { return fault.has(one); });
     if (action == restarting_actions.end()) continue;

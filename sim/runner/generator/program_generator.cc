@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/runner/generator/program_episodes.h"
 #include "sim/runner/generator/shared_parts.h"
 #include "sim/search/generator/faults.h"
 
@@ -52,7 +53,7 @@ void sample_program_nodes(Draft& draft, const Choices& choices) {
 }
 
 // The start of a program costs more than many seconds of its work. So a run has few servers, and is long and full of faults.
-void add_program_topology(Draft& draft, bool has_zookeeper, const Choices& choices) {
+void add_program_topology(Draft& draft, bool has_zookeeper, bool has_episodes, const Choices& choices) {
   using std::chrono::seconds;
   const std::string_view required = draft.required;
   const bool is_free = required == "all" || required == "zookeeper";
@@ -68,9 +69,9 @@ void add_program_topology(Draft& draft, bool has_zookeeper, const Choices& choic
   if (choices.percent("disks", 15)) draft.cluster.number("disks", draft.disks = 2);
   if (choices.percent("racks", 15)) draft.cluster.number("racks", draft.racks = 2);
   if (choices.percent("skew", 10)) draft.cluster.word("clock_skew", "uniform(-20s, 20s)");
-  draft.unit = seconds{choices.one_of("unit", {2, 2, 2, 3})};
-  draft.duration = seconds{choices.between("duration", 30, 40)};
-  draft.sampled_faults_min = 8;
+  draft.unit = seconds{has_episodes ? 2 : choices.one_of("unit", {2, 2, 2, 3})};
+  draft.duration = seconds{has_episodes ? 10 : choices.between("duration", 30, 40)};
+  draft.sampled_faults_min = has_episodes ? 12 : 8;
   draft.has_late_requests = draft.focus == Focus::transactions && choices.percent("late requests", 35);
   const Duration heal = seconds{150};  // a clock may jump back by two minutes
   draft.run.time("duration", draft.duration).time("heal", heal);
@@ -144,30 +145,61 @@ std::expected<void, std::string> ProgramGenerator::remove_rejected_parts(Table& 
   return {};
 }
 
-std::expected<GeneratedScenario, std::string> ProgramGenerator::generate(const Recipe& recipe) {
+std::expected<void, std::string> ProgramGenerator::add_episodes(Draft& draft, std::int64_t count,
+                                                                const Choices& choices) const {
+  std::vector<Table> all;
+  for (std::int64_t number = 1; number <= count; ++number) {
+    const Choices own = choices.in("episode", static_cast<std::uint64_t>(number));
+    // The start and warm-up of a JVM cost more than the rest of an episode.
+    const auto restarts = for_kafka_ ? own.weighted<std::int64_t>("restarts", {{0, 45}, {1, 48}, {3, 7}}) : INT64_MAX;
+    Draft episode = sample_episode(draft, number, restarts, own);
+    if (for_kafka_) fit_settings_to_kafka(episode);
+    if (for_kafka_) avoid_known_kafka_bugs(episode.faults, own);
+    Table document = episode.document("episode");
+    if (auto removed = remove_rejected_parts(document); !removed) return removed;
+    if (!document.has("fault")) continue;
+    std::vector<Table>& faults = document.find("fault")->tables;
+    place_in_episode(faults, number, episode.duration);
+    if (for_kafka_) limit_restarts_to(restarts, episode, faults);
+    all.insert(all.end(), faults.begin(), faults.end());
+  }
+  draft.faults = std::move(all);
+  draft.run.time("duration", std::chrono::hours{1});  // the last episode ends the fault phase
+  return {};
+}
+
+std::expected<GeneratedScenario, std::string> ProgramGenerator::generate(const Recipe& recipe, std::int64_t episodes) {
   const Choices choices{recipe};
+  const bool has_episodes = episodes > 0 && !choices.percent("fresh start", 20);
   const Recipe of_probes;  // their results must not depend on which seed comes first
   Draft draft;
   draft.required = recipe.required;
   draft.can_inspect_servers = false;
   draft.has_new_protocols = has_new_protocols_;
   draft.actions.assign(common_actions().begin(), common_actions().end());
-  add_program_topology(draft, has_zookeeper_, choices.in("topology"));
+  add_program_topology(draft, has_zookeeper_, has_episodes, choices.in("topology"));
   for (const std::string_view feature : features_of_programs) {
     if (std::ranges::count(recipe.omitted, feature) == 0) add_feature(feature, draft, choices);
   }
-  add_frequent_steps(draft, choices);
+  has_episodes ? fit_to_episodes(draft, for_kafka_, choices.in("episodes")) : add_frequent_steps(draft, choices);
   for (Table& workload : draft.workloads) {
-    if (workload.has("transactions")) workload.word("rate", draft.rate(12));  // cheap, compared with the starts
+    if (workload.has("transactions") && !has_episodes)
+      workload.word("rate", draft.rate(12));  // cheap, compared with the starts
   }
   if (for_kafka_) fit_workloads_to_kafka(draft);
   remove_rejected_actions(draft, Choices{of_probes});
   remove_rejected_transitions(draft);
-  add_faults(draft, choices);
+  if (has_episodes) {
+    if (auto added = add_episodes(draft, episodes, choices); !added) return std::unexpected(std::move(added.error()));
+  } else {
+    // A new cluster creates its internal topics in the first moments.
+    if (choices.percent("has a crash point", 50)) draft.faults.push_back(sample_crash_point(draft, choices.in("crash point")));
+    add_faults(draft, choices);
+  }
   if (for_kafka_) fit_settings_to_kafka(draft);
   GeneratedScenario generated = finish_scenario(draft, recipe);
   if (auto removed = remove_rejected_parts(generated.document); !removed) return std::unexpected(std::move(removed.error()));
-  if (Table::Entry* const faults = generated.document.find("fault"); for_kafka_ && faults != nullptr)
+  if (Table::Entry* const faults = generated.document.find("fault"); for_kafka_ && !has_episodes && faults != nullptr)
     limit_restarts(draft, faults->tables, choices.in("restarts"));
   generated.text = write_toml(generated.document);
   return generated;

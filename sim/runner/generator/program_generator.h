@@ -29,13 +29,16 @@ class ProgramGenerator {
 
   [[nodiscard]] bool has_zookeeper() const { return has_zookeeper_; }
   // The text names no program. The error is a rejection that removing faults and settings does not resolve.
-  [[nodiscard]] std::expected<GeneratedScenario, std::string> generate(const Recipe& recipe);
+  // Most seeds get `episodes` episodes, and a lower number only leaves out the last ones. The other seeds get one fault phase
+  // on a cluster that has just started, and so do all with 0.
+  [[nodiscard]] std::expected<GeneratedScenario, std::string> generate(const Recipe& recipe, std::int64_t episodes);
 
  private:
   [[nodiscard]] std::optional<scenarios::LanguageError> rejection_of(const std::string& text) const;
   void remove_rejected_transitions(Draft& draft);
   void remove_rejected_actions(Draft& draft, const Choices& choices);
   [[nodiscard]] std::expected<void, std::string> remove_rejected_parts(scenarios::Table& document) const;
+  [[nodiscard]] std::expected<void, std::string> add_episodes(Draft& draft, std::int64_t count, const Choices& choices) const;
 
   TargetCheck check_;
   bool for_kafka_;

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/scenario/language/fault_episodes.h"
 #include "sim/scenario/plan/freeze.h"
 #include "sim/search/shrink/edits.h"
 
@@ -25,6 +26,7 @@ class FewRunsSearch {
     // Firings refer to the faults of the frozen scenario, which has the same run.
     const Edit sampled{"sampled", [this](Scenario& one) { one = freeze(one, failure().seed); }};
     if (auto frozen = apply_edits(scenario(), failure(), std::span{&sampled, 1})) best_.scenario = std::move(*frozen);
+    if (scenario().applications.empty() && has_episodes(scenario().faults)) remove_episodes();
     remove_faults();
     while (adopt_any("fewer repetitions", separately(repeat_less(scenario(), failure())))) {
     }
@@ -87,6 +89,55 @@ class FewRunsSearch {
       if (std::ranges::any_of(kept, keeps_it)) edits.erase(edits.begin() + static_cast<std::ptrdiff_t>(index));
     }
     return edits;
+  }
+
+  [[nodiscard]] std::vector<std::int64_t> fired_episodes() const {
+    std::set<std::int64_t> numbers;
+    for (const std::size_t index : fired_faults()) numbers.insert(episode_of(scenario().faults[index]));
+    return {numbers.begin(), numbers.end()};
+  }
+
+  static Edit keep_episodes(std::int64_t first, std::int64_t last) {
+    return {"episodes", [=](Scenario& one) {
+              std::erase_if(one.faults,
+                            [=](const FaultSpec& fault) { return episode_of(fault) < first || episode_of(fault) > last; });
+            }};
+  }
+
+  // Makes the episode the only fault phase, which starts when the clients are at work.
+  [[nodiscard]] Edit episode_alone(std::int64_t number) const {
+    const Duration lead = std::chrono::seconds{number == 1 ? 0 : 6};
+    Duration start = Duration::max();
+    Duration end{};
+    for (const Firing& firing : failure().firings) {
+      if (firing.fault >= scenario().faults.size() || episode_of(scenario().faults[firing.fault]) != number) continue;
+      const FaultSpec& fault = scenario().faults[firing.fault];
+      start = std::min(start, firing.at - fault.since - Duration{fault.at.least()});
+      end = std::max(end, firing.at + firing.lasts);
+    }
+    return {"episode", [=](Scenario& one) {
+              keep_episodes(number, number).apply(one);
+              delay_faults(lead).apply(one);
+              Duration last = lead + end - start;
+              for (FaultSpec& fault : one.faults) {
+                std::erase_if(fault.values, [](const auto& value) { return value.first == "episode"; });
+                if (fault.trigger == TriggerKind::on_event) fault.since += lead;
+                last = std::max(last, Duration{fault.at.least()});
+              }
+              one.run.duration = std::chrono::ceil<std::chrono::seconds>(last) + std::chrono::seconds{1};
+            }};
+  }
+
+  // The cause is mostly in the last episode that ran. Only the checks at the end can blame an earlier one.
+  void remove_episodes() {
+    for (auto fired = fired_episodes(); !fired.empty(); fired = fired_episodes()) {
+      const std::int64_t last = fired.back();
+      if (adopt_any("its episode alone", {{episode_alone(last)}}) || fired.size() == 1) return;
+      const std::int64_t middle = fired[fired.size() / 2];
+      if (!adopt_any("fewer episodes",
+                     separately({keep_episodes(last, last), keep_episodes(middle, last), keep_episodes(1, middle - 1)})))
+        return;
+    }
   }
 
   // Delta debugging: each part alone, then all but each part, then smaller parts.

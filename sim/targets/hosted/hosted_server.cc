@@ -7,6 +7,7 @@
 
 #include "core/base/text.h"
 #include "core/runtime/deadline.h"
+#include "sim/scenario/language/fault_episodes.h"
 #include "sim/targets/hosted/server_tls.h"
 #include "sim/world/simulation.h"
 
@@ -27,7 +28,14 @@ void HostedServer::run_process() {
   stop_requested_ = ready_ = false;
   trial_.process_started(machine_.simulation().now(), machine_.simulation().ledger(), launcher_ != next_launcher_);
   launcher_ = next_launcher_;
-  NodeProgram program{machine_, cluster_.host, [this](std::string_view text) { log_.append(text); }, &cluster_.inbound};
+  // Polls at the full rate would be most of the requests of a long run.
+  const Plan& plan = cluster_.setup.plan;
+  const bool paces_polls = launcher_->is_apache_kafka() && plan.applications.empty() && has_episodes(plan.faults);
+  const auto on_output = [this, paces_polls](std::string_view text) {
+    log_.append(text);
+    if (paces_polls) cluster_.view.logged(machine_.index(), text);
+  };
+  NodeProgram program{machine_, cluster_.host, on_output, &cluster_.inbound};
   bool runs_server = false;
   // A set-up command is left to finish, and then the server is not started.
   machine_.set_stop_handler([&] {
@@ -54,7 +62,7 @@ void HostedServer::run_process() {
 
   runs_server = true;
   disks_.load();
-  watch_node(cluster_.view, machine_.index(), layout_, cluster_.setup.plan);
+  watch_node(cluster_.view, machine_.index(), layout_, plan);
   const auto unwatch = [this](PolledView* view) { view->unwatch(machine_.index()); };
   const std::unique_ptr<PolledView, decltype(unwatch)> watching{&cluster_.view, unwatch};  // a crash unwinds this fiber
   watch_readiness(program);

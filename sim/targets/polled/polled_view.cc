@@ -20,6 +20,7 @@ constexpr Duration view_poll_interval = std::chrono::milliseconds{100};
 // Polling must not become the cluster's main load.
 constexpr Duration view_poll_interval_per_partition = std::chrono::microseconds{200};
 constexpr Duration view_config_interval = std::chrono::milliseconds{500};
+constexpr Duration view_idle_interval = std::chrono::milliseconds{450};
 constexpr Duration view_request_timeout = std::chrono::seconds{5};
 
 // Empty if the server does not respond.
@@ -82,7 +83,24 @@ void PolledView::poll(const runtime::Endpoint& address, const std::function<bool
   }
 }
 
+void PolledView::logged(NodeIndex node, std::string_view text) {
+  const auto found = nodes_.find(node);
+  if (found == nodes_.end()) return;
+  const Instant until = world_().now() + 2 * view_poll_interval;
+  const auto is_in_text = [text](std::string_view word) { return text.contains(word); };
+  if (std::ranges::any_of(std::array{"ransition", "ISR", "eader", "fence"}, is_in_text))
+    found->second.metadata_pace.full_until = until;
+  if (is_in_text("Completed transition to")) found->second.quorum_pace.full_until = until;
+}
+
+bool PolledView::Pace::take_turn(Instant now, Duration idle_interval) {
+  if (now > full_until && now < last_request + idle_interval) return false;
+  last_request = now;
+  return true;
+}
+
 bool PolledView::request_metadata(Node& node, client::Connection& connection) {
+  if (node.ready && !node.metadata_pace.take_turn(world_().now(), view_idle_interval)) return true;
   protocol::MetadataRequest request;
   request.topics.reset();  // all
   request.allow_auto_topic_creation = false;
@@ -96,7 +114,8 @@ bool PolledView::request_metadata(Node& node, client::Connection& connection) {
 }
 
 bool PolledView::request_min_isr(Node& node, client::Connection& connection) {
-  node.next_min_isr_poll = runtime::deadline_in(world_(), view_config_interval);
+  node.next_min_isr_poll =
+      runtime::deadline_in(world_(), view_config_interval * (node.metadata_pace.full_until == end_of_time ? 1 : 4));
   protocol::DescribeConfigsRequest request;
   auto& defaults = request.resources.emplace_back();
   defaults.resource_type = static_cast<std::int8_t>(raft::ConfigResource::broker);
@@ -112,6 +131,7 @@ bool PolledView::request_min_isr(Node& node, client::Connection& connection) {
 }
 
 bool PolledView::request_quorum(Node& node, client::Connection& connection) {
+  if (node.ready && !node.quorum_pace.take_turn(world_().now(), 2 * view_idle_interval)) return true;
   protocol::DescribeQuorumRequest request;
   auto& topic = request.topics.emplace_back();
   topic.topic_name = "__cluster_metadata";

@@ -44,6 +44,9 @@ class PolledView final : public ClusterView {
   void watch_server(NodeIndex node, NodeId id, std::optional<runtime::Endpoint> broker,
                     std::optional<runtime::Endpoint> controller);
   void watch_zookeeper(NodeIndex node, runtime::Endpoint address);
+  // Call it with the output of a server that logs its state changes, as Apache Kafka does. The view then polls that server less
+  // often while it is silent.
+  void logged(NodeIndex node, std::string_view text);
   // Call it when the node's process starts or exits.
   void forget(NodeIndex node);
   // Forgets the node, and ends its polling without a wait. A machine without power would never close the connections.
@@ -62,6 +65,12 @@ class PolledView final : public ClusterView {
   [[nodiscard]] ZooKeeperView polled_zookeeper(NodeIndex node) const override;
 
  private:
+  struct Pace {
+    Instant full_until = end_of_time;
+    Instant last_request{};
+
+    [[nodiscard]] bool take_turn(Instant now, Duration idle_interval);
+  };
   struct Node {
     NodeId id = no_node;
     bool is_broker = false;
@@ -70,6 +79,8 @@ class PolledView final : public ClusterView {
     ZooKeeperView zookeeper;
     std::optional<std::int64_t> min_isr;
     Instant next_min_isr_poll{};
+    Pace metadata_pace;
+    Pace quorum_pace;
   };
 
   // Calls `request` once per interval with an open connection, and `disconnected` when there is none. `request` returns false

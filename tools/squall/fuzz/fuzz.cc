@@ -29,7 +29,7 @@ namespace squall::tools {
 namespace {
 
 constexpr auto fuzz_mechanisms = std::to_array<std::string_view>(
-    {"components", "corpus", "continuations", "mutations", "feature-time", "held-messages", "restart-comparison"});
+    {"components", "corpus", "continuations", "mutations", "feature-time", "held-messages", "restart-comparison", "episodes"});
 constexpr std::uintmax_t corpus_bytes_max = 16U << 20U;
 constexpr std::uint64_t last_fuzz_seed = INT64_MAX;  // a scenario file cannot name a greater one
 
@@ -158,7 +158,7 @@ int show_program_scenario(ProgramScenarios& programs, std::uint64_t seed) {
 
 int fuzz_programs(const SweepArguments& sweep, SweepSettings& settings, ShardSeeds seeds, ProgramScenarios& programs) {
   // The groups have no cluster, so one generated scenario stands for all.
-  const auto sample = ProgramSearch{programs, {{1, 1}, {}}, false}.next({});
+  const auto sample = ProgramSearch{programs, {{1, 1}, {}}, settings}.next({});
   if (!sample) return complain(printable(sample.error()), sweep.json, exit_harness);
   auto groups = std::exchange(settings.scenarios, {SweepScenario{.scenario = *(*sample)->generated, .seeds = {1, 1}}});
   if (const auto prepared = prepare_server_programs(sweep, settings); !prepared)
@@ -168,7 +168,7 @@ int fuzz_programs(const SweepArguments& sweep, SweepSettings& settings, ShardSee
     std::erase_if(group.scenario.swarm->kinds, [](scenarios::FaultKind kind) { return !reaches_hosted_servers(kind); });
     group.scenario = programs.target().applied_to(std::move(group.scenario));
   }
-  ProgramSearch search{programs, seeds, settings.has_budget()};
+  ProgramSearch search{programs, seeds, settings};
   return run_sweep(sweep, settings, search);
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tools/squall/host/cpu_time.h"
 #include "tools/squall/sweep/differential.h"
 
 namespace squall::tools {
@@ -33,15 +34,22 @@ std::expected<ProgramScenarios, std::string> ProgramScenarios::create(const Fuzz
   if (const auto& names = generator::program_feature_names; std::ranges::count(names, arguments.focus) == 0)
     return std::unexpected(
         fmt::format("--focus {} needs the simulator; with --target, use one of {}", arguments.focus, fmt::join(names, ", ")));
+  if (!sweep.against.empty()) recipe.omitted.emplace_back("episodes");  // the two sides could end after different ones
   ProgramScenarios created{*target, *scenarios::parse_target(sweep.against), std::move(recipe)};
   if (arguments.focus == "zookeeper" && !created.generator_.has_zookeeper())
     return std::unexpected("--focus zookeeper needs a target with ZooKeeper mode; use Kafka 3.9 or squall-sim");
   return created;
 }
 
-std::expected<generator::GeneratedScenario, std::string> ProgramScenarios::generate(std::uint64_t seed) {
+std::expected<generator::GeneratedScenario, std::string> ProgramScenarios::generate(std::uint64_t seed,
+                                                                                    std::chrono::duration<double> time_left) {
+  constexpr double episodes_max = 30;
+  // More than the usual CPU time, which leaves room for the start and for a slow machine.
+  constexpr std::chrono::seconds episode_cost{12};
+  const bool has_episodes = std::ranges::count(recipe_.omitted, "episodes") == 0;
+  const auto episodes = static_cast<std::int64_t>(std::clamp(time_left / episode_cost, 1.0, episodes_max));
   recipe_.seed = recipe_.run_seed = seed;
-  auto generated = generator_.generate(recipe_);
+  auto generated = generator_.generate(recipe_, has_episodes ? episodes : 0);
   if (!generated)
     return std::unexpected(fmt::format("the target rejects the scenario of seed {}: {}", seed, generated.error()));
   return generated;
@@ -50,7 +58,11 @@ std::expected<generator::GeneratedScenario, std::string> ProgramScenarios::gener
 std::expected<std::optional<PlannedRun>, std::string> ProgramSearch::next(const CoverageCounts& /*counts*/) {
   if (seeds_used_ == seeds_.count) return std::nullopt;
   const std::uint64_t seed = seeds_.at(seeds_used_++);
-  const auto generated = source_.generate(seed);
+  std::chrono::duration<double> left = std::chrono::days{1};
+  if (settings_.budget) left = *settings_.budget - (std::chrono::steady_clock::now() - begun_);
+  if (settings_.cpu_budget)
+    left = std::min(left, (*settings_.cpu_budget - cpu_time_with_children()) / static_cast<double>(settings_.jobs));
+  const auto generated = source_.generate(seed, left);
   if (!generated) return std::unexpected(generated.error());
   auto scenario = scenarios::parse_scenario(generated->text, generated->name, generated->name);
   if (!scenario)

@@ -1,6 +1,7 @@
 // The runs of `squall fuzz --target`: one generated scenario for each seed. Programs report no coverage to steer by.
 #pragma once
 
+#include <chrono>
 #include <expected>
 #include <string>
 
@@ -8,6 +9,7 @@
 #include "sim/targets/process/target_choice.h"
 #include "tools/squall/fuzz/component_runs.h"
 #include "tools/squall/fuzz/fuzz.h"
+#include "tools/squall/sweep/sweep_loop.h"
 
 namespace squall::tools {
 
@@ -18,7 +20,9 @@ class ProgramScenarios {
   [[nodiscard]] static std::expected<ProgramScenarios, std::string> create(const FuzzArguments& arguments,
                                                                            generator::Recipe recipe);
 
-  [[nodiscard]] std::expected<generator::GeneratedScenario, std::string> generate(std::uint64_t seed);
+  // The scenario has fewer episodes if all of them might take longer than `time_left`.
+  [[nodiscard]] std::expected<generator::GeneratedScenario, std::string> generate(
+      std::uint64_t seed, std::chrono::duration<double> time_left = std::chrono::days{1});
   [[nodiscard]] const scenarios::TargetChoice& target() const { return target_; }
 
  private:
@@ -31,19 +35,20 @@ class ProgramScenarios {
 
 class ProgramSearch final : public RunSource {
  public:
-  ProgramSearch(ProgramScenarios& source, ShardSeeds seeds, bool has_budget)
-      : source_{source}, seeds_{seeds}, has_budget_{has_budget} {}
+  ProgramSearch(ProgramScenarios& source, ShardSeeds seeds, const SweepSettings& settings)
+      : source_{source}, seeds_{seeds}, settings_{settings} {}
 
   [[nodiscard]] std::expected<std::optional<PlannedRun>, std::string> next(const CoverageCounts& counts) override;
   void ended(const PlannedRun& /*run*/, const RunFeedback& /*feedback*/) override {}
   [[nodiscard]] std::optional<std::uint64_t> total() const override {
-    return has_budget_ ? std::nullopt : std::optional{seeds_.count};
+    return settings_.has_budget() ? std::nullopt : std::optional{seeds_.count};
   }
 
  private:
   ProgramScenarios& source_;
   ShardSeeds seeds_;
-  bool has_budget_;
+  const SweepSettings& settings_;
+  std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
   std::uint64_t seeds_used_ = 0;
 };
 

@@ -31,6 +31,7 @@
 #include "sim/world/trace.h"
 #include "tools/squall/commands/commands.h"
 #include "tools/squall/host/child_runs.h"
+#include "tools/squall/host/cpu_time.h"
 #include "tools/squall/host/freed_memory.h"
 #include "tools/squall/sweep/compiler_counters.h"
 #include "tools/squall/sweep/differential.h"
@@ -117,7 +118,7 @@ class Sweep {
       if (children_.running() == 0) break;
       for (EndedRun& ended : children_.wait(std::chrono::milliseconds{200})) take(std::move(ended));
       if (Clock::now() - committed_ > commit_every) commit();
-      if (interrupted != 0) break;
+      if (interrupted != 0 || abandons_runs()) break;
       progress();
     }
     if (shows_progress_) fmt::print(stderr, "\r\x1b[K");
@@ -140,11 +141,24 @@ class Sweep {
   [[nodiscard]] Seconds elapsed() const { return Clock::now() - begun_; }
   [[nodiscard]] bool is_out_of_time() const {
     return (settings_.budget && elapsed() >= *settings_.budget) ||
-           (settings_.cpu_budget && children_.cpu_time() >= *settings_.cpu_budget);
+           (settings_.cpu_budget && cpu_time() >= *settings_.cpu_budget);
+  }
+  [[nodiscard]] Seconds cpu_time() const { return keeps_failures() ? cpu_time_with_children() : children_.cpu_time(); }
+  // A generated run on server programs can take minutes. The first one always finishes, so that the search has a result.
+  [[nodiscard]] bool abandons_runs() {
+    if (!keeps_failures() || !settings_.cpu_budget || results_.ended() == 0) return false;
+    if (Clock::now() < next_cpu_reading_) return false;
+    const Seconds left = *settings_.cpu_budget * 1.07 - cpu_time();
+    next_cpu_reading_ = Clock::now() + std::chrono::duration_cast<Clock::duration>(left / (2 * settings_.jobs));
+    if (left > Seconds{}) return false;
+    for (const auto& [job, one] : running_)
+      fmt::print(stderr, "seed {} is not checked, because the CPU budget ended its run\n", one.run.seed);
+    return true;
   }
   // Each variant has a limit of its own, so that one variant's failures leave the others' results complete.
   [[nodiscard]] bool hit_failure_limit(const SweepScenario& one) const {
-    const std::uint64_t failed = one.variant ? results_.failed(one.scenario.name) : results_.failed();
+    const std::uint64_t failed =
+        one.variant ? results_.failed(one.scenario.name) : results_.failed() - results_.programs().known_bugs.size();
     return settings_.failures_max != 0 && failed >= settings_.failures_max;
   }
   [[nodiscard]] bool is_over() const {
@@ -340,7 +354,7 @@ class Sweep {
                                         .generated = settings_.generated,
                                         .inconclusive = results_.skipped(),
                                         .states = counts_.states(),
-                                        .cpu = children_.cpu_time(),
+                                        .cpu = cpu_time(),
                                         .aborted = source_failed_};
     collector_.collect();
     reports::SweepFindings findings = collector_.findings();
@@ -390,6 +404,7 @@ class Sweep {
   std::string cannot_start_;
   Clock::time_point begun_ = Clock::now();
   Clock::time_point committed_ = begun_;
+  Clock::time_point next_cpu_reading_ = begun_;
 };
 
 }  // namespace

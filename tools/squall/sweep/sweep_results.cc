@@ -8,6 +8,7 @@
 #include "sim/scenario/plan/real_run_id.h"
 #include "sim/scenario/plan/run_id.h"
 #include "tools/squall/host/bundle.h"
+#include "tools/squall/sweep/known_kafka_bugs.h"
 
 namespace squall::tools {
 namespace {
@@ -79,6 +80,13 @@ void SweepResults::take_line(const scenarios::Scenario& scenario, const reports:
     programs_.ignored_settings.emplace(setting.string().value_or(""));
   for (const JsonView fault : servers["unfired_faults"].elements())
     ++programs_.unfired_faults[{scenario.name, reports::text_of(fault, "name")}];
+  programs_.faults_checked += reports::integer_of(servers, "faults_checked");
+  programs_.episodes_checked += reports::integer_of(servers, "episodes_checked");
+  if (skips_inconclusive_ && servers.exists()) {  // only a search passes over known bugs
+    const std::string_view bug =
+        resembled_kafka_bug(reports::text_of(finding, "check"), reports::text_of(servers, "directory"));
+    if (!bug.empty()) programs_.known_bugs[key.id] = bug;
+  }
   if (has_programs && error_.empty()) (void)works(database_.remove(key));
   if (error_.empty() && works(database_.add(key, said, timelines_, bundle))) {
     if (key.id == run.id) ++stored_;

@@ -6,11 +6,9 @@
 #include <cstddef>
 
 #include "core/base/time.h"
+#include "tools/squall/host/cpu_time.h"
 
 namespace squall::tools {
-
-// The CPU time of this process and of all its descendants, running or not.
-[[nodiscard]] std::chrono::duration<double> cpu_time_with_children();
 
 struct SearchLimits {
   std::chrono::steady_clock::time_point deadline{};

@@ -64,7 +64,12 @@ class ApplicationReferences {
       if (selector && selector->is_application()) check_target(fault, place, key, *selector);
     }
     if (fault.at_launch && scenario_.applications.empty()) fail("at", std::string{needs_application});
-    if (episode_of(fault) > 0 && scenario_.applications.empty()) fail("episode", std::string{needs_application});
+    if (episode_of(fault) > 0 && scenario_.applications.empty()) {
+      const auto lacks_episode = [](const FaultSpec& one) { return episode_of(one) == 0; };
+      if (scenario_.clients == Clients::outside || scenario_.link) fail("episode", std::string{needs_application});
+      if (scenario_.swarm || std::ranges::any_of(scenario_.faults, lacks_episode))
+        fail("episode", "without an application, each episode heals the whole cluster; give every fault an episode");
+    }
     if (episode_of(fault) > 0 && fault.trigger == TriggerKind::after_fault) {
       const auto earlier = std::ranges::find(scenario_.faults, fault.after, &FaultSpec::name);
       if (earlier != scenario_.faults.end() && episode_of(*earlier) != episode_of(fault))

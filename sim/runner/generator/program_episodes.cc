@@ -1,0 +1,137 @@
+#include "sim/runner/generator/program_episodes.h"
+
+#include <algorithm>
+#include <string>
+
+#include "sim/runner/generator/shared_parts.h"
+#include "sim/scenario/language/value.h"
+#include "sim/search/generator/faults.h"
+
+namespace squall::generator {
+namespace {
+
+bool mentions(const Table& table, std::string_view text) { return write_toml(Table{}.table("table", table)).contains(text); }
+
+// Zero unless the key has a fixed time.
+Duration fixed_time(Table& table, std::string_view key) {
+  const Table::Entry* const entry = table.find(key);
+  if (entry == nullptr) return {};
+  const std::string text = entry->scalar.substr(1, entry->scalar.size() - 2);
+  return Duration{scenarios::parse_quantity(text, scenarios::Unit::duration).value_or(0)};
+}
+
+void limit_time(Table& table, std::string_view key, Duration limit) {
+  const Duration time = fixed_time(table, key);
+  if (std::chrono::abs(time) > limit) table.time(key, std::clamp(time, -limit, limit));
+}
+
+// The checks allow for these from the start of a run, or until its end.
+bool weakens_other_episodes(const Draft& draft, const Table& fault) {
+  if (fault.has("alter_config")) return mentions(fault, "unclean") || mentions(fault, "verification");
+  return draft.has_transactions && (fault.has("reset") || fault.has("forget") || fault.has("reconnect_storm"));
+}
+
+void fit_kafka_to_episodes(Draft& draft, const Choices& choices) {
+  Table& config = draft.config;
+  // Each idle thread wakes several times a second, and JMX registers an MBean again for each of its metrics.
+  config.number("num.network.threads", choices.one_of("network threads", {1, 1, 2}));
+  if (!config.has("num.io.threads")) config.number("num.io.threads", choices.between("I/O threads", 2, 4));
+  config.number("kafka_only.group.coordinator.threads", choices.between("coordinator threads", 1, 2));
+  config.word("kafka_only.metric.reporters", "");
+  // Known bugs: a full index stops a follower, and an assignment waits for the wall clock.
+  config.number("log.index.size.max.bytes", 65'536);
+  for (Topic& topic : draft.topics) topic.config.erase("segment.index.bytes");
+  if (draft.cluster.has("clock_skew")) config.number("kafka_only.group.consumer.assignment.interval.ms", 0);
+}
+
+}  // namespace
+
+void fit_to_episodes(Draft& draft, bool for_kafka, const Choices& choices) {
+  for (Table& workload : draft.workloads) {
+    // Partitions must not be added without end.
+    if (!workload.has("group") && !mentions(workload, "widen-topic")) workload.erase("stop");
+    if (mentions(workload, "add-partitions") && !mentions(workload, "delete-topic")) workload.time("stop", 6 * draft.duration);
+    workload.erase("rewind").erase("think").erase("readers");  // each episode needs readers that catch up
+    // Each recovery waits for the requests that the faults have lost.
+    limit_time(workload, "request_timeout", draft.share(200));
+  }
+  if (!draft.config.has("request.timeout.ms")) draft.config.millis("request.timeout.ms", draft.share(300));
+  if (for_kafka) fit_kafka_to_episodes(draft, choices);
+}
+
+Table sample_crash_point(const Draft& draft, const Choices& choices) {
+  const std::string_view call = choices.one_of("call", {"create", "create", "create", "rename", "rename", "delete", "sync"});
+  Table on = Table{}.word("disk", call).number("count", choices.scaled("count", 1, 4));
+  // Checkpoints are rewritten all the time, and would get most of the crashes.
+  if (choices.percent("of a file kind", 65)) {
+    const std::string_view file =
+        choices.one_of("file", {"directory", "log segment", "index", "producer snapshot", "metadata snapshot", "other file"});
+    on.table("where", Table{}.word("file", file));
+  }
+  const Table stop = Table{}.word("node", "event.node").time("for", draft.timer(choices, "downtime", 5, 150));
+  Table fault = Table{}.word("name", "crash-point").table("on", on);
+  if (choices.percent("keeps its power", 50)) return fault.table("crash", stop);
+  return fault.table("power_cut", stop).flag("spare_last_copy", true);
+}
+
+Draft sample_episode(const Draft& base, std::int64_t number, std::int64_t restarts, const Choices& choices) {
+  Draft draft = base;
+  if (number > 1) {
+    if (!choices.percent("faults of the features", draft.has_late_requests ? 60 : 25)) {
+      draft.faults.clear();
+      draft.duration = draft.unit * choices.between("length", 3, 4);
+      for (const char* feature : {"patterns", "stale epochs", "held messages"}) add_feature(feature, draft, choices);
+    }
+    std::erase_if(draft.faults, [](const Table& one) { return one.has("alter_config"); });
+  }
+  add_operator_steps(draft, choices.in("operator"));
+  draft.workloads = base.workloads;
+  if (restarts == 0) remove_restarting_actions(draft);
+  if (restarts > 0 && choices.percent("has a crash point", 40))
+    draft.faults.insert(draft.faults.begin(), sample_crash_point(draft, choices.in("crash point")));
+  add_faults(draft, choices);
+  std::erase_if(draft.faults, [&](const Table& fault) {
+    return fault.has("add_broker") || fault.has("remove_broker") || mentions(fault, "throttled.") ||
+           (fault.has("rolling_restart") && restarts < draft.brokers) || weakens_other_episodes(draft, fault);
+  });
+  return draft;
+}
+
+void place_in_episode(std::vector<Table>& faults, std::int64_t number, Duration length) {
+  const std::string suffix = "-of-" + std::to_string(number);
+  for (Table& fault : faults) {
+    for (const char* key : {"name", "after"}) {
+      if (Table::Entry* const name = fault.find(key)) name->scalar.insert(name->scalar.size() - 1, suffix);
+    }
+    // An episode lasts until its last fault has ended.
+    const Duration left = std::max(length - fixed_time(fault, "at"), length / 2);
+    if (fault.has("every")) {
+      const Duration period = fixed_time(fault, "every");
+      fault.number("times", period == Duration{} ? 2 : std::max<std::int64_t>(1, left / period));
+      if (period == Duration{}) fault.word("every", "uniform(" + time_text(left / 8) + ", " + time_text(left / 2) + ")");
+    }
+    limit_time(fault, "delay", length / 3);
+    for (const Table::Entry& entry : fault.entries()) {
+      for (Table& action : fault.find(entry.key)->tables) limit_time(action, "for", fault.has("at") ? left : length / 2);
+    }
+    fault.number("episode", number);
+  }
+}
+
+void avoid_known_kafka_bugs(std::vector<Table>& faults, const Choices& choices) {
+  // A change of the cluster's min.insync.replicas clears the ELR.
+  std::erase_if(faults, [](const Table& one) { return mentions(one, "min.insync.replicas") && !mentions(one, "topic"); });
+  // Log recovery deletes segments after an I/O error. So most errors end before the server starts again.
+  const bool spares_recovery = choices.percent("spares recovery", 85);
+  for (Table& fault : faults) {
+    if (Table::Entry* const jump = fault.find("clock_jump")) limit_time(jump->tables.front(), "by", std::chrono::seconds{5});
+    for (const char* error : {"disk_eio", "disk_fail_sync", "disk_full", "disk_capacity"}) {
+      if (!spares_recovery || !fault.has(error)) continue;
+      Table& action = fault.find(error)->tables.front();
+      limit_time(action, "for", std::chrono::milliseconds{450});
+      if (action.has("times")) action.number("times", 1);
+    }
+  }
+}
+
+}  // namespace squall::generator

@@ -1,0 +1,80 @@
+"""One cluster goes through several episodes, and none of them hides another's failure."""
+
+import json
+import tomllib
+import unittest
+
+from exits_test import ExitTest, codes
+
+BASE = """
+title = "episodes"
+topic = [{ name = "t" }]
+workload = [{ produce = "t", rate = "5/s" }]
+run = { duration = "5m", heal = "5s" }
+"""
+CRASH = 'crash = { for = "100ms" }'
+PAUSE = 'pause = { for = "300ms" }'
+
+
+def episodes(*actions, base=BASE):
+    return base + "".join(f'[[fault]]\nepisode = {number}\nat = "1s"\n{action}\n' for number, action in enumerate(actions, 1))
+
+
+def counts(result):
+    return result["server_programs"]["episodes_checked"], result["server_programs"]["faults_checked"]
+
+
+class Episodes(ExitTest):
+    def test_all_episodes_are_counted(self):
+        self.assertEqual(counts(self.run_on("squall-sim", episodes(CRASH, PAUSE, CRASH), "--verify")), (3, 3))
+
+    def test_every_fault_needs_an_episode(self):
+        path = self.scenario(episodes(CRASH, PAUSE).replace("episode = 2\n", ""))
+        self.assertIn("give every fault an episode", self.squall("run", path, code=2).stderr)
+
+    def test_a_later_restart_does_not_cure_a_hang(self):
+        result = self.run_on(self.broker("exec sleep 9999", start=2), episodes(CRASH, CRASH), code=1)
+        self.assertEqual((codes(result)[0], counts(result)), ("no_recovery", (0, 0)))
+        self.assertIn("episode 2 never started, because broker-1 does not serve", json.dumps(result["timeline"]))
+
+    def test_a_later_wipe_does_not_cover_a_loss(self):
+        result = self.run_on(self.broker("rm data/*/t-0/0*", start=2), episodes(CRASH, 'wipe = { for = "100ms" }'), code=1)
+        self.assertTrue(result["findings"])
+        self.assertEqual([fault["kind"] for fault in result["faults"]], ["crash"])
+
+    def test_a_disk_error_explains_no_failure_in_a_later_episode(self):
+        result = self.run_on(self.broker("exit 7", start=3), episodes('disk_full = { for = "400ms" }', CRASH), code=1)
+        self.assertEqual((codes(result), counts(result)), (["start_failed"], (1, 1)))
+
+    def test_a_lasting_waiver_ends_the_episodes(self):
+        base = BASE.replace("produce", "transactions") + "cluster.config.transaction.state.log.num.partitions = 1\n"
+        result = self.run_on("squall-sim", episodes('power_cut = { for = "100ms", kept = 0 }', PAUSE, base=base), code=1)
+        self.assertRegex(result["gates"][0], "episode 2 never started, because the waiver .* would cover it")
+
+    def test_a_failure_replays_and_shrinks_to_its_episode(self):
+        failed = self.run_on(self.broker("exit 7", start=2), episodes(PAUSE, PAUSE, CRASH, PAUSE), "--bundle", "b.json", code=1)
+        self.assertEqual(counts(failed), (2, 2))
+        self.assertEqual(json.loads(self.squall("replay", "b.json", "--json", code=1).stdout)["trace"], failed["trace"])
+        self.squall("shrink", "b.json", "--out", "small.toml", "--jobs", 1)
+        (fault,) = tomllib.loads((self.folder / "small.toml").read_text())["fault"]
+        self.assertEqual(fault.keys() & {"crash", "episode"}, {"crash"})
+
+
+class Search(ExitTest):
+    def test_some_seeds_keep_a_fresh_start(self):
+        def last_episode(*arguments):
+            return tomllib.loads(self.squall("fuzz", "--target", "squall-sim", "--show", *arguments).stdout)["fault"][-1].get("episode")
+
+        self.assertEqual([last_episode(855300001), last_episode(855300002), last_episode(855300001, "--without", "episodes")],
+                         [30, None, None])
+
+    def test_a_known_bug_keeps_its_bundle_and_does_not_end_the_search(self):
+        target = self.wrapped('[ -e started ] && echo Attempt to append to a full time index && exec sleep 9999\n'
+                              'touch started; exec $broker "$@"')
+        done = self.squall("fuzz", "--target", target, "--seeds", "855300004..855300005", "--out", "out", "--jobs", 1, "--json", code=1)
+        self.assertEqual([one["resembles"] for one in json.loads(done.stdout)["failures"]], ["a full index stops a follower"] * 2)
+        self.assertEqual(len(list(self.folder.glob("out/*/bundle.json"))), 2)
+
+
+if __name__ == "__main__":
+    unittest.main()

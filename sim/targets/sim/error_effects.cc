@@ -112,8 +112,10 @@ std::string member_of([[maybe_unused]] const auto& request) {
   return {};
 }
 
+// An incremental fetch may list no partition, and then shows nothing about those of its session.
 bool all_partitions([[maybe_unused]] const auto& request, const auto& test) {
-  return std::ranges::all_of(request.topics, [&](const auto& topic) { return std::ranges::all_of(topic.partitions, test); });
+  return !request.topics.empty() &&
+         std::ranges::all_of(request.topics, [&](const auto& topic) { return std::ranges::all_of(topic.partitions, test); });
 }
 
 bool meets_condition(const ApiError& row, const auto& request) {

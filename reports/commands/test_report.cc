@@ -63,13 +63,17 @@ std::string search_shortfall(const TestReport& report) {
              : "";
 }
 
+std::string test_failure_words(const TestReport& report, const TestFailure& failure) {
+  const std::string cluster = report.setup.has_server_programs ? "THE" : "SQUALL'S";
+  return fmt::format("{}: {}, {}", failure.is_in_cluster() ? cluster + " CLUSTER FAILED, not the application" : "FAILED",
+                     printable(text_of(failure.diagnosis, "check")),
+                     failure.run == 0 ? "without any fault" : fmt::format("in run {}", failure.run));
+}
+
 std::string test_verdict_words(const TestReport& report) {
-  if (const auto& failure = report.failure) {
-    const std::string cluster = report.setup.has_server_programs ? "THE" : "SQUALL'S";
-    return fmt::format("{}: {}, {}", failure->is_in_cluster() ? cluster + " CLUSTER FAILED, not the application" : "FAILED",
-                       printable(text_of(failure->diagnosis, "check")),
-                       failure->run == 0 ? "without any fault" : fmt::format("in run {}", failure->run));
-  }
+  if (const std::size_t count = report.failures.size(); count > 0)
+    return test_failure_words(report, report.failures.front()) +
+           (count > 1 ? ", and " + counted(count - 1, "other failure") : "");
   if (report.verdict() == "did-nothing") return "INCONCLUSIVE: " + search_shortfall(report);
   const bool has_bug =
       std::ranges::any_of(report.problems, [](const auto& one) { return one.starts_with(library_bug_prefix); });
@@ -81,7 +85,7 @@ std::string test_headline(const TestReport& report) {
   const std::string effort = fmt::format("{:.0f} s, {:.0f} CPU s, {}", report.wall_s, report.cpu_s, report.setup.time_name);
   const std::string share = fmt::format("{} of {}", patterns_run(report), counted(report.patterns.size(), "pattern"));
   const std::string unchecked = unchecked_results(report.setup);
-  const bool has_passed = !report.failure && report.verdict() != "did-nothing";
+  const bool has_passed = report.failures.empty() && report.verdict() != "did-nothing";
   const std::string scope =
       has_passed ? share + ", " + effort
                  : fmt::format("{}, {}", effort, report.patterns.empty() ? "no pattern run" : share + " survived");
@@ -121,6 +125,7 @@ std::string test_coverage_text(const TestReport& report) {
 
 std::string test_failure_text(const TestFailure& failure) {
   std::string text = scenarios::diagnosis_text(failure.diagnosis) + labelled_line("pattern", failure.pattern);
+  text += labelled_line("also fails", fmt::to_string(fmt::join(failure.other_patterns, ", ")));
   text += labelled_line("rerun", failure.rerun["message"].string().value_or("the second run did not finish"));
   if (failure.shrink_runs > 0) {
     text += labelled_line("shrunk", fmt::format("from {} to {}, in {}{}", counted(failure.faults_before, "fault"),
@@ -134,6 +139,7 @@ Json test_failure_json(const TestFailure& failure) {
   Json json = failure.diagnosis;
   json.add({{"run", failure.run},
             {"pattern", failure.pattern.empty() ? Json{} : Json{failure.pattern}},
+            {"other_patterns", Json::array(failure.other_patterns)},
             {"rerun", failure.rerun},
             {"shrink", Json::object({{"faults_before", failure.faults_before},
                                      {"faults_after", failure.faults_after},
@@ -147,20 +153,27 @@ Json test_failure_json(const TestFailure& failure) {
 }
 
 // `element` is failure, error or system-out.
-std::string single_case_junit(const std::string& name, double seconds, std::string_view element, const std::string& attributes,
-                              const std::string& text, const std::string& properties = "") {
+std::string test_junit_case(const std::string& name, double seconds, std::string_view element, const std::string& attributes,
+                            const std::string& text, const std::string& properties = "") {
   std::string body;
   std::istringstream lines{text};
   for (std::string line; std::getline(lines, line);) body += xml_escaped(line) + "\n";
-  return fmt::format(R"(<?xml version="1.0" encoding="UTF-8"?>
-<testsuite name="squall test" tests="1" failures="{0:d}" errors="{1:d}" time="{2:.3f}">
-  <testcase classname="applications" name="{3}" time="{2:.3f}">
-{7}    <{4}{5}>{6}</{4}>
+  return fmt::format(R"(  <testcase classname="applications" name="{0}" time="{1:.3f}">
+{2}    <{3}{4}>{5}</{3}>
   </testcase>
-</testsuite>
 )",
-                     element == "failure", element == "error", seconds, xml_escaped(name), element, attributes, body,
-                     properties);
+                     xml_escaped(name), seconds, properties, element, attributes, body);
+}
+
+std::string test_junit_suite(const std::vector<std::string>& cases, double seconds) {
+  const auto count = [&](std::string_view tag) {
+    return std::ranges::count_if(cases, [&](const std::string& one) { return one.contains(tag); });
+  };
+  return fmt::format(R"(<?xml version="1.0" encoding="UTF-8"?>
+<testsuite name="squall test" tests="{}" failures="{}" errors="{}" time="{:.3f}">
+{}</testsuite>
+)",
+                     cases.size(), count("</failure>"), count("</error>"), seconds, fmt::join(cases, ""));
 }
 
 std::string test_junit_properties(const TestReport& report) {
@@ -184,7 +197,7 @@ std::string junit_problem_attributes(const std::string& type, const std::string&
 }  // namespace
 
 std::string TestReport::verdict() const {
-  if (failure) return failure->is_in_cluster() ? "cluster-failed" : "failed";
+  if (!failures.empty()) return failures.front().is_in_cluster() ? "cluster-failed" : "failed";
   if (interrupted) return "interrupted";
   return search_shortfall(*this).empty() ? "held" : "did-nothing";
 }
@@ -194,9 +207,14 @@ std::string test_setup_text(const TestSetup& setup) {
 }
 
 std::string test_result_text(const TestReport& report) {
-  return (report.failure ? test_failure_text(*report.failure) : test_coverage_text(report)) +
-         labelled_list("problems", report.problems) + scenarios::differences_text(report.differences) + test_headline(report) +
-         "\n" + (report.failure ? "replay: " + report.failure->replay + "\n" : "");
+  std::string text = report.failures.empty() ? test_coverage_text(report) : "";
+  std::string replays;
+  for (const TestFailure& failure : report.failures) {
+    text += test_failure_text(failure);
+    replays += "replay: " + failure.replay + "\n";
+  }
+  return text + labelled_list("problems", report.problems) + scenarios::differences_text(report.differences) +
+         test_headline(report) + "\n" + replays;
 }
 
 std::string test_json(const TestReport& report) {
@@ -204,6 +222,8 @@ std::string test_json(const TestReport& report) {
   for (const PatternUse& one : report.patterns) patterns.add(one.name, one.runs);
   Json warnings = Json::object();
   for (const auto& [name, runs] : report.warnings) warnings.add(name, runs);
+  std::vector<Json> failures(report.failures.size());
+  std::ranges::transform(report.failures, failures.begin(), test_failure_json);
   const Json json = Json::object({{"verdict", report.verdict()},
                                   {"subject", report.setup.subject},
                                   {"time", report.setup.time},
@@ -225,7 +245,8 @@ std::string test_json(const TestReport& report) {
                                   {"problems", Json::array(report.problems)},
                                   {"known_differences", scenarios::differences_json(report.differences)},
                                   {"scenario", report.scenario_file},
-                                  {"failure", report.failure ? test_failure_json(*report.failure) : Json{}}});
+                                  {"failure", failures.empty() ? Json{} : failures.front()},
+                                  {"failures", Json::array(failures)}});
   return json.dump() + "\n";
 }
 
@@ -233,18 +254,29 @@ std::string test_junit(const TestReport& report) {
   const std::string text = test_setup_text(report.setup) + test_result_text(report);
   const std::string& name = report.setup.subject;
   const std::string properties = test_junit_properties(report);
-  if (report.verdict() == "held") return single_case_junit(name, report.wall_s, "system-out", "", text, properties);
-  if (!report.failure || report.failure->is_in_cluster()) {
-    return single_case_junit(name, report.wall_s, "error", junit_problem_attributes(report.verdict(), test_headline(report)),
-                             text, properties);
+  std::vector<std::string> cases;
+  for (const TestFailure& failure : report.failures) {
+    const std::string_view element = failure.is_in_cluster() ? "error" : "failure";
+    const std::string attributes =
+        failure.is_in_cluster()
+            ? junit_problem_attributes("cluster-failed",
+                                       cases.empty() ? test_headline(report) : test_failure_words(report, failure))
+            : junit_problem_attributes(text_of(failure.diagnosis, "check"), text_of(failure.diagnosis, "what"));
+    cases.push_back(cases.empty() ? test_junit_case(name, report.wall_s, element, attributes, text, properties)
+                                  : test_junit_case(fmt::format("{} (failure {})", name, cases.size() + 1), 0, element,
+                                                    attributes, test_failure_text(failure) + "replay: " + failure.replay));
   }
-  const Json& diagnosis = report.failure->diagnosis;
-  return single_case_junit(name, report.wall_s, "failure",
-                           junit_problem_attributes(text_of(diagnosis, "check"), text_of(diagnosis, "what")), text, properties);
+  if (report.verdict() == "held") cases.push_back(test_junit_case(name, report.wall_s, "system-out", "", text, properties));
+  if (cases.empty()) {
+    cases.push_back(test_junit_case(name, report.wall_s, "error",
+                                    junit_problem_attributes(report.verdict(), test_headline(report)), text, properties));
+  }
+  return test_junit_suite(cases, report.wall_s);
 }
 
 std::string test_error_junit(const std::string& subject, const std::string& error) {
-  return single_case_junit(subject, 0, "error", junit_problem_attributes("error", error.substr(0, error.find('\n'))), error);
+  return test_junit_suite(
+      {test_junit_case(subject, 0, "error", junit_problem_attributes("error", error.substr(0, error.find('\n'))), error)}, 0);
 }
 
 }  // namespace squall::reports

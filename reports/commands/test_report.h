@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -43,8 +42,9 @@ struct TestFailure {
   std::string replay{};  // a shell line
   std::string bundle{};
   std::string scenario{};
-  std::string page{};     // empty if the run's process died
-  std::string pattern{};  // empty if it is unknown
+  std::string page{};                      // empty if the run's process died
+  std::string pattern{};                   // empty if it is unknown
+  std::set<std::string> other_patterns{};  // that failed in the same way
 
   [[nodiscard]] bool is_in_cluster() const { return diagnosis["origin"].string() != "application"; }
 };
@@ -64,7 +64,7 @@ struct TestReport {
   std::map<std::string, std::uint64_t> warnings{};  // runs by finding
   std::set<std::string> problems{};
   scenarios::DifferenceCounts differences{};
-  std::optional<TestFailure> failure{};
+  std::vector<TestFailure> failures{};  // the first decides the verdict
   std::string scenario_file{};
   bool interrupted = false;
   double wall_s = 0;

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import sqlite3
 import subprocess
 import sys
@@ -37,6 +38,33 @@ while True:
         producer.flush()
     if batch:
         consumer.commit(asynchronous=False)
+"""
+JAVA_JOB = """public class App {
+  public static void main(String[] arguments) throws Exception {
+    new ProcessBuilder("sh", "-c", "echo x | kcat -P -t t -b $BOOTSTRAP_SERVERS").start().waitFor();
+    String options = java.lang.management.ManagementFactory.getRuntimeMXBean().getInputArguments().toString();
+    System.exit(options.contains(arguments[0]) && System.getProperty("java.vm.info").contains("sharing") ? 1 : 0);
+  }
+}
+"""
+# Prints a digest of the order, times and results of its calls, and whether its C library was patched.
+THREADS = """import ctypes, os, select, socket, threading, time, zlib
+log, lock = [], threading.Lock()
+def talk(end):
+    end.setblocking(False)
+    events = select.epoll()
+    events.register(end, select.EPOLLIN)
+    for _ in range(100):
+        with lock:
+            end.send(b"x")
+        log.append((threading.get_native_id(), os.getpid(), events.poll(0) and os.read(end.fileno(), 9), time.monotonic_ns()))
+server = socket.create_server(("127.0.0.1", 80))
+ends = [*socket.socketpair(), socket.create_connection(("127.0.0.1", 80)), server.accept()[0]]
+threads = [threading.Thread(target=talk, args=[end]) for end in ends]
+for step in ("start", "join"):
+    for thread in threads:
+        getattr(thread, step)()
+print(len(log), zlib.crc32(repr(log).encode()), ctypes.string_at(ctypes.CDLL(None).getpid, 16) not in open(os.environ["LD_PRELOAD"], "rb").read())
 """
 PRODUCER = """import os, sys, time
 from confluent_kafka import Producer
@@ -202,6 +230,18 @@ class Case(unittest.TestCase):
 
 
 class CommandsTest(Case):
+    def test_a_run_is_the_same_without_the_stub_for_system_calls(self):
+        (self.folder / "app.py").write_text(THREADS)
+        library = next(word for word in pathlib.Path("/proc/self/maps").read_text().split() if word.endswith("/libc.so.6"))
+        outputs = []
+        for name in ("libc.so.6", "libc.copy"):  # Squall patches only a library with the first name
+            shutil.copy(library, self.folder / name)
+            (self.folder / "s.toml").write_text(f"""title = "t"
+                application = [{{ name = "a", command = ["{sys.executable}", "-IS", "app.py"], env = {{ LD_PRELOAD = "./{name}" }}, check = ["false"] }}]
+                run = {{ duration = "1s", time = "virtual", date = "2030-01-01" }}""")
+            outputs.append(self.report(1, "run", "s.toml")["applications"]["output"][0]["text"].split())
+        self.assertEqual(outputs, [["400", outputs[0][1], is_patched] for is_patched in ("True", "False")])
+
     def test_a_failure_is_rerun_and_replays_from_another_directory(self):
         programs = self.report(1, "run", "s.toml", "--bundle", "../b.json")["applications"]
         self.assertEqual((programs["time"], programs["rerun"]["result"]), ("virtual", "identical"))
@@ -491,6 +531,46 @@ while not time.sleep(1):
         failure = self.report(1, "test", "--jobs", "1", "--rounds", "1", "--faults", faults, "--check", "test $(wc -l < starts) = 1",
                               "--", sys.executable, "app.py", "id")["failure"]
         self.assertEqual((failure["pattern"], failure["shrink"]["faults_before"], failure["shrink"]["faults_after"]), ("kill-after-fetch", 3, 1))
+
+    def test_a_search_can_go_on_and_reports_each_kind_of_failure_once(self):
+        (self.folder / "app.py").write_text(PIPELINE.replace('"enable.idempotence": True, ', ""))
+        faults = "kill-before-commit,lost-produce-response,kill-after-produce,fetch-errors"
+        report = self.search(1, f"--failures 0 --rounds 1 --shrink-budget 0s --junit r.xml --promise exactly-once --faults {faults}", "id")
+        failures = report["failures"]
+        self.assertEqual([(one["pattern"], one["other_patterns"]) for one in failures],
+                         [("kill-before-commit", ["kill-after-produce"]), ("lost-produce-response", [])])
+        self.assertEqual((report["failure"], report["patterns"]["fetch-errors"]), (failures[0], 1))
+        self.assertEqual([one["bundle"] for one in failures], ["squall-test/failure.json", "squall-test/failure-2.json"])
+        self.assertEqual(self.report(1, "replay", failures[1]["bundle"])["replay"]["trace"], "matches")
+        suite = ElementTree.parse(self.folder / "r.xml").getroot()
+        self.assertEqual((suite.get("tests"), suite.get("failures"), len(suite.findall("testcase/failure"))), ("2", "2", 2))
+
+    def test_a_crash_of_a_run_loses_only_one_pattern(self):
+        command = [PROGRAM, "test", "--json", "--jobs=1", "--rounds=1", "--shrink-budget=0s",
+                   "--faults=lost-produce-response,lost-commit-response,connection-reset,idle-closes", "--", sys.executable, "app.py", "id"]
+        with subprocess.Popen(command, cwd=self.folder, stdout=subprocess.PIPE) as search:
+            def children(parent):
+                return pathlib.Path(f"/proc/{parent}/task/{parent}/children").read_text().split()
+
+            runs = []  # the children that have started a program
+            while len(runs) < 2 and search.poll() is None:
+                with contextlib.suppress(OSError, subprocess.TimeoutExpired):
+                    runs += [one for one in children(search.pid) if one not in runs and children(one) and (self.folder / "squall-test/scenario.toml").exists()]
+                    search.wait(0.01)
+            os.kill(int(runs[1]), signal.SIGABRT)
+            report = json.loads(search.communicate(timeout=600)[0])
+        self.assertEqual((report["verdict"], sorted(report["patterns"].values())), ("cluster-failed", [0, 1, 1, 1]))
+
+    def test_a_class_archive_is_kept_only_for_a_failure_that_needs_it(self):
+        (self.folder / "App.java").write_text(JAVA_JOB)
+        subprocess.run("javac App.java && jar cf app.jar App.class", shell=True, cwd=self.folder, check=True)
+        command = ["test", "--jobs=1", "--runs=6", "--shrink-budget=0s", "--faults=first-produce-error", "--restart=never",
+                   "--", "java", "-cp", "app.jar:.", "App"]
+        failure = self.report(1, *command, "SharedArchiveFile")["failure"]
+        self.assertEqual(failure["run"], 2)
+        self.assertIn("with a class archive", self.squall(0, "test", "--verbose", *command[1:], "no such option").stdout)
+        self.assertEqual([one.name for one in self.folder.glob("squall-test/*.jsa")], ["classes-1.jsa"])
+        self.assertEqual(self.report(1, "replay", failure["bundle"])["replay"]["trace"], "matches")
 
     def test_only_an_unchanged_program_is_not_learned_again(self):
         def learned(options=""):

@@ -177,6 +177,9 @@ CLI::App* add_test_command(CLI::App& app, squall::tools::TestArguments& test) {
       ->check(CLI::Range(1, 1'000'000'000));
   command->add_option("--rounds", test.rounds, "end the search after this many rounds; the first uses every fault pattern")
       ->check(CLI::Range(1, 1'000'000'000));
+  command->add_option("--failures", test.failures, "stop after this many distinct failures; 0: never")
+      ->check(CLI::Range(0, 1'000'000'000))
+      ->capture_default_str();
   command->add_option("--shrink-budget", test.shrink_budget, "further time for shrinking a failure; 0s: do not shrink")
       ->capture_default_str();
   command->add_option("--seed", test.seed, "the seed of the search")->check(check_seed)->capture_default_str();

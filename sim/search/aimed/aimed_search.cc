@@ -28,6 +28,12 @@ int uses_in_first_round(const AimedPattern& pattern, const ProgramFacts& program
   return pattern.stage == PatternStage::first && program.may_exit ? (pattern.first_uses + 1) / 2 : pattern.first_uses;
 }
 
+// Whether the pattern waits for writes that are unlikely to come.
+bool lacks_writes(const AimedPattern& pattern, ProgramFacts program) {
+  program.requests.erase("Produce");
+  return program.writes_only_at_start && pattern.stage != PatternStage::first && !pattern.applies(program);
+}
+
 }  // namespace
 
 std::expected<std::vector<const AimedPattern*>, std::string> choose_patterns(const std::vector<std::string>& only,
@@ -71,6 +77,18 @@ std::vector<std::string_view> AimedSearch::applicable() const {
   return names;
 }
 
+void AimedSearch::drop(std::string_view pattern) {
+  for (std::vector<Use>* uses : {&uses_, &round_})
+    std::erase_if(*uses, [&](const Use& use) { return use.pattern->name == pattern; });
+}
+
+// Two patterns can hide each other's bugs, so later rounds separate them. A kill would cure a client that errors left stuck.
+bool AimedSearch::may_share_start(const Use& one, const Use& other) const {
+  const ProgramFacts& program = programs_[one.program];
+  return rounds_ == 1 && runs_ > 2 && program.has_costly_start && program.may_exit &&
+         one.pattern->is_extra == other.pattern->is_extra;
+}
+
 void AimedSearch::order_first_round() {
   const auto is_extra = [](const Use& use) { return use.pattern->is_extra; };
   stable_sort_by(round_, is_extra);
@@ -78,6 +96,11 @@ void AimedSearch::order_first_round() {
   auto extra = std::ranges::find_if(round_, is_extra);
   for (std::ptrdiff_t place = 5; has_episodes_ && extra != round_.end() && place < extra - round_.begin(); place += 3, ++extra)
     std::rotate(round_.begin() + place, extra, extra + 1);
+  // The budget may end before the round does.
+  stable_sort_by(round_, [this](const Use& use) {
+    const ProgramFacts& program = programs_[use.program];
+    return std::pair{lacks_writes(*use.pattern, program), program.has_costly_start && use.turn > 0};
+  });
   // A program that must not exit is most likely to fail at a single retriable error.
   if (must_not_exit(programs_)) stable_sort_by(round_, [](const Use& use) { return !is_mild(*use.pattern); });
 }
@@ -98,6 +121,7 @@ void AimedSearch::start_round() {
 
 std::pair<AimedRun, bool> AimedSearch::lay_out(const std::vector<Use>& uses, bool as_episodes) const {
   AimedRun run{.has_episodes = as_episodes, .uses = uses};
+  run.shares_start = as_episodes && uses.at(1).pattern->stage == PatternStage::first;
   bool has_work = true;
   Duration end{};
   for (const Use& use : uses) {
@@ -105,7 +129,8 @@ std::pair<AimedRun, bool> AimedSearch::lay_out(const std::vector<Use>& uses, boo
     Random random{use.seed};
     const Duration spread = std::min<Duration>(program.observed / 4, std::chrono::seconds{4});
     const Duration lead = random.between(spread / 4, spread);
-    const Duration start = as_episodes && !run.patterns.empty() ? lead / 2 : std::max(end, program.busy_from) + lead;
+    const std::int64_t number = std::max<std::int64_t>(1, std::ssize(run.patterns) + (run.shares_start ? 0 : 1));
+    const Duration start = as_episodes && number > 1 ? lead / 2 : std::max(end, program.busy_from) + lead;
     has_work = has_work && (!program.work_ends || start <= program.busy_from + program.observed / 2);
     Episode episode{std::string{use.pattern->name}, program, start, random};
     episode.turn = use.turn;
@@ -113,12 +138,12 @@ std::pair<AimedRun, bool> AimedSearch::lay_out(const std::vector<Use>& uses, boo
     run.patterns.push_back(use.pattern->name);
     for (const Table& fault : episode.faults()) {
       run.faults.push_back(fault);
-      if (as_episodes) run.faults.back().number("episode", std::ssize(run.patterns));
+      if (as_episodes) run.faults.back().number("episode", number);
     }
     run.wants_backlog = run.wants_backlog || episode.wants_backlog;
     run.wants_short_logins = run.wants_short_logins || episode.wants_short_logins;
     run.mostly_waits = run.mostly_waits || episode.end() - start > std::chrono::seconds{130};
-    end = episode.end();
+    if (!as_episodes) end = episode.end();
   }
   run.duration = std::chrono::ceil<std::chrono::seconds>(end) + std::chrono::seconds{3};
   if (as_episodes) run.duration = std::chrono::hours{2};  // only a limit
@@ -158,9 +183,11 @@ AimedRun AimedSearch::next_with_episodes() {
   const bool only_mild = rounds_ == 1 && must_not_exit(programs_) && is_mild(*round_.front().pattern);
   for (auto use = round_.begin(); use != round_.end() && (!only_mild || is_mild(*use->pattern));) {
     const PatternStage stage = use->pattern->stage;
+    const bool is_start_full = std::ranges::count(taken, first, [](const Use& one) { return one.pattern->stage; }) == 2;
     const bool conflicts = std::ranges::any_of(taken, [&](const Use& one) {
       const PatternStage later = std::max(stage, one.pattern->stage);
-      return one.pattern == use->pattern || later == isolated || later == first;
+      return one.pattern == use->pattern || later == isolated ||
+             (later == first && (is_start_full || !may_share_start(one, *use)));
     });
     // A pattern that needs a fresh start takes the next one.
     const bool fits = !conflicts && (taken.size() < episodes_max || (stage == first && runs_ > 2));

@@ -32,6 +32,12 @@ struct AimedRun {
   bool mostly_waits = false;     // for one long timeout
   bool has_episodes = false;     // one for each pattern
   std::vector<AimedUse> uses{};  // those of `patterns`, and then any that did not fit
+  bool shares_start = false;     // the first episode has two patterns
+
+  // The number of patterns in the first `episodes` episodes.
+  [[nodiscard]] std::size_t patterns_in(std::int64_t episodes) const {
+    return static_cast<std::size_t>(episodes) + (shares_start && episodes > 0 ? 1 : 0);
+  }
 };
 
 // Both lists name patterns or families. An empty `only` means all. The error names an unknown word.
@@ -46,6 +52,8 @@ class AimedSearch {
   // The patterns that apply to a program, in order. `next` needs at least one.
   [[nodiscard]] std::vector<std::string_view> applicable() const;
   [[nodiscard]] AimedRun next();
+  // Later runs leave out this pattern.
+  void drop(std::string_view pattern);
   [[nodiscard]] std::uint64_t finished_rounds() const { return rounds_ - (round_.empty() ? 0 : 1); }
   [[nodiscard]] bool has_episodes() const { return has_episodes_; }
   // A run with some of the uses of an earlier one.
@@ -56,6 +64,7 @@ class AimedSearch {
 
   void start_round();
   void order_first_round();
+  [[nodiscard]] bool may_share_start(const Use& one, const Use& other) const;
   [[nodiscard]] AimedRun next_with_episodes();
   // Adds the first extra pattern of the round that suits the run.
   void add_extra(std::vector<Use> taken, AimedRun& run);

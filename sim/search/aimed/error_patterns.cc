@@ -446,7 +446,7 @@ void slow_lookups(Episode& episode) {
     const Duration limit = api == "OffsetFetch" ? time + program.session_timeout : time;
     episode.begin("response_delay", delay_fault(episode, api, episode.between(2s, 4s), limit));
   }
-  if (program.may_restart && episode.turn % 2 == 0) {
+  if (program.may_restart && episode.turn % 2 == (program.has_costly_start ? 1 : 0)) {
     episode.begin("restart", Table{}.word("node", "application(" + program.name + ")").time("for", 1s));
   } else {
     for (const char* api : {"Metadata", "OffsetFetch"}) provoke(episode, api);

@@ -46,6 +46,8 @@ struct ProgramFacts {
   Duration produce_timeout{};
   bool has_acks_all = false;
   bool uses_librdkafka = false;
+  bool has_costly_start = false;
+  bool writes_only_at_start = false;  // and only its own state, like a Kafka Connect sink
 
   [[nodiscard]] std::int64_t count_of(const std::string& api) const { return requests.contains(api) ? requests.at(api) : 0; }
 };

@@ -5,6 +5,7 @@ import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.connect.cli.ConnectDistributed;
+import org.apache.kafka.connect.errors.AlreadyExistsException;
 import org.apache.kafka.connect.sink.*;
 
 /** Runs a distributed worker with a file sink. Lossy: the task flushes on a timer, and not before Connect commits. */
@@ -28,14 +29,23 @@ public class ConnectApp extends SinkConnector {
   public void start(Map<String, String> settings) {}
   public void stop() {}
 
-  public static void main(String[] arguments) {
+  public static void main(String[] arguments) throws InterruptedException {
+    // The worker can hang in its shutdown. See docs/reference/frameworks.md.
+    Runnable exit = () -> Runtime.getRuntime().halt(1);
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> CompletableFuture.delayedExecutor(10, TimeUnit.SECONDS).execute(exit)));
     String converter = "org.apache.kafka.connect.storage.StringConverter";
     var worker = new ConnectDistributed().startConnect(new HashMap<>(Map.of(
         "bootstrap.servers", System.getenv("BOOTSTRAP_SERVERS"), "group.id", "workers", "plugin.discovery", "service_load",
-        "key.converter", converter, "value.converter", converter, "offset.flush.interval.ms", "1000",
+        "key.converter", converter, "value.converter", converter, "offset.flush.interval.ms", "1000", "scheduled.rebalance.max.delay.ms", "0",
         "config.storage.topic", "connect-configs", "offset.storage.topic", "connect-offsets", "status.storage.topic", "connect-status")));
     worker.herder().putConnectorConfig("ledger", Map.of("name", "ledger", "connector.class", "ConnectApp", "topics", "orders"), false,
-        (error, created) -> System.err.println(error == null ? "created the connector" : error));
-    worker.awaitStop();
+        (error, created) -> { if (error != null && !(error instanceof AlreadyExistsException)) exit.run(); });
+    // Connect never restarts a failed task by itself.
+    while (true) {
+      Thread.sleep(5000);
+      for (var task : worker.herder().statusBackingStore().getAll("ledger")) {
+        if (task.state().name().equals("FAILED")) worker.herder().restartTask(task.id(), (error, done) -> {});
+      }
+    }
   }
 }

@@ -2,7 +2,7 @@
 
 The verdicts are `found` (a failure with the bug's signature), `other` (any other failure), `passed` and `error`.
 An affected version's failure is `other` too if the fixed version fails in the same way in the same scenario.
-Only the first search is scored. With --go-on, the rest of the budget after `other` goes to searches without the failing run's patterns.
+Only the first failure is scored, whatever --failures allows.
 """
 
 import argparse
@@ -77,7 +77,7 @@ def program(bug, side):
     return [*command, bug["mode"], bug.get("settings", "{}")], variables
 
 
-def confirm(bug, side, folder, _budget):
+def confirm(bug, side, folder, _limits):
     outcome = OUTCOMES[bug["mode"].split("-")[-1]]
     text = f"title = 'A published bug'\n{bug['scenario']}\n{CLUSTER}[[application]]\nname = 'app'\ncommand = []\n"
     text += f"restart = '{bug.get('restart', 'always')}'\n[[outcome]]\npromise = {bug.get('promise', ['at-least-once'])}\n"
@@ -92,53 +92,46 @@ def confirm(bug, side, folder, _budget):
     return [run(bug, side, text + rest, folder)]
 
 
-def search(bug, side, folder, budget, goes_on=False):
+def search(bug, side, folder, limits):
     command, variables = program(bug, side)
     (inputs, input_id), (results, result_id) = OUTCOMES[bug["mode"].split("-")[-1]]
     flags = ["--inputs", inputs, "--id", input_id, "--results", results, "--result-id", result_id]
     flags += [f"--{flag}={value}" for flag in ["promise", "forbid"] for value in bug.get(flag, [])]
     flags += ["--restart", bug["restart"]] if "restart" in bug else []
-    searches, skipped = [], []
-    while budget >= 1:
-        out = folder / f"search-{len(searches) + 1}"
-        report = squall(variables, "test", *flags, *(f"--skip-faults={name}" for name in skipped), "--jobs=1", "--budget=10h",
-                        f"--cpu-budget={budget:.0f}s", "--shrink-budget=0s", "--out", out, "--", *command)
-        out.mkdir(exist_ok=True)
-        (out / "report.json").write_text(json.dumps(report))
-        result = {"verdict": "passed" if report["verdict"] == "held" else "error", "run": report["runs"], "cpu_s": round(report["cpu_s"])}
-        searches.append(result)
-        if report["verdict"] != "failed":
-            break
-        failure = report["failure"]
-        scenario = pathlib.Path(failure["scenario"]).read_text()
-        patterns = [name for name in report["patterns"] if re.search(rf'(?m)^name = "{name}\b', scenario)]
-        result |= {"run": failure["run"], "check": failure["check"], "patterns": patterns}
-        found = run(bug, side, scenario, out)["signature"]
-        if found and side == "affected":
-            control = result["fixed_in_same_scenario"] = run(bug, "fixed", scenario, out)
-            # Two crashes fail the same check, but the signature tells them apart.
-            found = control["verdict"] != "found" and failure["check"] not in set(control["checks"]) - {"application_runs"}
-        result["verdict"] = "found" if found else "other"
-        if found or not patterns or not goes_on:
-            break
-        budget -= report["cpu_s"]
-        skipped += patterns
-    return searches
+    report = squall(variables, "test", *flags, *limits, "--jobs=1", "--budget=10h", "--shrink-budget=0s", "--out", folder, "--", *command)
+    (folder / "report.json").write_text(json.dumps(report))
+    effort = {"run": report["runs"], "cpu_s": round(report["cpu_s"])}
+    if report["verdict"] != "failed":
+        return [{"verdict": "passed" if report["verdict"] == "held" else "error"} | effort]
+    return [effort | judge(bug, side, failure, report["patterns"]) for failure in report["failures"]]
 
 
-def search_on(*arguments):
-    return search(*arguments, goes_on=True)
+def judge(bug, side, failure, patterns):
+    path = pathlib.Path(failure["scenario"])
+    scenario, folder = path.read_text(), path.with_suffix("")
+    folder.mkdir(exist_ok=True)
+    scenario = re.sub(r"(?m)^directory = .*", lambda _: f"directory = {json.dumps(str(pathlib.Path.cwd()))}", scenario)
+    result = {"run": failure["run"], "check": failure["check"],
+              "patterns": [name for name in patterns if re.search(rf'(?m)^name = "{name}\b', scenario)]}
+    if failure["origin"] != "application":
+        return {"verdict": "error"} | result
+    found = run(bug, side, scenario, folder)["signature"]
+    if found and side == "affected":
+        control = result["fixed_in_same_scenario"] = run(bug, "fixed", scenario, folder)
+        # Two crashes fail the same check, but the signature tells them apart.
+        found = control["verdict"] != "found" and failure["check"] not in set(control["checks"]) - {"application_runs"}
+    return {"verdict": "found" if found else "other"} | result
 
 
-def resume(action, bug, side, folder, budget):
-    """Reuses a recorded result if Squall, the row, its program and the budget are the same."""
-    inputs = (SQUALL, SQUALL.stat().st_mtime_ns, bug, (HERE / "programs" / bug["program"]).read_text(), budget)
+def resume(action, bug, side, folder, limits):
+    """Reuses a recorded result if Squall, the row, its program and the limits are the same."""
+    inputs = (SQUALL, SQUALL.stat().st_mtime_ns, bug, (HERE / "programs" / bug["program"]).read_text(), limits)
     key = hashlib.sha256(repr(inputs).encode()).hexdigest()
     record = folder / "result.json"
     if not record.exists() or json.loads(record.read_text())["key"] != key:
         folder.mkdir(parents=True, exist_ok=True)
         try:
-            record.write_text(json.dumps({"key": key, "results": action(bug, side, folder, budget)}))
+            record.write_text(json.dumps({"key": key, "results": action(bug, side, folder, limits)}))
         except RuntimeError as error:
             return [{"verdict": "error", "message": str(error)}]
     return json.loads(record.read_text())["results"]
@@ -150,7 +143,7 @@ def main():
     parser.add_argument("--side", choices=SIDES, help="only this version")
     parser.add_argument("--budget", type=int, default=300, help="CPU-seconds for each version (default: 300)")
     parser.add_argument("--confirm", action="store_true", help="run each row's own scenario instead of the search")
-    parser.add_argument("--go-on", action="store_true", help="search on after another failure than the row's")
+    parser.add_argument("--failures", type=int, default=1, help="end each search after this many distinct failures; 0: never (default: 1)")
     parser.add_argument("--out", type=pathlib.Path, default=install.BUILD / "published", help="the folder for results")
     options = parser.parse_args()
     bugs = tomllib.loads((HERE / "bugs.toml").read_text())
@@ -159,11 +152,12 @@ def main():
     if options.budget < 1:
         parser.error("--budget must be at least 1")
     bugs = {name: bug for name, bug in bugs.items() if not options.names or {name, bug["set"]} & set(options.names)}
-    action, good = confirm if options.confirm else search_on if options.go_on else search, []
+    action, good = confirm if options.confirm else search, []
+    limits = [f"--cpu-budget={options.budget}s", f"--failures={options.failures}"]
     for side in [options.side] if options.side else SIDES:
         scored = []
         for name, bug in bugs.items():
-            results = resume(action, bug, side, options.out.resolve() / action.__name__ / name / side, options.budget)
+            results = resume(action, bug, side, options.out.resolve() / action.__name__ / name / side, limits)
             print(name, side, bug[side], ", then ".join(map(json.dumps, results)), flush=True)
             verdict = results[0]["verdict"]
             scored.append(verdict)

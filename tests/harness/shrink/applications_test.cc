@@ -94,8 +94,10 @@ TEST(AimedFaults, EveryPatternIsValidAndDestroysNoData) {
 }
 
 TEST(AimedFaults, OneRoundOfEpisodesHasEveryPattern) {
-  for (const bool may_exit : {true, false}) {
+  for (const auto& [may_exit, is_costly] : {std::pair{true, false}, {false, true}, {true, true}}) {
     ProgramFacts facts = busy_pipeline();
+    facts.has_costly_start = facts.writes_only_at_start = is_costly;
+    bool has_shared_start = false;
     facts.may_exit = facts.may_restart = facts.may_scale = may_exit;
     AimedSearch search{{facts}, *choose_patterns({}, {}), 1, /*has_episodes=*/true};
     std::set<std::string_view> used;
@@ -105,10 +107,14 @@ TEST(AimedFaults, OneRoundOfEpisodesHasEveryPattern) {
       const Scenario scenario = scenario_of(run);
       EXPECT_EQ(has_episodes(scenario.faults), run.patterns.size() > 1);
       for (const FaultSpec& fault : scenario.faults) {
-        const std::int64_t index = run.has_episodes ? episode_of(fault) - 1 : 0;
-        EXPECT_TRUE(fault.name.starts_with(run.patterns.at(static_cast<std::size_t>(index)))) << fault.name;
+        const std::size_t index = run.has_episodes ? run.patterns_in(episode_of(fault)) - 1 : 0;
+        const bool is_first_of_two = run.shares_start && index == 1 && fault.name.starts_with(run.patterns.front());
+        EXPECT_TRUE(is_first_of_two || fault.name.starts_with(run.patterns.at(index))) << fault.name;
       }
+      has_shared_start = has_shared_start || run.shares_start;
     }
+    EXPECT_EQ(has_shared_start, may_exit && is_costly);
+    for (int count = 0; count < 10; ++count) EXPECT_FALSE(search.next().shares_start);
     EXPECT_THAT(used, testing::UnorderedElementsAreArray(search.applicable()));
   }
 }

@@ -105,10 +105,20 @@ bool has_late_checks(const scenarios::Scenario& scenario) {
 
 constexpr std::string_view episodes_line = "\nepisodes ";
 
-// Call in a child process. `read_episode_progress` reads what it prints.
+void print_episode_progress(const scenarios::EpisodeProgress& progress) {
+  fmt::print("{}{} {} {:d} {}\n", episodes_line, progress.started, progress.recovered, progress.was_cut_short,
+             progress.duration.count());
+  std::fflush(stdout);
+}
+
+// Call in a child process. `read_episode_progress` reads what it prints, even if the process dies.
 int run_episode_trial(const scenarios::Scenario& scenario, const std::atomic<bool>& should_end,
                       std::atomic<bool>& must_finish) {
   return run_trial(scenario, scenario.run.first_seed, {}, std::nullopt, [&](scenarios::ClusterRun& run) {
+    run.faults.on_fire([&run](const scenarios::Firing& firing) {
+      const std::int64_t episode = episode_of(run.cluster.plan.faults[firing.fault]);
+      print_episode_progress({.started = episode, .recovered = episode - 1});
+    });
     const scenarios::EpisodeProgress progress = scenarios::run_episodes(run, [&] { return should_end.load(); });
     Instant healed_at = run.cluster.begun;
     for (const scenarios::TimelineEntry& entry : run.cluster.timeline.entries()) {
@@ -120,19 +130,16 @@ int run_episode_trial(const scenarios::Scenario& scenario, const std::atomic<boo
       const bool may_hang = run.cluster.sending && run.cluster.now() - healed_at > std::chrono::minutes{1};
       if (should_end && (may_hang || (!progress.was_cut_short && progress.recovered < progress.started))) must_finish = true;
     });
-    fmt::print("{}{} {} {:d} {}\n", episodes_line, progress.started, progress.recovered, progress.was_cut_short,
-               progress.duration.count());
+    print_episode_progress(progress);
   });
 }
 
 scenarios::EpisodeProgress read_episode_progress(const std::string& output, const scenarios::AimedRun& aimed) {
   const std::int64_t count = std::ssize(aimed.patterns);
-  const std::size_t line = output.find(episodes_line);
-  if (line == std::string::npos) {
-    const bool ended_at_launch = aimed.has_episodes && !read_trial_report(output).is_null();
-    return ended_at_launch ? scenarios::EpisodeProgress{.started = 1, .duration = std::chrono::seconds{20}}
-                           : scenarios::EpisodeProgress{count, count};
-  }
+  if (!aimed.has_episodes) return {count, count};
+  const std::size_t line = output.rfind(episodes_line);
+  if (line == std::string::npos)
+    return {.started = 1, .duration = std::chrono::seconds{read_trial_report(output).is_null() ? 0 : 20}};
   scenarios::EpisodeProgress progress;
   std::int64_t duration = 0;
   std::istringstream{output.substr(line + episodes_line.size(), 100)} >> progress.started >> progress.recovered >>
@@ -185,21 +192,38 @@ void collect_problems(JsonView run, reports::TestReport& report) {
 }
 
 FaultSearch::FaultSearch(const TestArguments& arguments, const TestRequest& request, const Baseline& baseline,
-                         const std::vector<const scenarios::AimedPattern*>& patterns, reports::TestReport& report)
+                         const std::vector<const scenarios::AimedPattern*>& patterns, ClassArchives& archives,
+                         reports::TestReport& report)
     : arguments_{arguments},
       request_{request},
       baseline_{baseline},
+      archives_{archives},
       report_{report},
       facts_{learn_facts(arguments, baseline)},
       aimed_{facts_, patterns, arguments.seed, suits_episodes(baseline.scenario, facts_)} {
-  if (has_own_faults()) report.patterns.push_back({std::string{own_faults_pattern}});
+  if (has_own_faults_) report.patterns.push_back({std::string{own_faults_pattern}});
   for (const std::string_view name : aimed_.applicable()) report.patterns.push_back({std::string{name}});
 }
 
-bool FaultSearch::has_own_faults() const { return !request_.scenario.faults.empty() || request_.scenario.swarm; }
+// The archives cost about as much as four starts, which a short search would not win back.
+void FaultSearch::create_archives(const SearchLimits& limits) {
+  constexpr Duration budget_min = std::chrono::minutes{3};
+  const bool is_short = (arguments_.runs > 0 && arguments_.runs <= 5) ||
+                        (arguments_.rounds == 1 && report_.patterns.size() <= 10) || limits.wall < budget_min ||
+                        (limits.cpu > Duration{} && limits.cpu < budget_min);
+  if (std::exchange(has_tried_archives_, true) || is_short || report_.setup.time != "virtual" || baseline_.result.hosted)
+    return;
+  scenarios::Scenario training = baseline_.scenario;
+  Duration busy_from{};
+  for (const scenarios::ProgramFacts& one : facts_) busy_from = std::max(busy_from, one.busy_from);
+  training.run.duration = std::chrono::ceil<std::chrono::seconds>(busy_from) + std::chrono::seconds{5};
+  archives_.create(training, arguments_.out, limits);
+}
 
-std::expected<FaultSearch::Planned, std::string> FaultSearch::plan(std::uint64_t number, scenarios::AimedRun aimed) const {
+std::expected<FaultSearch::Planned, std::string> FaultSearch::plan(std::uint64_t number, scenarios::AimedRun aimed,
+                                                                   bool uses_archives) const {
   scenarios::Scenario scenario = baseline_.scenario;
+  if (uses_archives) archives_.add_to(scenario);
   scenario.run.first_seed = scenario.run.last_seed = (arguments_.seed % 1'000'000'000 * 1'000) + number;
   if (aimed.patterns.front() == own_faults_pattern) {
     scenario.faults = request_.scenario.faults;
@@ -240,16 +264,35 @@ void FaultSearch::repeat(FailedRun failed) {
   --report_.runs;
 }
 
+// Without a suspect, half of the run's patterns come first. Each retry is smaller, so the retries end.
+void FaultSearch::retry_other_patterns(const FailedRun& failed) {
+  std::vector<scenarios::AimedUse> uses = failed.aimed.uses;
+  const bool has_suspect = std::erase_if(uses, [&](const auto& use) { return use.pattern->name == failed.pattern; }) > 0;
+  if (uses.empty()) return;
+  const auto later = has_suspect ? uses.end() : uses.begin() + (std::ssize(failed.aimed.patterns) + 1) / 2;
+  scenarios::AimedRun& next = waiting_[failed.number] = aimed_.run_of({uses.begin(), later}, aimed_.has_episodes());
+  next.uses.insert(next.uses.end(), later, uses.end());
+}
+
+void FaultSearch::search_past(const FailedRun& failed) {
+  if (failed.pattern == own_faults_pattern) has_own_faults_ = false;
+  aimed_.drop(failed.pattern);
+  retry_other_patterns(failed);
+}
+
 std::vector<scenarios::Scenario> FaultSearch::parts_of(const FailedRun& failed) const {
   std::vector<scenarios::Scenario> parts;
   for (const scenarios::AimedUse& use : failed.aimed.uses) {
-    if (use.pattern->name != failed.pattern || failed.aimed.patterns.size() == 1) continue;
-    if (auto alone = plan(failed.number, aimed_.run_of({use}, false))) parts.push_back(std::move(alone->scenario));
+    const bool has_shared_start =
+        failed.aimed.shares_start && failed.episodes_started == 1 && use.pattern->stage == scenarios::PatternStage::first;
+    if ((use.pattern->name != failed.pattern && !has_shared_start) || failed.aimed.patterns.size() == 1) continue;
+    if (auto alone = plan(failed.number, aimed_.run_of({use}, false), false)) parts.push_back(std::move(alone->scenario));
   }
   scenarios::Scenario started = failed.run.scenario;
-  if (std::erase_if(started.faults,
-                    [&](const auto& one) { return std::cmp_greater(episode_of(one), failed.patterns_started); }) == 0)
+  if (std::erase_if(started.faults, [&](const auto& one) { return episode_of(one) > failed.episodes_started; }) == 0 &&
+      archives_.used_by(started).empty())
     return parts;
+  started.applications = baseline_.scenario.applications;
   if (auto parsed = parse_like(document_of(started), started)) parts.push_back(std::move(*parsed));
   return parts;
 }
@@ -261,8 +304,9 @@ bool FaultSearch::has_finished_rounds() const {
 bool FaultSearch::choose_next_run() {
   if (!waiting_.empty()) return !failed_ || waiting_.begin()->first < failed_->number;
   if (failed_ || (arguments_.runs > 0 && started_ >= arguments_.runs) || has_finished_rounds()) return false;
+  if (!has_own_faults_ && aimed_.applicable().empty()) return false;  // every pattern has failed
   ++started_;
-  const bool is_own = has_own_faults() && (started_ % 4 == 1 || aimed_.applicable().empty());
+  const bool is_own = has_own_faults_ && (started_ % 4 == 1 || aimed_.applicable().empty());
   waiting_[started_] = is_own
                            ? scenarios::AimedRun{.patterns = {own_faults_pattern}, .duration = request_.scenario.run.duration}
                            : aimed_.next();
@@ -310,7 +354,7 @@ std::string FaultSearch::doubt_about(const scenarios::Failure& failure, JsonView
     return "Kafka lost a new producer's first batch (sequence_skipped); remedy: max.in.flight.requests.per.connection=1";
   }
   const auto is_skip = [](JsonView one) { return one["name"].string() == "records_skipped"; };
-  if (planned.aimed.patterns.front() == "offset-out-of-range" &&
+  if (std::ranges::count(planned.aimed.patterns, "offset-out-of-range") > 0 &&
       std::ranges::any_of(run["application"]["findings"].elements(), is_skip))
     return "a consumer skipped records after OFFSET_OUT_OF_RANGE; if it must not, set auto.offset.reset=earliest";
   constexpr std::string_view stall = scenarios::aimed::librdkafka_stall_pattern;
@@ -333,21 +377,29 @@ std::string FaultSearch::doubt_about(const scenarios::Failure& failure, JsonView
 }
 
 void FaultSearch::note_failure(FailedRun failed, const scenarios::EpisodeProgress& progress) {
-  std::optional<FailedRun>& first = scenarios::judges_applications(failed.run.failure.check) ? failed_ : cluster_failed_;
-  if (first && first->number <= failed.number) return;
   if (scenarios::Scenario& scenario = failed.run.scenario; progress.duration > Duration{}) {
     scenarios::Scenario shorter = scenario;
     shorter.run.duration = progress.duration;
     scenario = parse_like(document_of(shorter), shorter).value_or(scenario);
   }
   const std::vector<std::string_view>& patterns = failed.aimed.patterns;
-  failed.patterns_started = static_cast<std::size_t>(progress.started);
+  failed.episodes_started = progress.started;
   if (progress.started == 1 || (progress.recovered < progress.started && !progress.was_cut_short)) {
-    failed.pattern = patterns.at(failed.patterns_started - 1);
+    if (progress.started > 1 || !failed.aimed.shares_start)
+      failed.pattern = patterns.at(failed.aimed.patterns_in(progress.started) - 1);
   } else if (const auto* fault = nearest_fault(failed.run, baseline_.result.applications->ready_at)) {
     if (const auto found = std::ranges::find(patterns, pattern_of(*fault)); found != patterns.end()) failed.pattern = *found;
   }
-  first = std::move(failed);
+  if (!scenarios::judges_applications(failed.run.failure.check)) {
+    retry_other_patterns(failed);
+    if (!cluster_failed_ || failed.number < cluster_failed_->number) cluster_failed_ = std::move(failed);
+  } else if (!failed_) {
+    failed_ = std::move(failed);
+  } else {
+    // The later of two parallel failures runs again if the search goes on.
+    if (failed.number < failed_->number) std::swap(failed, *failed_);
+    waiting_[failed.number] = std::move(failed.aimed);
+  }
 }
 
 void FaultSearch::take(const EndedRun& ended, Planned planned) {
@@ -368,25 +420,27 @@ void FaultSearch::take(const EndedRun& ended, Planned planned) {
   const std::string reason = doubt.empty() ? why_inconclusive(run, ended) : doubt;
   const bool passed = run["verdict"].string() == "held";
   const scenarios::EpisodeProgress progress = read_episode_progress(ended.output, planned.aimed);
-  const auto started = std::span{planned.aimed.patterns}.first(static_cast<std::size_t>(progress.started));
+  const auto started = std::span{planned.aimed.patterns}.first(planned.aimed.patterns_in(progress.started));
   if (passed && progress.was_cut_short && progress.recovered == 0) return;
   ++report_.runs;
   collect_problems(run, report_);
   if (arguments_.verbose) {
     const std::string verdict = failure ? "failed " + failure->check : passed ? "passed" : "inconclusive: " + reason;
-    fmt::print("run {} ({}; {:.0f} s in {:.1f} s): {}\n", ended.job.subject, fmt::join(started, ", "),
-               reports::real_of(run, "virtual_s"), reports::real_of(run, "wall_s"), printable(verdict));
+    fmt::print("run {} ({}; {:.0f} s in {:.1f} s{}): {}\n", ended.job.subject, fmt::join(started, ", "),
+               reports::real_of(run, "virtual_s"), reports::real_of(run, "wall_s"),
+               archives_.used_by(planned.scenario).empty() ? "" : "; with a class archive", printable(verdict));
   }
   const std::vector<scenarios::AimedUse>& uses = planned.aimed.uses;
-  if (started.size() < uses.size() && !(failure && scenarios::judges_applications(failure->check))) {
+  if (started.size() < uses.size() && !failure) {
     // A program may pass without ever showing its recovery, as when it writes its results only at its exit.
-    const bool as_episodes = planned.aimed.has_episodes && (progress.recovered > 0 || !passed);
-    waiting_[ended.job.subject] = aimed_.run_of({uses.begin() + progress.started, uses.end()}, as_episodes);
+    const bool as_episodes =
+        planned.aimed.has_episodes ? progress.recovered > 0 || !passed : aimed_.has_episodes() && started.size() == 1;
+    waiting_[ended.job.subject] = aimed_.run_of({uses.begin() + std::ssize(started), uses.end()}, as_episodes);
   }
   if (failure) {
     note_failure({ended.job.subject, {std::move(planned.scenario), std::move(*failure)}, std::move(planned.aimed)}, progress);
   } else if (passed) {
-    count_pass(run, planned, progress.was_cut_short ? started.first(static_cast<std::size_t>(progress.recovered)) : started);
+    count_pass(run, planned, progress.was_cut_short ? started.first(planned.aimed.patterns_in(progress.recovered)) : started);
   } else if (report_.inconclusive++ == 0) {
     report_.inconclusive_reason = reason;
   }
@@ -434,7 +488,9 @@ std::expected<std::optional<FailedRun>, std::string> FaultSearch::run(const Sear
     if (limits.cpu_share() >= 0.95 || limits.time_left() <= reserve) *should_end = true;
     while (running.size() < limits.jobs && (!*should_end || started_ == 0) && choose_next_run()) {
       auto next = waiting_.extract(waiting_.begin());
-      auto planned = plan(next.key(), std::move(next.mapped()));
+      const bool uses_archives = next.key() > 1;  // the first run is the likeliest to fail
+      if (uses_archives) create_archives(limits);
+      auto planned = plan(next.key(), std::move(next.mapped()), uses_archives);
       if (!planned) return std::unexpected(planned.error());
       const std::uint64_t seed = planned->scenario.run.first_seed;
       running.emplace(next.key(), std::move(*planned));

@@ -17,6 +17,7 @@
 #include "sim/search/shrink/shrink.h"
 #include "tools/squall/host/child_runs.h"
 #include "tools/squall/test/baseline.h"
+#include "tools/squall/test/class_archives.h"
 
 namespace squall::tools {
 
@@ -24,7 +25,7 @@ struct FailedRun {
   std::uint64_t number = 0;
   scenarios::Shrunk run{};
   scenarios::AimedRun aimed{};
-  std::size_t patterns_started = 0;
+  std::int64_t episodes_started = 0;
   std::string_view pattern{};  // the likely cause; empty if it is unknown
 };
 
@@ -32,16 +33,20 @@ class FaultSearch {
  public:
   // All arguments must outlive it. It counts its runs in `report`.
   FaultSearch(const TestArguments& arguments, const TestRequest& request, const Baseline& baseline,
-              const std::vector<const scenarios::AimedPattern*>& patterns, reports::TestReport& report);
+              const std::vector<const scenarios::AimedPattern*>& patterns, ClassArchives& archives,
+              reports::TestReport& report);
 
   // Returns the application's failure with the lowest run number, whatever the number of jobs. A failure of the cluster does
   // not end the search, and is returned only if there is no other.
   [[nodiscard]] std::expected<std::optional<FailedRun>, std::string> run(const SearchLimits& limits);
   // The next `run` starts with this run again, with the baseline's present scenario.
   void repeat(FailedRun failed);
+  // The next `run` starts with the other patterns of this run, and no later run has the pattern that failed.
+  void search_past(const FailedRun& failed);
   // Later runs do not slow down their feeds.
   void keep_feed_rates() { keeps_feed_rates_ = true; }
   // Smaller runs that are likely to fail too: the suspected pattern alone, and then only the episodes that started.
+  // They have no class archive.
   [[nodiscard]] std::vector<scenarios::Scenario> parts_of(const FailedRun& failed) const;
 
  private:
@@ -50,8 +55,10 @@ class FaultSearch {
     scenarios::AimedRun aimed;
   };
 
-  [[nodiscard]] bool has_own_faults() const;
-  [[nodiscard]] std::expected<Planned, std::string> plan(std::uint64_t number, scenarios::AimedRun aimed) const;
+  [[nodiscard]] std::expected<Planned, std::string> plan(std::uint64_t number, scenarios::AimedRun aimed,
+                                                         bool uses_archives) const;
+  void create_archives(const SearchLimits& limits);
+  void retry_other_patterns(const FailedRun& failed);
   // Returns whether `waiting_` has a run that is still wanted.
   [[nodiscard]] bool choose_next_run();
   [[nodiscard]] bool has_finished_rounds() const;
@@ -66,12 +73,15 @@ class FaultSearch {
   const TestArguments& arguments_;
   const TestRequest& request_;
   const Baseline& baseline_;
+  ClassArchives& archives_;
   reports::TestReport& report_;
   std::vector<scenarios::ProgramFacts> facts_;
   scenarios::AimedSearch aimed_;
   // By number. The patterns that a run did not reach keep its number, so that no later run depends on when it ended.
   std::map<std::uint64_t, scenarios::AimedRun> waiting_;
   std::uint64_t started_ = 0;
+  bool has_own_faults_ = !request_.scenario.faults.empty() || request_.scenario.swarm;
+  bool has_tried_archives_ = false;
   bool keeps_feed_rates_ = !arguments_.rate.empty();
   std::optional<FailedRun> failed_;
   std::optional<FailedRun> cluster_failed_;

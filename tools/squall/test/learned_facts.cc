@@ -16,6 +16,7 @@
 #include "sim/features/applications/outcome/outcome_report.h"
 #include "sim/features/applications/outcome/record_ids.h"
 #include "sim/features/applications/result/applications_result.h"
+#include "sim/features/applications/traffic/activity_log.h"
 #include "sim/features/applications/traffic/application_report.h"
 #include "tools/squall/commands/program_runs.h"
 #include "tools/squall/test/http_options.h"
@@ -88,6 +89,21 @@ void learn_activity(const TrafficProfile& profile, const Baseline& baseline, Pro
   const std::vector<FeedSpec> feeds = all_feeds(baseline.scenario);
   facts.work_ends = has_completed(programs, facts.name) || programs.load_ended_at - last > std::chrono::seconds{5} ||
                     (!feeds.empty() && std::ranges::all_of(feeds, is_finite));
+}
+
+void learn_costs(const Baseline& baseline, ProgramFacts& facts) {
+  const scenarios::ApplicationsResult& programs = *baseline.result.applications;
+  facts.has_costly_start =
+      std::ranges::any_of(programs.inputs, [](const auto& one) { return one.first.ends_with("/libjvm.so"); });
+  const Instant settled = programs.ready_at + facts.busy_from + facts.observed / 2;
+  const auto is_late = [&](Instant time) { return settled < time && time < programs.load_ended_at; };
+  const auto keeps_writing = [&](const auto& one) {
+    return one.first.kind == "writes" &&
+           (!is_state_topic(baseline.scenario, one.first.name) || std::ranges::any_of(one.second.samples, is_late));
+  };
+  // Kafka Streams writes its changelogs only every 30 seconds, and writes with acks=0 are not logged.
+  facts.writes_only_at_start = !facts.work_ends && !facts.is_streams && facts.has_acks_all &&
+                               std::ranges::none_of(programs.activities->of(facts.name), keeps_writing);
 }
 
 // A file that an outcome reads as the inputs only logs what was sent.
@@ -366,6 +382,7 @@ std::vector<ProgramFacts> learn_facts(const TestArguments& arguments, const Base
     learn_traffic(profile, baseline.scenario, facts);
     learn_activity(profile, baseline, facts);
     learn_http(baseline, facts);
+    learn_costs(baseline, facts);
     learn_limits(arguments, profile, baseline, facts);
     all.push_back(std::move(facts));
   }

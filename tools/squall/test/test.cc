@@ -48,7 +48,8 @@ class ApplicationTest {
     std::fflush(stdout);
     const Status tested = test();
     show_status("");
-    if (!tested) return report_error(tested.error());
+    if (!tested && report_.failures.empty()) return report_error(tested.error());
+    if (!tested) report_.problems.insert("the search ended early: " + tested.error().substr(0, tested.error().find('\n')));
     report_.interrupted = test_stop_signal != 0;
     report_.wall_s = std::chrono::duration<double>{std::chrono::steady_clock::now() - begun_}.count();
     report_.cpu_s = std::max(report_.cpu_s, cpu_time_with_children().count());
@@ -56,7 +57,7 @@ class ApplicationTest {
     fmt::print("{}", arguments_.json ? reports::test_json(report_) : reports::test_result_text(report_));
     if (!unwritten_.empty()) return complain(unwritten_ + " cannot be written", false, exit_usage);
     if (report_.interrupted) return 128 + test_stop_signal;
-    if (report_.failure && report_.failure->is_in_cluster()) return exit_harness;
+    if (report_.verdict() == "cluster-failed") return exit_harness;
     return report_.verdict() == "held" ? exit_held : exit_failed;
   }
 
@@ -65,7 +66,15 @@ class ApplicationTest {
   using Failure = scenarios::Failure;
   using Shrunk = scenarios::Shrunk;
 
-  [[nodiscard]] std::string out(const char* name) const { return (std::filesystem::path{arguments_.out} / name).string(); }
+  [[nodiscard]] std::string out(const std::string& name) const {
+    return (std::filesystem::path{arguments_.out} / name).string();
+  }
+
+  // A file of the next failure.
+  [[nodiscard]] std::string failure_file(std::string_view extension) const {
+    const std::size_t number = report_.failures.size() + 1;
+    return out(number == 1 ? fmt::format("failure.{}", extension) : fmt::format("failure-{}.{}", number, extension));
+  }
 
   void write(const std::string& path, const std::string& text) {
     if (!write_whole(path, text)) unwritten_ = path;
@@ -114,17 +123,21 @@ class ApplicationTest {
     // The directory comes first, because a program that lists its parent must see the same entries in a replay.
     std::error_code ignored;
     std::filesystem::create_directories(arguments_.out, ignored);
+    // An earlier test's scenario may be tested as it is.
+    rewrites_scenario_ = arguments_.scenario.empty() || !would_overwrite(out("scenario.toml"), request_.scenario.file);
+    return check_outputs();
+  }
+
+  [[nodiscard]] Status check_outputs() const {
     std::vector<NamedPath> inputs =
         input_paths({"the scenario", arguments_.scenario.empty() ? "" : request_.scenario.file}, request_.scenario);
     inputs.push_back({"the file of --http-file", arguments_.http_file});
     for (const auto& [topic, feed] : request_.feeds) inputs.push_back({"the file of --feed", feed.file});
-    // An earlier test's scenario may be tested as it is.
-    rewrites_scenario_ = !would_overwrite(out("scenario.toml"), inputs.front().path);
     return check_output_paths(inputs, {{"--out", rewrites_scenario_ ? out("scenario.toml") : ""},
                                        {"--out", out("learned.json")},
-                                       {"--out", out("failure.toml")},
-                                       {"--out", out("failure.json")},
-                                       {"--out", out("failure.html")},
+                                       {"--out", failure_file("toml")},
+                                       {"--out", failure_file("json")},
+                                       {"--out", failure_file("html")},
                                        {"--junit", arguments_.junit}});
   }
 
@@ -143,7 +156,8 @@ class ApplicationTest {
 
   // Writes the scenario of a run that shows why the programs cannot be tested. Returns lines about that run.
   std::string keep_untestable_run(scenarios::Scenario scenario, std::uint64_t seed, const std::string& doubt) {
-    const std::string file = out(rewrites_scenario_ ? "scenario.toml" : "failure.toml");
+    const std::string file = rewrites_scenario_ ? out("scenario.toml") : failure_file("toml");
+    keep_archives_of(scenario);
     scenario.run.first_seed = scenario.run.last_seed = seed;
     write(file, print_scenario(relocated(scenario, file)));
     std::set<std::string> fed;
@@ -179,7 +193,8 @@ class ApplicationTest {
     failure.seed = arguments_.seed;
     failure.check = baseline_.result.findings.front().check;
     failure.code = baseline_.result.findings.front().code;
-    conclude({0, {baseline_.scenario, std::move(failure)}}, 0);
+    FailedRun failed{0, {baseline_.scenario, std::move(failure)}};
+    conclude(failed, 0);
     return {};
   }
 
@@ -205,12 +220,17 @@ class ApplicationTest {
   }
 
   Status search() {
-    FaultSearch faults{arguments_, request_, baseline_, patterns_, report_};
+    FaultSearch faults{arguments_, request_, baseline_, patterns_, archives_, report_};
     while (true) {
       auto found = faults.run(limits_);
       if (!found) return std::unexpected(printable(found.error()));
       std::optional<FailedRun>& failed = *found;
       if (!failed) return {};
+      const bool is_in_cluster = !scenarios::judges_applications(failed->run.failure.check);
+      if (!is_in_cluster && add_to_known_failure(*failed)) {
+        faults.search_past(*failed);
+        continue;
+      }
       const std::size_t faults_before = failed->run.failure.firings.size();
       try_parts(faults.parts_of(*failed), failed->run);
       if (fails_at_waiting_rate(failed->run)) {
@@ -226,8 +246,7 @@ class ApplicationTest {
         faults.repeat(std::move(*failed));
         continue;
       }
-      if (!is_silent && scenarios::judges_applications(failed->run.failure.check) && fails_without_faults(failed->run) &&
-          !needs_its_backlog(failed->run)) {
+      if (!is_silent && !is_in_cluster && fails_without_faults(failed->run) && !needs_its_backlog(failed->run)) {
         // The run is longer than those from which Squall learned, and has refuted a guess.
         const Failure& failure = failed->run.failure;
         if (baseline_.has_inferred_outcomes && arguments_.promises.empty() && failure.check.starts_with("outcome_")) {
@@ -244,8 +263,38 @@ class ApplicationTest {
           return std::unexpected(
               advice + keep_untestable_run(failed->run.scenario, failure.seed, reports::text_of(diagnosis, "virtual_time")));
       }
-      conclude(std::move(*failed), faults_before);
-      return {};
+      conclude(*failed, faults_before);
+      const bool needs_no_fault =
+          failed->run.scenario.faults.empty() && !failed->run.scenario.swarm && !failed->aimed.wants_backlog;
+      if (is_in_cluster || needs_no_fault || report_.failures.size() == arguments_.failures) return {};
+      if (Status checked = check_outputs(); !checked) return checked;
+      faults.search_past(*failed);
+    }
+  }
+
+  // One bug of an application fails many patterns of a family, but each pattern for the client library reaches other code.
+  [[nodiscard]] std::string cause_of(const FailedRun& failed) const {
+    const auto found = std::ranges::find(patterns_, failed.pattern, &scenarios::AimedPattern::name);
+    return std::string{found == patterns_.end() || (*found)->is_extra ? failed.pattern : (*found)->family};
+  }
+
+  // Returns false if the failure is of a new kind.
+  bool add_to_known_failure(const FailedRun& failed) {
+    const auto known = std::ranges::find_if(kinds_, [&](const auto& one) {
+      return same_failure(one.first, failed.run.failure) && (failed.pattern.empty() || one.second == cause_of(failed));
+    });
+    if (known == kinds_.end()) return false;
+    reports::TestFailure& summary = report_.failures.at(static_cast<std::size_t>(known - kinds_.begin()));
+    if (!failed.pattern.empty() && failed.pattern != summary.pattern) summary.other_patterns.emplace(failed.pattern);
+    return true;
+  }
+
+  void keep_archives_of(const scenarios::Scenario& scenario) {
+    for (const std::string& path : archives_.used_by(scenario)) {
+      archives_.keep(path);
+      report_.problems.insert(fmt::format(
+          "a failure repeated only with the class archive {}; its replay needs that file, and jars with unchanged times",
+          path));
     }
   }
 
@@ -341,11 +390,12 @@ class ApplicationTest {
                       report_.setup.time == "virtual");
   }
 
-  void conclude(FailedRun failed, std::size_t faults_before) {
+  // Shrinks and reports the failure, and corrects its pattern.
+  void conclude(FailedRun& failed, std::size_t faults_before) {
     reports::TestFailure summary{.run = failed.number, .faults_before = faults_before, .pattern = std::string{failed.pattern}};
     write_failure(failed.run, summary);  // in case the job is killed during the shrink
     summary.rerun = rerun(failed.run);
-    Shrunk run = std::move(failed.run);
+    Shrunk& run = failed.run;
     if (shrink_budget_ > Duration{} && !run.failure.firings.empty()) {
       ProcessTrials trials{shrink_budget_, limits_.jobs};
       trials.stop_when(test_stop_signal);
@@ -363,17 +413,21 @@ class ApplicationTest {
     summary.faults_after = run.failure.firings.size();
     summary.is_minimal = run.complete || run.failure.firings.empty();
     write_failure(run, summary);
-    report_.failure = std::move(summary);
+    if (const auto found = std::ranges::find(failed.aimed.patterns, summary.pattern); found != failed.aimed.patterns.end())
+      failed.pattern = *found;
+    kinds_.emplace_back(run.failure, cause_of(failed));
+    report_.failures.push_back(std::move(summary));
   }
 
   void write_failure(const Shrunk& run, reports::TestFailure& summary) {
     Json report = report_of(run.failure);
     const scenarios::RunId id{run.scenario.name, run.failure.seed, run.scenario.digest};
     const std::string bundle = bundle_text(run.scenario, id.to_string(), reports::text_of(report, "trace"), nullptr, report);
-    summary.bundle = out("failure.json");
+    keep_archives_of(run.scenario);
+    summary.bundle = failure_file("json");
     summary.replay = pasteable_command(arguments_.program, "replay", summary.bundle);
     write(summary.bundle, bundle);
-    summary.scenario = out("failure.toml");
+    summary.scenario = failure_file("toml");
     scenarios::Scenario scenario = relocated(run.scenario, summary.scenario);
     scenario.run.first_seed = scenario.run.last_seed = run.failure.seed;
     write(summary.scenario, print_scenario(scenario));
@@ -390,7 +444,7 @@ class ApplicationTest {
       summary.diagnosis.set("real_time_command", real_time_command(summary.scenario, run.failure.seed));
     programs.set("rerun", summary.rerun);
     report.set("applications", std::move(programs));
-    summary.page = out("failure.html");
+    summary.page = failure_file("html");
     write(summary.page, reports::run_page(report.dump(), bundle));
   }
 
@@ -401,8 +455,10 @@ class ApplicationTest {
   std::vector<const scenarios::AimedPattern*> patterns_;
   TestRequest request_;
   Baseline baseline_;
+  ClassArchives archives_;
   reports::TestReport report_;
-  std::vector<std::string> refuted_;  // guesses, as lines of "not checked"
+  std::vector<std::pair<Failure, std::string>> kinds_;  // for each reported failure, with its `cause_of`
+  std::vector<std::string> refuted_;                    // guesses, as lines of "not checked"
   bool rewrites_scenario_ = true;
   std::string unwritten_;
 };

@@ -1,4 +1,4 @@
-// `squall test`: learns what an application does, searches with faults aimed at it, and shrinks the first failure.
+// `squall test`: learns what an application does, searches with faults aimed at it, and shrinks what fails.
 #pragma once
 
 #include <cstdint>
@@ -60,6 +60,7 @@ struct TestArguments {
   std::string junit;
   bool json = false;
   bool verbose = false;
+  std::uint64_t failures = 1;  // 0: no limit
 };
 
 [[nodiscard]] int test_command(const TestArguments& arguments);

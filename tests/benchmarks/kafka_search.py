@@ -48,7 +48,7 @@ def main() -> None:
     parser.add_argument("older", help="a squall program")
     parser.add_argument("newer")
     parser.add_argument("target", help="kafka-sim:PATH or squall-sim")
-    parser.add_argument("--cpu-budget", default="15m", help="for each build; on Kafka, less than 6m shortens every run")
+    parser.add_argument("--cpu-budget", default="30m", help="for each build; the runs of the last 10m have fewer episodes")
     parser.add_argument("--seeds", default="1..")
     parser.add_argument("--out", help="a folder that keeps the failures")
     arguments = parser.parse_args()

@@ -260,7 +260,7 @@ void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {
   command
       .add_option("--without", fuzz.without,
                   "switch mechanisms off, to measure them: components, corpus, continuations, mutations, feature-time, "
-                  "held-messages or "
+                  "held-messages, episodes or "
                   "restart-comparison")
       ->delimiter(',');
   command.add_option("--corpus", fuzz.corpus, "with a budget, start from the runs in this file instead of the built-in corpus");

@@ -1,6 +1,7 @@
 #include "sim/runner/generator/program_episodes.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 
 #include "sim/runner/generator/shared_parts.h"
@@ -42,6 +43,36 @@ void fit_kafka_to_episodes(Draft& draft, const Choices& choices) {
   config.number("log.index.size.max.bytes", 65'536);
   for (Topic& topic : draft.topics) topic.config.erase("segment.index.bytes");
   if (draft.cluster.has("clock_skew")) config.number("kafka_only.group.consumer.assignment.interval.ms", 0);
+}
+
+Table sample_timed_stop(const Draft& draft, const Choices& choices) {
+  const Table stop =
+      Table{}.word("node", choices.weighted("server", draft.servers)).time("for", draft.timer(choices, "downtime", 5, 200));
+  Table fault = Table{}.word("name", "stop").time("at", draft.duration * choices.between("at", 5, 70) / 100);
+  if (choices.percent("loses power", 35)) return fault.table("power_cut", stop).flag("spare_last_copy", true);
+  return fault.table(choices.one_of("action", {"crash", "restart"}), stop);
+}
+
+// A long chain of faults would keep an episode going with one fault at a time. Its late members overlap their causes instead.
+void shorten_chains(std::vector<Table>& faults, Duration length) {
+  constexpr std::string_view end_of = "end of ";
+  std::map<std::string, Duration> times;  // estimates, by the quoted value of `after`
+  for (Table& fault : faults) {
+    Duration start = fault.has("on") ? length / 3 : fixed_time(fault, "at");
+    if (Table::Entry* const after = fault.find("after")) {
+      if (times[after->scalar] > length * 3 / 4 && after->scalar.contains(end_of)) after->scalar.erase(1, end_of.size());
+      start = times[after->scalar];
+    }
+    limit_time(fault, "delay", std::max((length - start) / 3, length / 50));
+    start += fixed_time(fault, "delay");
+    Duration lasts{};
+    for (const Table::Entry& entry : fault.entries()) {
+      for (Table& action : fault.find(entry.key)->tables) lasts = std::max(lasts, fixed_time(action, "for"));
+    }
+    std::string name = fault.find("name")->scalar;
+    times[name] = start;
+    times[name.insert(1, end_of)] = start + lasts;
+  }
 }
 
 }  // namespace
@@ -90,6 +121,7 @@ Draft sample_episode(const Draft& base, std::int64_t number, std::int64_t restar
   if (restarts > 0 && choices.percent("has a crash point", 40))
     draft.faults.insert(draft.faults.begin(), sample_crash_point(draft, choices.in("crash point")));
   add_faults(draft, choices);
+  if (restarts > 0) draft.faults.push_back(sample_timed_stop(draft, choices.in("stop")));  // the sampled kinds may have none
   std::erase_if(draft.faults, [&](const Table& fault) {
     return fault.has("add_broker") || fault.has("remove_broker") || mentions(fault, "throttled.") ||
            (fault.has("rolling_restart") && restarts < draft.brokers) || weakens_other_episodes(draft, fault);
@@ -98,6 +130,7 @@ Draft sample_episode(const Draft& base, std::int64_t number, std::int64_t restar
 }
 
 void place_in_episode(std::vector<Table>& faults, std::int64_t number, Duration length) {
+  shorten_chains(faults, length);
   const std::string suffix = "-of-" + std::to_string(number);
   for (Table& fault : faults) {
     for (const char* key : {"name", "after"}) {
@@ -110,7 +143,6 @@ void place_in_episode(std::vector<Table>& faults, std::int64_t number, Duration 
       fault.number("times", period == Duration{} ? 2 : std::max<std::int64_t>(1, left / period));
       if (period == Duration{}) fault.word("every", "uniform(" + time_text(left / 8) + ", " + time_text(left / 2) + ")");
     }
-    limit_time(fault, "delay", length / 3);
     for (const Table::Entry& entry : fault.entries()) {
       for (Table& action : fault.find(entry.key)->tables) limit_time(action, "for", fault.has("at") ? left : length / 2);
     }

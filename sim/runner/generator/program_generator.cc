@@ -71,7 +71,7 @@ void add_program_topology(Draft& draft, bool has_zookeeper, bool has_episodes, c
   if (choices.percent("skew", 10)) draft.cluster.word("clock_skew", "uniform(-20s, 20s)");
   draft.unit = seconds{has_episodes ? 2 : choices.one_of("unit", {2, 2, 2, 3})};
   draft.duration = seconds{has_episodes ? 10 : choices.between("duration", 30, 40)};
-  draft.sampled_faults_min = has_episodes ? 12 : 8;
+  draft.sampled_faults_min = has_episodes ? 16 : 8;
   draft.has_late_requests = draft.focus == Focus::transactions && choices.percent("late requests", 35);
   const Duration heal = seconds{150};  // a clock may jump back by two minutes
   draft.run.time("duration", draft.duration).time("heal", heal);
@@ -151,7 +151,7 @@ std::expected<void, std::string> ProgramGenerator::add_episodes(Draft& draft, st
   for (std::int64_t number = 1; number <= count; ++number) {
     const Choices own = choices.in("episode", static_cast<std::uint64_t>(number));
     // The start and warm-up of a JVM cost more than the rest of an episode.
-    const auto restarts = for_kafka_ ? own.weighted<std::int64_t>("restarts", {{0, 45}, {1, 48}, {3, 7}}) : INT64_MAX;
+    const auto restarts = for_kafka_ ? own.weighted<std::int64_t>("restarts", {{0, 56}, {1, 40}, {3, 4}}) : INT64_MAX;
     Draft episode = sample_episode(draft, number, restarts, own);
     if (for_kafka_) fit_settings_to_kafka(episode);
     if (for_kafka_) avoid_known_kafka_bugs(episode.faults, own);

@@ -351,7 +351,7 @@ schema::Keys schema::keys_of(FaultSpec& spec) {
            "a destructive fault skips a server that holds the last good copy of some data");
   add_episode_key(keys, spec, "episode", Unit::count,
                   "the number of its episode, from whose start `at` and `since` count. An episode starts when the applications "
-                  "have recovered from the one before");
+                  "or the cluster have recovered from the one before");
   add_episode_key(keys, spec, "waiting_rate", Unit::rate, "the rate of feeds without an end while its episode only waits");
   keys.validate = [&](Section& in) {
     const int triggers = (in.has("at") ? 1 : 0) + (in.has("on") ? 1 : 0) + (in.has("after") ? 1 : 0);

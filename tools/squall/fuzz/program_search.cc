@@ -44,10 +44,10 @@ std::expected<ProgramScenarios, std::string> ProgramScenarios::create(const Fuzz
 std::expected<generator::GeneratedScenario, std::string> ProgramScenarios::generate(std::uint64_t seed,
                                                                                     std::chrono::duration<double> time_left) {
   constexpr double episodes_max = 30;
-  // More than the usual CPU time, which leaves room for the start and for a slow machine.
-  constexpr std::chrono::seconds episode_cost{12};
+  // The CPU time of a costly episode on Kafka. The start and the end of a run cost about as much as two.
+  constexpr std::chrono::seconds episode_cost{18};
   const bool has_episodes = std::ranges::count(recipe_.omitted, "episodes") == 0;
-  const auto episodes = static_cast<std::int64_t>(std::clamp(time_left / episode_cost, 1.0, episodes_max));
+  const auto episodes = static_cast<std::int64_t>(std::clamp((time_left / episode_cost) - 2, 1.0, episodes_max));
   recipe_.seed = recipe_.run_seed = seed;
   auto generated = generator_.generate(recipe_, has_episodes ? episodes : 0);
   if (!generated)

@@ -18,8 +18,8 @@ constexpr auto known_kafka_bugs = std::to_array<KnownKafkaBug>({
      "acknowledged_survive reads_stable offsets_dense stays_available metadata_durable replicas_equal log_matching"},
     {"a partition without a leader gets no marker", "likely deleted already and hence can be skipped",
      "reads_committed transactions_atomic no_hanging_transaction transactions_progress exactly_once table_aborts_hidden"},
-    {"a cleared ELR leaves a partition offline", "Removed ELRs", "recovers stays_available"},
-    {"a full index stops a follower", "Attempt to append to a full", "recovers stays_available"},
+    {"a cleared ELR leaves a partition offline", "Removed ELRs", "recovers stays_available steps_finish"},
+    {"a full index stops a follower", "Attempt to append to a full", "recovers stays_available steps_finish"},
 });
 
 }  // namespace

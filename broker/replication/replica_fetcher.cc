@@ -7,6 +7,7 @@
 #include "broker/replication/compaction_poller.h"
 #include "core/base/assert.h"
 #include "core/base/reached.h"
+#include "core/client/frame_buffers.h"
 #include "core/log/cleaner/copy_check.h"
 #include "core/log/segment/old_format.h"
 #include "core/protocol/corrupt_batch.h"
@@ -105,6 +106,7 @@ bool ReplicaFetcher::fetch(const FetchPlan& plan) {
   }
   call.answered();
   const bool goes_on = take_response(source);
+  client::release_response_buffer(body_.storage);
   if (std::max(plan.fetch.size(), answered_.size()) > kept_partitions) {
     request_ = {};
     response_ = {};

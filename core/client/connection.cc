@@ -8,6 +8,7 @@
 #include "core/base/assert.h"
 #include "core/base/fifo.h"
 #include "core/client/authentication.h"
+#include "core/client/frame_buffers.h"
 #include "core/protocol/api.h"
 #include "core/protocol/error_code.h"
 #include "core/protocol/messages/api_versions.h"
@@ -20,15 +21,7 @@ namespace {
 constexpr std::size_t receive_bytes_min = 4096;
 constexpr std::size_t length_bytes = 4;
 constexpr std::size_t correlation_bytes = 4;
-constexpr std::size_t idle_buffer_bytes_max = std::size_t{1} << 20;
 constexpr std::size_t copied_bytes_max = 1024;  // of an answer; a longer one is taken with the buffer that it came in
-constexpr std::size_t kept_bytes_max = std::size_t{4} << 20;
-
-// Empties it, and gives back what only a message of unusual length needs.
-void give_back_room(ByteBuffer& buffer) {
-  buffer.clear();
-  if (buffer.capacity() > kept_bytes_max) buffer = ByteBuffer{};
-}
 
 }  // namespace
 
@@ -46,6 +39,7 @@ struct Connection::State : std::enable_shared_from_this<State> {
     [[nodiscard]] ByteView body() const override { return ByteView{state_.incoming}.subspan(begin_, end_ - begin_); }
     void claim(ResponseBody& into) override {
       const ByteView bytes = body();
+      release_response_buffer(into.storage);
       if (end_ != state_.filled || bytes.size() <= copied_bytes_max) {
         into.storage.assign(bytes.begin(), bytes.end());
         into.bytes = into.storage;
@@ -91,7 +85,6 @@ struct Connection::State : std::enable_shared_from_this<State> {
   ByteBuffer incoming;  // [parsed, filled) has been read and not been taken
   std::size_t parsed = 0;
   std::size_t filled = 0;
-  std::size_t last_frame_bytes = 0;
   std::int32_t next_correlation = 0;
   Instant armed = end_of_time;
   std::optional<Error> broken;
@@ -176,7 +169,7 @@ void Connection::State::flush() {
       std::size_t at = 0;
       while (at < writing.size() && write_once(at)) {
       }
-      give_back_room(writing);
+      release_request_buffer(std::exchange(writing, {}));
     }
   } catch (...) {  // cancelled in the middle of a frame
     writer_active = false;
@@ -196,7 +189,6 @@ bool Connection::State::take_frame() {
   const std::size_t begin = parsed + length_bytes;
   const std::size_t end = begin + static_cast<std::size_t>(length);
   if (end > filled) return false;
-  last_frame_bytes = end - begin;
   protocol::Reader reader{ByteView{incoming}.subspan(begin, end - begin)};
   if (pending.empty() || reader.integer<std::int32_t>() != pending.front().correlation) {
     fail({.failure = Failure::malformed, .detail = "unexpected response"});
@@ -218,8 +210,7 @@ bool Connection::State::take_frame() {
 void Connection::State::read_more() {
   if (parsed == filled) {
     parsed = filled = 0;
-    // Growing it again fills it with zeros, so it stays while the responses are large.
-    if (incoming.size() > idle_buffer_bytes_max && last_frame_bytes < idle_buffer_bytes_max / 8) give_back_room(incoming);
+    release_response_buffer(incoming);
   }
   std::size_t wanted = filled + 1;
   if (filled - parsed >= length_bytes) {
@@ -234,8 +225,14 @@ void Connection::State::read_more() {
   }
   // By what is wanted alone: how much a vector has to spare is the library's choice, and a read takes what fits.
   wanted = std::max(wanted, receive_bytes_min);
+  const bool is_large = wanted > small_response_bytes_max;
+  if (wanted > incoming.size() && is_large) {
+    const ByteBuffer start = std::exchange(incoming, take_response_buffer(wanted));
+    std::copy_n(start.begin(), filled, incoming.begin());
+  }
   if (wanted > incoming.size()) incoming.resize(std::bit_ceil(wanted));
-  const auto got = io->read(MutableBytes{incoming}.subspan(filled));
+  // A large response is alone in its buffer, so that it is claimed without a copy.
+  const auto got = io->read(MutableBytes{incoming}.first(is_large ? wanted : incoming.size()).subspan(filled));
   if (broken) return;
   if (!got) {
     if (got.error() == runtime::IoError::timed_out && rearm()) return;
@@ -400,6 +397,7 @@ Error Connection::malformed(const protocol::DecodeError& error) {
 
 ByteBuffer& Connection::outgoing() const {
   State& state = *state_;
+  if (state.outgoing.capacity() == 0) state.outgoing = take_request_buffer();
   if (state.reauthenticate_at == end_of_time || role_ == Role::reauthentication) return state.outgoing;
   if (!state.reauthenticating && runtime::has_passed(state.world, state.reauthenticate_at)) {
     state.reauthenticating = true;

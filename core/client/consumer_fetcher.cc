@@ -5,6 +5,7 @@
 #include "core/base/reached.h"
 #include "core/base/short_text.h"
 #include "core/client/consumer_core.h"
+#include "core/client/frame_buffers.h"
 #include "core/protocol/error_code.h"
 #include "core/runtime/deadline.h"
 
@@ -142,6 +143,17 @@ std::shared_ptr<ResponseBody> Consumer::Core::free_body(Fetcher& fetcher) {
   return fetcher.bodies.emplace_back(std::make_shared<ResponseBody>());
 }
 
+// A large response is moved to a body that releases its buffer as soon as its records have been polled.
+static std::shared_ptr<ResponseBody> detach_if_large(const std::shared_ptr<ResponseBody>& body) {
+  if (!is_large_response_buffer(body->storage)) return body;
+  struct Detached : ResponseBody {
+    ~Detached() { release_response_buffer(storage); }
+  };
+  std::shared_ptr<ResponseBody> detached = std::make_shared<Detached>();
+  std::swap(*detached, *body);
+  return detached;
+}
+
 // Notes what is fetchable at the node; returns the highest version that can name every topic.
 std::int16_t Consumer::Core::gather(Fetcher& fetcher) {
   std::int16_t version_max = protocol::FetchRequest::version_max_stable;
@@ -214,7 +226,7 @@ bool Consumer::Core::fetch(Fetcher& fetcher) {
     take_session_error(fetcher, static_cast<ErrorCode>(response.error_code));
   } else {
     fetcher.session.succeeded(response.session_id);
-    take_response(fetcher.asked, body, response, *version);
+    take_response(fetcher.asked, detach_if_large(body), response, *version);
     // An incremental response leaves out the partitions that have nothing new.
     for (const Asked& one : fetcher.asked) one.partition->responses += one.partition->not_before <= world_.now() ? 1U : 0U;
   }

@@ -51,6 +51,31 @@ TEST_F(ConnectionTest, CarriesManyCallsAtOnceAndGivesEachItsAnswer) {
   });
 }
 
+TEST_F(ConnectionTest, SharedBuffersDoNotMixLargeAndSmallResponses) {
+  run([&](runtime::World& world) {
+    const std::array connections{Connection::open(world, cluster.nodes[0], {}).value(),
+                                 Connection::open(world, cluster.nodes[0], {}).value()};
+    std::vector<runtime::Task<void>> calls;
+    for (const int partitions : {2'000, 1, 9'000, 2'001, 2, 900, 2'002, 3}) {
+      cluster.add_topic(std::to_string(partitions), partitions);
+      calls.push_back(runtime::start_task(world, "call", [&, partitions] {
+        protocol::MetadataRequest request;
+        request.topics.emplace().emplace_back().name = std::to_string(partitions);
+        protocol::MetadataResponse response;
+        ResponseBody body;
+        for (std::size_t turn = 0; turn < 4; ++turn) {
+          ASSERT_TRUE(connections[turn % 2]->call_into(response, request, body, end_of_time));
+          EXPECT_EQ(response.topics.at(0).partitions.back().partition_index, partitions - 1);
+          const std::string received{as_text(body.bytes)};
+          world.sleep_until(world.now() + 1ms);
+          EXPECT_TRUE(as_text(body.bytes) == received);
+        }
+      }));
+    }
+    for (auto& call : calls) static_cast<void>(call.join());
+  });
+}
+
 TEST_F(ConnectionTest, GivesUpACallAtItsDeadlineAndStaysUsable) {
   cluster.produce_script = {{.kind = Step::hold, .pause = 5s}};
   run([&](runtime::World& world) {

@@ -21,23 +21,51 @@ std::uint64_t payload_hash(const RecordTag& tag, std::size_t size) {
   return mix_words(mix_words(origin, tag.sequence), mix_words(static_cast<std::uint64_t>(tag.timestamp_ms), size));
 }
 
-// The filler consists of these. Every other word repeats, so that codecs have something to do.
-using FillerBlock = std::uint64_t __attribute__((vector_size(16)));
-FillerBlock first_filler_block(std::uint64_t hash) { return FillerBlock{0x21216c6c'61757173U, hash}; }
-FillerBlock filler_step(std::uint64_t hash) { return FillerBlock{0, std::rotl(hash, 29) | 1U}; }
+// The filler consists of blocks of two words. The first repeats, so that codecs have something to do, and the second counts.
+class Filler {
+ public:
+  explicit Filler(std::uint64_t hash) : first_{hash}, step_{std::rotl(hash, 29) | 1U} {}
 
-// Writes pairs of blocks, and returns the number of blocks that it wrote.
-#if defined(__x86_64__)
-[[gnu::target("avx2")]] std::size_t write_wide_filler(std::uint8_t* to, std::size_t blocks, FillerBlock first,
-                                                      FillerBlock step) {
-  using Pair = std::uint64_t __attribute__((vector_size(32)));
-  Pair pair{first[0], first[1], first[0], first[1] + step[1]};
-  const Pair pair_step{0, 2 * step[1], 0, 2 * step[1]};
+  // Calls `visit(position, piece)` for consecutive pieces of the first `size` bytes. Each piece is a number or a vector.
+  template <class Visit>
+  [[gnu::always_inline]] void for_each_piece(std::size_t size, const Visit& visit) const {
+    Pair pair{repeated, first_, repeated, first_ + step_};
+    const Pair pair_step{0, 2 * step_, 0, 2 * step_};
+    std::size_t at = 0;
 #pragma GCC unroll 4
-  for (std::size_t left = blocks / 2; left > 0; --left, to += sizeof pair, pair += pair_step)
-    std::memcpy(to, &pair, sizeof pair);
-  return blocks / 2 * 2;
-}
+    for (std::size_t left = size / sizeof pair; left > 0; --left, at += sizeof pair, pair += pair_step) visit(at, pair);
+    for (; at + sizeof repeated <= size; at += sizeof repeated) visit(at, word_at(at));
+    for (std::uint64_t rest = word_at(at); at < size; ++at, rest >>= 8U) visit(at, static_cast<std::uint8_t>(rest));
+  }
+
+  [[gnu::always_inline]] void write(MutableBytes into) const {
+    for_each_piece(into.size(),
+                   [to = into.data()](std::size_t at, const auto& piece) { std::memcpy(to + at, &piece, sizeof piece); });
+  }
+
+  [[nodiscard, gnu::always_inline]] bool matches(ByteView bytes) const {
+    Pair differs{};
+    for_each_piece(bytes.size(), [&differs, from = bytes.data()]<class Piece>(std::size_t at, const Piece& piece) {
+      Piece found;
+      std::memcpy(&found, from + at, sizeof found);
+      differs |= (Pair{} | found) ^ piece;
+    });
+    return (differs[0] | differs[1] | differs[2] | differs[3]) == 0;
+  }
+
+ private:
+  using Pair = std::uint64_t __attribute__((vector_size(32)));
+  static constexpr std::uint64_t repeated = 0x21216c6c'61757173U;
+
+  [[nodiscard]] std::uint64_t word_at(std::size_t at) const { return at % 16 == 0 ? repeated : first_ + (at / 16 * step_); }
+
+  std::uint64_t first_;
+  std::uint64_t step_;
+};
+
+#if defined(__x86_64__)
+[[gnu::target("avx2"), gnu::flatten]] void write_with_avx2(Filler filler, MutableBytes into) { filler.write(into); }
+[[gnu::target("avx2"), gnu::flatten]] bool matches_with_avx2(Filler filler, ByteView bytes) { return filler.matches(bytes); }
 #endif
 
 }  // namespace
@@ -52,25 +80,10 @@ void write_payload(MutableBytes into, const RecordTag& tag) {
   store_be(at + 8, tag.partition);
   store_be(at + 12, tag.sequence);
   store_be(at + 20, tag.timestamp_ms);
-  at += payload_bytes_min;
-  const std::size_t filler = into.size() - payload_bytes_min;
-  FillerBlock block = first_filler_block(hash);
-  const FillerBlock step = filler_step(hash);
-  std::size_t left = filler / sizeof block;
 #if defined(__x86_64__)
-  if (left >= 16 && __builtin_cpu_supports("avx2")) {
-    const std::size_t written = write_wide_filler(at, left, block, step);
-    left -= written;
-    at += written * sizeof block;
-    block += FillerBlock{0, written * step[1]};
-  }
+  if (__builtin_cpu_supports("avx2")) return write_with_avx2(Filler{hash}, into.subspan(payload_bytes_min));
 #endif
-#pragma GCC unroll 4
-  for (; left > 0; --left, at += sizeof block, block += step) {
-    std::memcpy(at, &block, sizeof block);
-  }
-  const FillerBlock last = block;
-  std::memcpy(at, &last, filler % sizeof last);
+  Filler{hash}.write(into.subspan(payload_bytes_min));
 }
 
 std::optional<RecordTag> read_payload_tag(ByteView bytes) {
@@ -88,21 +101,11 @@ std::optional<RecordTag> read_payload_tag(ByteView bytes) {
 std::optional<RecordTag> read_payload(ByteView bytes) {
   const std::optional<RecordTag> tag = read_payload_tag(bytes);
   if (!tag) return std::nullopt;
-  const std::uint64_t hash = payload_hash(*tag, bytes.size());
-  const std::uint8_t* at = bytes.data() + payload_bytes_min;
-  const std::size_t filler = bytes.size() - payload_bytes_min;
-  FillerBlock block = first_filler_block(hash);
-  const FillerBlock step = filler_step(hash);
-  FillerBlock differs{};
-#pragma GCC unroll 4
-  for (std::size_t left = filler / sizeof block; left > 0; --left, at += sizeof block, block += step) {
-    FillerBlock found;
-    std::memcpy(&found, at, sizeof found);
-    differs |= found ^ block;
-  }
-  const FillerBlock last = block;
-  if ((differs[0] | differs[1]) != 0 || std::memcmp(at, &last, filler % sizeof last) != 0) return std::nullopt;
-  return tag;
+  const Filler filler{payload_hash(*tag, bytes.size())};
+#if defined(__x86_64__)
+  if (__builtin_cpu_supports("avx2")) return matches_with_avx2(filler, bytes.subspan(payload_bytes_min)) ? tag : std::nullopt;
+#endif
+  return filler.matches(bytes.subspan(payload_bytes_min)) ? tag : std::nullopt;
 }
 
 }  // namespace squall::scenarios

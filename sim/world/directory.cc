@@ -129,9 +129,13 @@ Result<void> NameTree::rename(std::string_view from, std::string_view to) {
   if (!source) return std::unexpected{source.error()};
   const auto target = place_of(to);
   if (!target) return std::unexpected{target.error()};
-  const InodeRef inode = entry(*source->directory, source->name);
-  if (!inode) return std::unexpected{IoError::not_found};
-  const InodeRef replaced = entry(*target->directory, target->name);
+  auto& source_entries = source->directory->directory.change().entries;
+  const auto found = source_entries.find(source->name);
+  if (found == source_entries.end()) return std::unexpected{IoError::not_found};
+  const auto [before, inode] = *found;
+  auto& target_entries = target->directory->directory.change().entries;
+  const auto next = target_entries.lower_bound(target->name);
+  const InodeRef replaced = next != target_entries.end() && next->first.text() == target->name ? next->second : nullptr;
   if (replaced == inode) return {};
   if (replaced && replaced->is_directory) {
     if (!inode->is_directory) return std::unexpected{IoError::is_a_directory};
@@ -142,10 +146,9 @@ Result<void> NameTree::rename(std::string_view from, std::string_view to) {
     return std::unexpected{IoError::invalid_argument};
   }
   if (inode->is_directory) known_.clear();
-  const Name before{source->name, long_names_};
-  const Name after{target->name, long_names_};
-  assign(*source->directory, before, nullptr);
-  assign(*target->directory, after, inode);
+  const Name after = replaced ? next->first : Name{target->name, long_names_};
+  target_entries.insert_or_assign(next, after, inode);
+  source_entries.erase(found);
   note({.first = {.directory = source->directory, .name = before, .before = inode, .after = nullptr},
         .second = Assignment{.directory = target->directory, .name = after, .before = replaced, .after = inode}});
   return {};
@@ -154,12 +157,13 @@ Result<void> NameTree::rename(std::string_view from, std::string_view to) {
 Result<void> NameTree::remove(std::string_view path) {
   const auto place = place_of(path);
   if (!place) return std::unexpected{place.error()};
-  const InodeRef inode = entry(*place->directory, place->name);
-  if (!inode) return std::unexpected{IoError::not_found};
+  auto& entries = place->directory->directory.change().entries;
+  const auto found = entries.find(place->name);
+  if (found == entries.end()) return std::unexpected{IoError::not_found};
+  const auto [name, inode] = *found;
   if (inode->is_directory && !inode->directory->entries.empty()) return std::unexpected{IoError::not_empty};
   if (inode->is_directory) known_.clear();
-  const Name name{place->name, long_names_};
-  assign(*place->directory, name, nullptr);
+  entries.erase(found);
   note({.first = {.directory = place->directory, .name = name, .before = inode, .after = nullptr}});
   return {};
 }

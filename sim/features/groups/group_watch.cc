@@ -349,8 +349,9 @@ bool GroupWatch::is_drained(const Group& group) const {
   return std::ranges::all_of(group.partitions, [&](const Waiting& one) {
     const PartitionHistory& partition = checks_.history.partition(one.id);
     const std::int64_t frontier = checks_.delivered.frontier(group.measures.name, one.id);
+    if (frontier >= partition.end()) return true;
     const Subject next = group_subject(partition, group.measures.name, {frontier, frontier + 1});
-    return frontier >= partition.end() || checks_.delivered.is_waived("not_processed", next);
+    return checks_.delivered.is_waived("not_processed", next);
   });
 }
 

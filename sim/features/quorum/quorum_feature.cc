@@ -25,11 +25,12 @@ Duration step_down_time(const Cluster& cluster) {
 
 void settle_voters(const Cluster& cluster, CheckList& checks, RunDriver& driver) {
   const auto agreed = [&] {
+    if (cluster.voter_changes != 0) return false;
     const std::vector<VoterView> voters = cluster.view().voters();
-    return cluster.voter_changes == 0 && !voters.empty() && std::ranges::all_of(cluster.servers, [&](const ServerNode& server) {
-             const ServerInspector* process = cluster.inspect(server);
-             return process == nullptr || process->voters() == voters;
-           });
+    return !voters.empty() && std::ranges::all_of(cluster.servers, [&](const ServerNode& server) {
+      const ServerInspector* process = cluster.inspect(server);
+      return process == nullptr || process->voters() == voters;
+    });
   };
   if (driver.await("voters settle", stop_limit, agreed) || driver.stopped()) return;
   const Check check{checks, voters_agree_check};

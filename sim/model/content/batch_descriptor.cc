@@ -16,6 +16,12 @@ constexpr std::array<std::uint8_t, 13> header_field_bytes{8, 4, 4, 1, 4, 2, 4, 8
 constexpr unsigned group_length_bits = 3;
 constexpr unsigned group_length_mask = (1U << group_length_bits) - 1;
 
+// Most numbers of a record take one or two bytes, and the branches are cheaper than the general formula.
+std::size_t record_number_size(std::int64_t value) {
+  if (zigzag(value) < 1U << 7U) return 1;
+  return zigzag(value) < 1U << 14U ? 2 : varlong_size(value);
+}
+
 // Numbers are unsigned so that differences wrap.
 struct RecordShape {
   enum Field : std::uint8_t { time_delta, value_size, offset_delta, sequence, origin, tag_time, number_count };
@@ -46,10 +52,11 @@ struct RecordShape {
   }
   // The record's length field.
   [[nodiscard]] std::int64_t length() const {
-    return static_cast<std::int64_t>(1 + varlong_size(signed_at(time_delta)) + varlong_size(signed_at(offset_delta)) +
-                                     key.size() + varlong_size(signed_at(value_size)) + value_bytes() + headers.size());
+    return static_cast<std::int64_t>(1 + record_number_size(signed_at(time_delta)) +
+                                     record_number_size(signed_at(offset_delta)) + key.size() +
+                                     record_number_size(signed_at(value_size)) + value_bytes() + headers.size());
   }
-  [[nodiscard]] std::size_t encoded_size() const { return varlong_size(length()) + static_cast<std::size_t>(length()); }
+  [[nodiscard]] std::size_t encoded_size() const { return record_number_size(length()) + static_cast<std::size_t>(length()); }
   void encode(std::uint8_t* to) const {
     to = write_varlong(to, length());
     *to++ = 0;  // attributes
@@ -92,7 +99,7 @@ void append_descriptor_number(ByteBuffer& to, std::uint64_t value) {
 }
 
 // A tombstone leaves the tag's fields in `shape` as they are.
-bool parse_record_shape(VarintCursor& records, RecordShape& shape) {
+[[gnu::flatten]] bool parse_record_shape(VarintCursor& records, RecordShape& shape) {
   const std::size_t size_before = records.rest.size();
   VarintCursor record{records.take(records.signed_number())};
   if (record.number() != 0) return false;
@@ -191,7 +198,7 @@ ByteView generate_header(ByteView descriptor, MutableBytes header) {
 
 std::uint64_t generated_records_size(ByteView rest) { return VarintCursor{rest}.number(); }
 
-void generate_records(ByteView rest, MutableBytes into, std::uint64_t at, ByteBuffer& scratch) {
+[[gnu::flatten]] void generate_records(ByteView rest, MutableBytes into, std::uint64_t at, ByteBuffer& scratch) {
   VarintCursor groups{rest};
   groups.number();
   RecordShape shape;

@@ -8,9 +8,12 @@
 #include <openssl/pkcs12.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
+#include <tuple>
 
 #include "core/base/assert.h"
+#include "core/protocol/sasl/key_cache.h"
 
 namespace squall::protocol::sasl {
 namespace {
@@ -25,6 +28,17 @@ const std::uint8_t* non_null(ByteView bytes) {
 
 void require_libcrypto(bool succeeded) {
   if (!succeeded) fatal(ExitCode::internal_error, "libcrypto cannot compute SHA-2; check the OpenSSL configuration");
+}
+
+using DerivedKeys = std::map<std::tuple<Hash, std::int32_t, std::string, std::string>, ByteBuffer>;
+thread_local std::optional<DerivedKeys> derived_keys;  // allowed: the results of a pure function
+
+ByteBuffer derive_key(Hash hash, std::string_view password, ByteView salt, std::int32_t iterations) {
+  const int size = EVP_MD_get_size(evp_of(hash));
+  ByteBuffer result(static_cast<std::size_t>(size));
+  require_libcrypto(PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), non_null(salt),
+                                      static_cast<int>(salt.size()), iterations, evp_of(hash), size, result.data()) == 1);
+  return result;
 }
 
 }  // namespace
@@ -83,11 +97,16 @@ ByteBuffer hmac(Hash hash, ByteView key, ByteView data) {
 
 ByteBuffer pbkdf2(Hash hash, std::string_view password, ByteView salt, std::int32_t iterations) {
   SQUALL_ASSERT(iterations > 0, "the iteration count was checked");
-  const int size = EVP_MD_get_size(evp_of(hash));
-  ByteBuffer result(static_cast<std::size_t>(size));
-  require_libcrypto(PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), non_null(salt),
-                                      static_cast<int>(salt.size()), iterations, evp_of(hash), size, result.data()) == 1);
-  return result;
+  if (!derived_keys) return derive_key(hash, password, salt, iterations);
+  constexpr std::size_t keys_max = 4096;
+  if (derived_keys->size() == keys_max) derived_keys->clear();
+  ByteBuffer& key = (*derived_keys)[{hash, iterations, std::string{password}, std::string{as_text(salt)}}];
+  if (key.empty()) key = derive_key(hash, password, salt, iterations);
+  return key;
+}
+
+void cache_derived_keys() {
+  if (!derived_keys) derived_keys.emplace();
 }
 
 bool secrets_equal(ByteView left, ByteView right) {

@@ -11,6 +11,10 @@
 #include "sim/scenario/plan/run_id.h"
 #include "tools/squall/host/exit_codes.h"
 
+namespace squall::scenarios {
+struct RunResult;
+}
+
 namespace squall::tools {
 
 struct ReplaySource;
@@ -38,7 +42,7 @@ struct RunArguments {
   std::vector<scenarios::Branch> branches;
   scenarios::OnReached on_reached;                               // may branch the run off; empty: it does not
   std::function<void(const scenarios::ReachedState&)> on_state;  // as in RunnerOptions
-  std::function<void(std::uint64_t steps)> on_end;
+  std::function<void(scenarios::RunResult&)> on_end;             // may change the result before it is reported
   bool verify = false;
   bool json = false;
   bool verbose = false;

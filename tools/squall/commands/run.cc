@@ -344,7 +344,7 @@ class Session {
                         arguments_.json, exit_harness, first->result.id);
       }
     }
-    if (arguments_.on_end) arguments_.on_end(first->result.events);
+    if (arguments_.on_end) arguments_.on_end(first->result);
     if (programs != nullptr) mode_ = scenarios::time_mode_text(*programs);
     count_server_events(first->result);
     impact_.add(seed, first->result);

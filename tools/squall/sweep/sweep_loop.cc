@@ -20,6 +20,7 @@
 #include "core/base/bytes.h"
 #include "core/base/crc32c.h"
 #include "core/base/text.h"
+#include "core/protocol/sasl/key_cache.h"
 #include "core/runtime/linux/installation.h"
 #include "reports/database/database.h"
 #include "reports/sweep/sweep_report.h"
@@ -36,6 +37,7 @@
 #include "tools/squall/sweep/compiler_counters.h"
 #include "tools/squall/sweep/differential.h"
 #include "tools/squall/sweep/explorer.h"
+#include "tools/squall/sweep/result_trimmer.h"
 #include "tools/squall/sweep/sweep_findings.h"
 #include "tools/squall/sweep/sweep_jobs.h"
 #include "tools/squall/sweep/sweep_results.h"
@@ -91,10 +93,12 @@ std::expected<std::optional<Seconds>, std::string> parse_budget(std::string_view
 
 // Tells the runs of one build from another's.
 std::string program_digest() {
-  std::ifstream file{runtime::program_file(), std::ios::binary | std::ios::ate};
-  std::string bytes(static_cast<std::size_t>(std::max<std::streamoff>(0, file.tellg())), '\0');
-  file.seekg(0).read(bytes.data(), static_cast<std::streamsize>(bytes.size()));
-  return fmt::format("{:08x}", crc32c(as_bytes(bytes)));
+  std::ifstream file{runtime::program_file(), std::ios::binary};
+  std::string block(std::size_t{64} << 10, '\0');
+  std::uint32_t digest = 0;
+  while (file.read(block.data(), std::ssize(block)).gcount() > 0)
+    digest = crc32c(as_bytes(block).first(static_cast<std::size_t>(file.gcount())), digest);
+  return fmt::format("{:08x}", digest);
 }
 
 class Sweep {
@@ -273,7 +277,10 @@ class Sweep {
     run.target = arguments_.target;
     run.keep = arguments_.keep;
     run.on_state = [&coverage](const scenarios::ReachedState& state) { coverage.state(state); };
-    run.on_end = [&coverage](std::uint64_t steps) { coverage.ended(steps); };
+    run.on_end = [&](scenarios::RunResult& result) {
+      coverage.ended(result.events);
+      if (!differential_) trimmer_.trim(result);
+    };
     if (explorer_) run.on_reached = explore({listed.name, job.seed, listed.digest});
     // Each run on server programs has a new process, which therefore knows of it.
     const auto folder = [&] { return RunFolder{arguments_, key_of(running_.at({job.subject, job.seed, job.input}).run)}; };
@@ -390,6 +397,7 @@ class Sweep {
                                 0,
                                 0,
                                 "running"};
+  ResultTrimmer trimmer_{!arguments_.results.empty(), arguments_.timelines};
   std::optional<Explorer> explorer_;
   std::optional<Differential> differential_;
   // The CPU time of programs counts only once their run's process has exited.
@@ -446,6 +454,7 @@ int run_sweep(const SweepArguments& arguments, const SweepSettings& settings, Ru
   std::signal(SIGINT, [](int signal) { interrupted = signal; });
   std::signal(SIGTERM, [](int signal) { interrupted = signal; });
   keep_freed_memory();
+  protocol::sasl::cache_derived_keys();
   return Sweep{arguments, settings, source, std::move(*results)}.go();
 }
 

@@ -148,23 +148,11 @@ class ScenarioRun {
   }
 
   void report_states(AssembledCluster& added) {
-    ClusterRun& run = added.run;
-    const auto report = [this, &run](ReachedState state, NodeIndex node) {
-      state.at = target_.now() - run.cluster.begun;
-      state.node = run.cluster.node_names[node];
-      options_.on_state(state);
-    };
-    const auto on_event = [report, &added](const runtime::ProductEvent& event) {
+    const auto on_event = [this, &added](const runtime::ProductEvent& event) {
       const auto state = added.run.under_faults ? added.states.at(event) : std::nullopt;
-      if (state) report({.number = *state, .partition = event.text("partition").value_or("")}, event.node);
+      if (state) options_.on_state({*state, target_.now() - added.run.cluster.begun});
     };
-    run.hooks.on_rare_event(on_event, Turn::late);
-    run.hooks.on(RunStage::start, [report, &run] {
-      if (run.cluster.target.inspector() == nullptr) return;  // real processes report no probes
-      run.cluster.target.fault_injector()->observe(TriggerSource::probe, [report, &run](const NodeActivity& hit) {
-        if (run.under_faults && run.cluster.has_node(hit.node)) report({.probe = hit.name}, hit.node);
-      });
-    });
+    added.run.hooks.on_rare_event(on_event, Turn::late);
   }
 
   std::vector<ClusterRun*> connect_clusters() {

@@ -16,35 +16,33 @@
 namespace squall::tools {
 namespace {
 
-using generator::Moment;
 using generator::Recipe;
 using ItemKind = CoveredItem::Kind;
 
-RunCoverage coverage_of(const Recipe& recipe) {
-  CoverageRecorder recorder;
+std::vector<std::pair<Duration, std::uint64_t>> states_of(const Recipe& recipe) {
+  std::vector<std::pair<Duration, std::uint64_t>> states;
   scenarios::RunOptions options;
   options.seed = recipe.run_seed;
-  options.on_state = [&](const scenarios::ReachedState& state) { recorder.state(state); };
+  options.on_state = [&](const scenarios::ReachedState& state) { states.emplace_back(state.at, state.number); };
   EXPECT_TRUE(run_scenario(scenarios::parse_scenario(generate(recipe).text, "generated", "generated").value(), options));
+  return states;
+}
+
+TEST(CoverageRecorder, SendsEachStateOnceBesideTheResult) {
+  CoverageRecorder recorder;
+  for (const std::uint64_t number : {7U, 9U, 7U}) recorder.state({number});
   std::string output = "result\n" + recorder.line({});
-  RunCoverage coverage = take_coverage(output);
+  EXPECT_EQ(std::ranges::count(take_coverage(output).items, ItemKind::state, &CoveredItem::kind), 2);
   EXPECT_EQ(output, "result\n");
-  return coverage;
 }
 
 TEST(Continuation, ReachesItsParentsStateAtTheSameTime) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     Recipe recipe{.seed = seed, .run_seed = seed, .required = "storage"};
-    std::vector<CoveredItem> items = coverage_of(recipe).items;
-    std::erase_if(items, [](const CoveredItem& one) { return one.kind != ItemKind::probe || !one.moment; });
-    std::ranges::sort(items, {}, [](const CoveredItem& one) { return one.moment->at; });
-    const CoveredItem& rare = items.at(items.size() / 2);
-    for (std::uint64_t way = 0; way < 4; ++way) {
-      recipe.continuations = {{*rare.moment, way}};
-      EXPECT_TRUE(std::ranges::any_of(coverage_of(recipe).items, [&](const CoveredItem& one) {
-        return one.key() == rare.key() && one.moment && one.moment->at == rare.moment->at;
-      })) << generate(recipe).text;
-    }
+    const auto states = states_of(recipe);
+    const auto middle = states.at(states.size() / 2);
+    recipe.continuations = {{{middle.first, "broker-1", ""}, seed}};
+    EXPECT_THAT(states_of(recipe), ::testing::Contains(middle)) << generate(recipe).text;
   }
 }
 
@@ -63,8 +61,8 @@ TEST(Continuation, IsValidForAnyMoment) {
 }
 
 TEST(Corpus, PrefersTheEntryWhoseStateIsStillRare) {
-  const CoveredItem rare{ItemKind::state, 1, Moment{.node = "broker-2"}};
-  const CoveredItem common{ItemKind::state, 2, Moment{.node = "broker-1"}};
+  const CoveredItem rare{ItemKind::state, 1};
+  const CoveredItem common{ItemKind::state, 2};
   CoverageCounts counts;
   Corpus corpus;
   corpus.add({.seed = 10}, counts.add({{rare}}), 1000);
@@ -73,7 +71,6 @@ TEST(Corpus, PrefersTheEntryWhoseStateIsStillRare) {
   Random random{1};
   for (int nth = 0; nth < 20; ++nth) {
     EXPECT_EQ(corpus.mutation(counts, random).seed, 10U);
-    EXPECT_EQ(corpus.continuation(counts, random).continuations.at(0).from.node, "broker-2");
   }
 }
 

@@ -42,6 +42,12 @@ class FuzzTest(CommandCase):
         self.assertEqual((result["verdict"], result["failures"]), ("held", []))
         self.assertGreater(result["runs"], 200)
 
+    def test_the_report_is_the_same_without_a_database(self):
+        saved, unsaved = (self.result("fuzz", "--seeds", "1..4", "--jobs", "1", *more) for more in (["--results", "r.db"], []))
+        times = {"wall_s": 0, "cpu_s": 0}
+        self.assertEqual(saved | times, unsaved | times)
+        self.assertGreater(len(unsaved["never_reached"]), 100)
+
     def test_a_run_repeats_from_its_id_and_from_its_scenario_file(self):
         self.squall("fuzz", "--seeds", "1..4", "--results", "r.db")
         runs = self.query("r.db", "SELECT id, seed, trace FROM run")

@@ -1,4 +1,5 @@
 // What follows a rare state: a few steps, aimed at its node and partition, that make a latent error visible.
+// Only stored corpus runs have such steps: the search adds none.
 // No step adds a client, because that would change the run before the state.
 #include <algorithm>
 #include <utility>

@@ -5,22 +5,16 @@
 namespace squall::tools {
 
 void Corpus::add(const generator::Recipe& recipe, const std::vector<CoveredItem>& new_items, std::uint64_t cost) {
-  if (new_items.empty()) return;
-  runs_.push_back({recipes_.size(), new_items, cost});
-  for (const CoveredItem& item : new_items) {
-    if (item.moment && recipe.continuations.size() < generator::continuations_max)
-      moments_.push_back({recipes_.size(), {item}, cost});
-  }
-  recipes_.push_back(recipe);
+  if (!new_items.empty()) runs_.push_back({recipe, new_items, cost});
 }
 
-const Corpus::Entry& Corpus::choose(std::vector<Entry>& entries, const CoverageCounts& counts, Random& random) {
+generator::Recipe Corpus::mutation(const CoverageCounts& counts, Random& random) {
   constexpr int candidates = 32;
   constexpr std::uint64_t scale = std::uint64_t{1} << 40U;
-  Entry* best = &entries.front();
+  Entry* best = &runs_.front();
   std::uint64_t best_priority = 0;
   for (int nth = 0; nth < candidates; ++nth) {
-    Entry& entry = entries[random.below(entries.size())];
+    Entry& entry = runs_[random.below(runs_.size())];
     std::uint64_t rarity = 0;
     for (const CoveredItem& item : entry.items) rarity += scale * item.worth() / counts.runs_with(item);
     if (const std::uint64_t priority = rarity / entry.cost / (1 + entry.derived); priority >= best_priority) {
@@ -29,18 +23,7 @@ const Corpus::Entry& Corpus::choose(std::vector<Entry>& entries, const CoverageC
     }
   }
   ++best->derived;
-  return *best;
-}
-
-generator::Recipe Corpus::mutation(const CoverageCounts& counts, Random& random) {
-  return generator::mutate(recipes_[choose(runs_, counts, random).recipe], random);
-}
-
-generator::Recipe Corpus::continuation(const CoverageCounts& counts, Random& random) {
-  const Entry& entry = choose(moments_, counts, random);
-  generator::Recipe child = recipes_[entry.recipe];
-  child.continuations.push_back({*entry.items.front().moment, random.below(generator::derived_seeds)});
-  return child;
+  return generator::mutate(best->recipe, random);
 }
 
 }  // namespace squall::tools

@@ -15,22 +15,17 @@ class Corpus {
  public:
   void add(const generator::Recipe& recipe, const std::vector<CoveredItem>& new_items, std::uint64_t cost);
   [[nodiscard]] bool can_mutate() const { return !runs_.empty(); }
-  [[nodiscard]] bool can_continue() const { return !moments_.empty(); }
   [[nodiscard]] generator::Recipe mutation(const CoverageCounts& counts, Random& random);
-  [[nodiscard]] generator::Recipe continuation(const CoverageCounts& counts, Random& random);
 
  private:
   struct Entry {
-    std::size_t recipe = 0;
+    generator::Recipe recipe;
     std::vector<CoveredItem> items;
     std::uint64_t cost = 0;
     std::uint64_t derived = 0;
   };
-  [[nodiscard]] static const Entry& choose(std::vector<Entry>& entries, const CoverageCounts& counts, Random& random);
 
-  std::vector<generator::Recipe> recipes_;
   std::vector<Entry> runs_;
-  std::vector<Entry> moments_;  // each has one item, which has a moment
 };
 
 }  // namespace squall::tools

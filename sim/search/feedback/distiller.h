@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sim/search/feedback/feedback.h"
+#include "sim/search/generator/choices.h"
 
 namespace squall::tools {
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 
 #include "core/base/reached.h"
@@ -11,7 +10,7 @@
 namespace squall::tools {
 namespace {
 
-// The line has the steps, and then a word for each item: its kind and number, and perhaps ",nanoseconds,node,partition".
+// The line has the steps, and then a word for each item: its kind and number.
 constexpr std::string_view coverage_prefix = "#coverage ";
 
 std::string_view take_coverage_field(std::string_view& text, char separator) {
@@ -30,10 +29,7 @@ std::uint64_t take_coverage_number(std::string_view& text, char separator) {
 CoveredItem decode_item(std::string_view word) {
   CoveredItem item{.kind = static_cast<CoveredItem::Kind>(word.front())};
   word.remove_prefix(1);
-  item.number = take_coverage_number(word, ',');
-  if (!word.empty()) {
-    item.moment = {Duration{take_coverage_number(word, ',')}, std::string{take_coverage_field(word, ',')}, std::string{word}};
-  }
+  item.number = take_coverage_number(word, ' ');
   return item;
 }
 
@@ -49,23 +45,17 @@ std::uint64_t CoveredItem::worth() const {
   return 1;
 }
 
-void CoverageRecorder::state(const scenarios::ReachedState& state) {
-  std::string& moment = state.probe.empty() ? states_[state.number] : probes_[state.probe];
-  if (!moment.empty()) return;
-  moment = fmt::format(",{},{},{}", state.at.count(), state.node, state.partition);
-  std::erase_if(moment, [](unsigned char letter) { return std::isspace(letter) != 0; });
-}
+void CoverageRecorder::state(const scenarios::ReachedState& state) { states_.insert(state.number); }
 
 std::string CoverageRecorder::line(const std::vector<std::uint64_t>& blocks) const {
   std::string text = fmt::format("{}{}", coverage_prefix, steps_);
   std::uint64_t probe = 0;
   for (const ReachedPoint* point : reached_points()) {
-    if (point->times() > 0)
-      text += fmt::format(" p{}{}", probe, probes_.contains(point->name()) ? probes_.at(point->name()) : "");
+    if (point->times() > 0) text += fmt::format(" p{}", probe);
     if (point->times() > 1) text += fmt::format(" c{}", (probe * 2) + (point->times() < 8 ? 0 : 1));
     ++probe;
   }
-  for (const auto& [number, moment] : states_) text += fmt::format(" s{}{}", number, moment);
+  for (const std::uint64_t number : states_) text += fmt::format(" s{}", number);
   for (const std::uint64_t block : blocks) text += " b" + std::to_string(block);
   return text + '\n';
 }

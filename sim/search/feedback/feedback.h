@@ -2,15 +2,12 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <optional>
+#include <set>
 #include <string>
-#include <string_view>
 #include <unordered_map>
 #include <vector>
 
 #include "sim/runner/reached_state.h"
-#include "sim/search/generator/choices.h"
 
 namespace squall::tools {
 
@@ -23,8 +20,7 @@ struct CoveredItem {
   };
 
   Kind kind = Kind::state;
-  std::uint64_t number = 0;                   // for a probe, its index in `reached_points`
-  std::optional<generator::Moment> moment{};  // the first occurrence of a probe or state, if it was under faults
+  std::uint64_t number = 0;  // for a probe, its index in `reached_points`
 
   [[nodiscard]] std::uint64_t key() const { return (number << 8U) | static_cast<unsigned char>(kind); }
   // A probe is worth most, because there are far fewer.
@@ -48,9 +44,7 @@ class CoverageRecorder {
   [[nodiscard]] std::string line(const std::vector<std::uint64_t>& blocks) const;
 
  private:
-  // The values are encoded moments.
-  std::map<std::uint64_t, std::string> states_;
-  std::map<std::string_view, std::string> probes_;
+  std::set<std::uint64_t> states_;
   std::uint64_t steps_ = 0;
 };
 

@@ -13,8 +13,8 @@ namespace {
 
 // Until then nearly every state looks rare.
 constexpr std::uint64_t warm_up_runs = 100;
-// By origin. New seeds keep half of the time after the corpus, because a derived run stays close to its parent.
-constexpr std::array<std::uint64_t, 4> time_shares{3, 24, 2, 1};
+// By origin.
+constexpr std::array<std::uint64_t, 3> time_shares{1, 8, 1};
 
 }  // namespace
 
@@ -25,11 +25,10 @@ ClusterRuns::ClusterRuns(ClusterSearch search)
       is_measured_(search_.corpus.size()) {}
 
 ClusterRuns::Origin ClusterRuns::next_origin() {
-  const bool is_warm = measured_runs_ >= warm_up_runs;
+  const bool has_stored = entries_used_ < search_.corpus.size();
+  const bool mutates = search_.mutates && !has_stored && measured_runs_ >= warm_up_runs && found_.can_mutate();
   Origin next = fresh;
-  for (const auto& [origin, is_ready] : {std::pair{stored, entries_used_ < search_.corpus.size()},
-                                         {continued, is_warm && search_.continues && found_.can_continue()},
-                                         {mutated, is_warm && search_.mutates && found_.can_mutate()}}) {
+  for (const auto& [origin, is_ready] : {std::pair{stored, has_stored}, {mutated, mutates}}) {
     if (!is_ready) cost_per_share_[origin] = cost_per_share_[fresh];  // it saves up no time
     if (cost_per_share_[origin] < cost_per_share_[next]) next = origin;
   }
@@ -39,7 +38,6 @@ ClusterRuns::Origin ClusterRuns::next_origin() {
 generator::Recipe ClusterRuns::next_recipe(Origin origin, const CoverageCounts& counts) {
   switch (origin) {
     case stored: return search_.corpus[entries_used_++];
-    case continued: return found_.continuation(counts, random_);
     case mutated: return found_.mutation(counts, random_);
     case fresh: break;
   }
@@ -70,8 +68,12 @@ void ClusterRuns::ended(const PlannedRun& run, const RunFeedback& feedback) {
   const Running ended = std::move(running_.extract(run.ticket).mapped());
   const bool was_run = feedback.wall.count() > 0;
   const std::uint64_t cost = feedback.coverage.cost();
+  // The first stored runs find the most. After them, new seeds get twice the time of mutations, which stay close to their
+  // parents.
+  const bool is_doubled = ended.origin == fresh && search_.mutates && measured_runs_ >= warm_up_runs;
+  const std::uint64_t share = time_shares[ended.origin] * (is_doubled ? 2 : 1);
   // A derived run that was in the database must not be free, or there would be no end of them.
-  if (was_run || ended.origin != fresh) cost_per_share_[ended.origin] += cost / time_shares[ended.origin];
+  if (was_run || ended.origin != fresh) cost_per_share_[ended.origin] += cost / share;
   if (ended.origin == fresh && search_.divides_time) feature_time_.ended(ended.recipe.required, cost);
   // Runs derived from a failing one would find the same failure.
   if (!feedback.passed) return;

@@ -18,7 +18,6 @@ struct ClusterSearch {
   std::string_view focus;
   ShardSeeds seeds;
   bool has_budget = false;  // without one, the sweep is expected to run all seeds
-  bool continues = false;
   bool mutates = false;
   bool divides_time = false;  // between the features
   std::vector<generator::Recipe> corpus{};
@@ -37,7 +36,7 @@ class ClusterRuns final : public RunSource {
   [[nodiscard]] std::vector<generator::Recipe> unmeasured_corpus() const;
 
  private:
-  enum Origin : std::uint8_t { fresh, stored, continued, mutated };
+  enum Origin : std::uint8_t { fresh, stored, mutated };
   struct Running {
     Origin origin;
     std::size_t entry;  // in the corpus, if it is stored
@@ -52,7 +51,7 @@ class ClusterRuns final : public RunSource {
   Random random_;
   Corpus found_;
   FeatureTime feature_time_;
-  std::array<std::uint64_t, 4> cost_per_share_{};  // by origin
+  std::array<std::uint64_t, 3> cost_per_share_{};  // by origin
   std::map<std::uint64_t, Running> running_;       // by ticket
   std::vector<bool> is_measured_;                  // by corpus entry
   std::uint64_t tickets_ = 0;

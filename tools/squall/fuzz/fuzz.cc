@@ -28,6 +28,7 @@
 namespace squall::tools {
 namespace {
 
+// Release 0.3.0 had continuations, so their name is still accepted.
 constexpr auto fuzz_mechanisms = std::to_array<std::string_view>(
     {"components", "corpus", "continuations", "mutations", "feature-time", "held-messages", "restart-comparison", "episodes"});
 constexpr std::uintmax_t corpus_bytes_max = 16U << 20U;
@@ -121,7 +122,6 @@ int run_fuzz(const FuzzArguments& arguments, SweepSettings& settings, ShardSeeds
   ClusterSearch search{.focus = arguments.focus,
                        .seeds = seeds,
                        .has_budget = settings.has_budget(),
-                       .continues = uses_feedback(arguments, settings, "continuations"),
                        .mutates = uses_feedback(arguments, settings, "mutations"),
                        .divides_time = has_all && uses_feedback(arguments, settings, "feature-time"),
                        .omitted = omitted_features(arguments.without),

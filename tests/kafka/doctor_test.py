@@ -65,7 +65,9 @@ class RealKafka(Incidents, unittest.TestCase):
         one, two, three = self.cluster.endpoints
         unnamed = self.watch(0, ["--metrics-endpoint", f"{one},{two},{three}"])
         self.assertEqual([node["instance"] for node in unnamed["cluster"]["nodes"]], self.cluster.endpoints)
-        result = self.watch(4, ["--metrics-endpoint", f"{one},{two},3={three}"])
+        # A rate needs two scrapes, which a busy machine may not finish in time.
+        result = self.eventually(lambda result: all(row["records_per_second"] is not None for row in result["load"] if row["topic"] == "orders"),
+                                 4, ["--metrics-endpoint", f"{one},{two},3={three}"])
         self.assertEqual([node["instance"] for node in result["cluster"]["nodes"]], self.cluster.endpoints)
         self.assert_sees_traffic(result)
 

@@ -390,6 +390,27 @@ class SearchTest(Case):
         self.assertEqual((report["verdict"], list(report["patterns"])), ("did-nothing", ["write-outage"]))
         self.assertIn("from its first record", report["inconclusive_reason"])
 
+    def test_a_record_without_a_key_is_a_duplicate_in_another_partition_too(self):
+        (self.folder / "app.py").write_text("""import os, time
+from confluent_kafka import Producer
+producer = Producer({"bootstrap.servers": os.environ["BOOTSTRAP_SERVERS"]})
+partition = int(os.path.exists(os.environ["SQUALL_SHARED"] + "/ran"))
+open(os.environ["SQUALL_SHARED"] + "/ran", "w").close()
+for value in ["repeated", f"only {partition}"]:
+    producer.produce("out", value, partition=partition)
+producer.flush()
+time.sleep(100)
+""")
+        (self.folder / "s.toml").write_text(f"""title = "A restart"
+cluster = {{ brokers = 1 }}
+topic = [{{ name = "out", partitions = 2 }}]
+application = [{{ name = "app", command = ["{sys.executable}", "app.py"] }}]
+fault = [{{ at = "3s", crash = {{ node = "application(app)", for = "1s" }} }}]
+expect = {{ forbid_findings = ["records_resent"] }}
+run = {{ duration = "15s" }}
+""")
+        self.assertIn("out/1: the record at offset 0 equals that at offset 0 of out/0", json.dumps(self.report(1, "run", "s.toml")))
+
     def test_bugs_around_transactions_fail_and_their_fixed_twin_passes(self):
         (self.folder / "app.py").write_text(TRANSACTOR)
         for options, bug, check in [

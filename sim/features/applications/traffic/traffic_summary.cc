@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "core/protocol/api.h"
+#include "sim/features/applications/traffic/resends.h"
 #include "sim/features/applications/traffic/traffic_monitor.h"
 
 namespace squall::scenarios {
@@ -119,10 +120,14 @@ ApplicationReport TrafficMonitor::report(const FinalLogReader& logs, Instant now
   Impact& impact = report.impact;
   impact.complete = true;
   FindingLog findings = findings_;
+  std::vector<StoredCopy> keyless;
+  std::string_view topic;
   for (const auto& [name, ledger] : ledgers_) {
+    if (std::exchange(topic, name.topic) != name.topic) report_resends(std::exchange(keyless, {}), findings, impact);
     const std::optional<FinalLog> log = logs && ledger.needs_log() ? logs(name) : std::nullopt;
-    ledger.report(name, log ? &*log : nullptr, transactions_.committed(), now, findings, impact);
+    ledger.report(name, log ? &*log : nullptr, transactions_.committed(), now, findings, impact, keyless);
   }
+  report_resends(std::move(keyless), findings, impact);
   for (const auto& [broker, load] : broker_load_) impact.brokers.push_back({broker.value(), load});
   reads_.report(findings, impact);
   shares_.report(findings, impact);

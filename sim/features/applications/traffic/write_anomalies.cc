@@ -3,7 +3,7 @@
 
 #include "core/base/plural.h"
 #include "core/base/sort.h"
-#include "sim/features/applications/traffic/write_ledger.h"
+#include "sim/features/applications/traffic/resends.h"
 
 namespace squall::scenarios {
 
@@ -34,49 +34,20 @@ void WriteLedger::report_reordering(const std::string& name, std::span<const Sto
   }
 }
 
-// Equal records are resends only if each has a reason, and the partition's other records are unique.
-void WriteLedger::report_resends(std::span<const Stored> stored, const std::set<std::int64_t>& retried, FindingLog& findings,
-                                 PartitionImpact& partition, Impact& impact) const {
-  std::vector<const Stored*> sorted;
-  for (const Stored& one : stored) {
-    if (one.is_visible && !retried.contains(one.record->offset.value())) sorted.push_back(&one);
-  }
-  stable_sort_by(sorted, [](const Stored* one) { return one->record->content; });
-  struct Resend {
-    const Stored* first = nullptr;
-    const Stored* again = nullptr;  // an acknowledged copy
-    std::int64_t count = 0;
-    std::string_view reason;
-  };
-  std::vector<Resend> resends;
-  bool has_unique = false;
-  const auto client_of = [this](const Stored* one) { return writers_[one->acked->writer].client; };
-  for (auto next = sorted.begin(); next != sorted.end();) {
-    const auto begin = next;
-    const Stored* const first = *begin;
-    next = std::find_if(begin, sorted.end(), [&](const Stored* one) { return one->record->content != first->record->content; });
-    has_unique = has_unique || (next - begin == 1 && first->acked != nullptr);
-    const auto again = std::find_if(begin + 1, next, [](const Stored* one) { return one->acked != nullptr; });
-    if (again == next) continue;
-    std::string_view reason;
-    if (first->acked == nullptr) {
-      reason = "got no acknowledgement";
-    } else if (client_of(first)->source != client_of(*again)->source) {
-      reason = "came from another process";
-    } else if (first->acked->was_slow && first->acked != (*again)->acked && client_of(first) == client_of(*again)) {
-      reason = "was acknowledged late";
+void WriteLedger::list_copies(std::span<const Stored> stored, const std::set<std::int64_t>& retried, std::size_t partition,
+                              std::vector<StoredCopy>& keyed, std::vector<StoredCopy>& keyless) const {
+  std::int64_t log_time = -1;
+  for (const auto& [record, is_visible, acked] : stored) {
+    if (!is_visible || retried.contains(record->offset.value())) continue;
+    log_time = std::max(log_time, record->timestamp_ms);
+    StoredCopy copy{record->content, partition, record->offset.value(), log_time};
+    if (acked != nullptr) {
+      copy.client = writers_[acked->writer].client;
+      copy.acked_at = acked->at;
+      copy.batch = acked->serial;
+      copy.was_slow = acked->was_slow;
     }
-    resends.push_back({first, *again, next - begin - 1, reason});
-  }
-  const bool is_ambiguous = !has_unique || std::ranges::any_of(resends, [](const Resend& one) { return one.reason.empty(); });
-  std::ranges::sort(resends, {}, [](const Resend& one) { return one.first->record->offset; });
-  for (const auto& [first, again, count, reason] : resends) {
-    (is_ambiguous ? impact.records_ambiguous : partition.duplicated) += count;
-    if (is_ambiguous) continue;
-    findings.add(FindingKind::records_resent, *client_of(again), count, again->acked->at,
-                 fmt::format("{}: the record at offset {} equals that at offset {}, which {}", partition.partition,
-                             again->record->offset.value(), first->record->offset.value(), reason),
-                 "the application's own retries, and the work that it repeats after a restart");
+    (record->key ? keyed : keyless).push_back(copy);
   }
 }
 

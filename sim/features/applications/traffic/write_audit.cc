@@ -4,7 +4,7 @@
 
 #include "core/base/plural.h"
 #include "core/base/sort.h"
-#include "sim/features/applications/traffic/write_ledger.h"
+#include "sim/features/applications/traffic/resends.h"
 
 namespace squall::scenarios {
 namespace {
@@ -195,7 +195,8 @@ void WriteLedger::report_outages(PartitionImpact& partition, Instant now, Impact
 }
 
 void WriteLedger::report(const NamedPartition& name, const FinalLog* log, const CommittedTransactions& committed, Instant now,
-                         FindingLog& findings, Impact& impact) const {
+                         FindingLog& findings, Impact& impact, std::vector<StoredCopy>& keyless) const {
+  std::vector<StoredCopy> keyed;
   PartitionImpact partition{name.to_string(), load_};
   std::vector<WriterLoss> losses = pruned_losses_;
   std::int64_t undecided = undecided_;
@@ -215,7 +216,7 @@ void WriteLedger::report(const NamedPartition& name, const FinalLog* log, const 
     undecided += find_unconfirmed_losses(*log, stored, losses);
     const std::set<std::int64_t> retried = report_duplicates(partition.partition, stored, findings);
     partition.duplicated = std::ssize(retried);
-    report_resends(stored, retried, findings, partition, impact);
+    list_copies(stored, retried, impact.partitions.size(), keyed, keyless);
     report_reordering(partition.partition, stored, findings);
     // Otherwise retention or compaction may have removed the records.
     if (std::ssize(stored) == log->end) report_unacked(partition.partition, stored, committed, findings);
@@ -247,6 +248,7 @@ void WriteLedger::report(const NamedPartition& name, const FinalLog* log, const 
   impact.records_lost += partition.lost;
   impact.records_duplicated += partition.duplicated;
   impact.partitions.push_back(std::move(partition));
+  report_resends(std::move(keyed), findings, impact);
 }
 
 }  // namespace squall::scenarios

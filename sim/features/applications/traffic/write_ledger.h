@@ -57,6 +57,8 @@ struct SentBatch {
   std::int32_t sequence = -1;
 };
 
+struct StoredCopy;
+
 class WriteLedger {
  public:
   struct Acknowledged {
@@ -79,8 +81,9 @@ class WriteLedger {
     return !acked_.empty() || !unconfirmed_.empty() || !by_content_.empty() || !unacked_.empty();
   }
   // `log` is null if it could not be read, or is not needed.
+  // A record without a key may be resent to another partition, so the caller compares `keyless` for the whole topic.
   void report(const NamedPartition& name, const FinalLog* log, const CommittedTransactions& committed, Instant now,
-              FindingLog& findings, Impact& impact) const;
+              FindingLog& findings, Impact& impact, std::vector<StoredCopy>& keyless) const;
 
  private:
   struct Writer {
@@ -177,8 +180,8 @@ class WriteLedger {
 
   // write_anomalies.cc
   void report_reordering(const std::string& name, std::span<const Stored> stored, FindingLog& findings) const;
-  void report_resends(std::span<const Stored> stored, const std::set<std::int64_t>& retried, FindingLog& findings,
-                      PartitionImpact& partition, Impact& impact) const;
+  void list_copies(std::span<const Stored> stored, const std::set<std::int64_t>& retried, std::size_t partition,
+                   std::vector<StoredCopy>& keyed, std::vector<StoredCopy>& keyless) const;
   void report_unacked(const std::string& name, std::span<const Stored> stored, const CommittedTransactions& committed,
                       FindingLog& findings) const;
 

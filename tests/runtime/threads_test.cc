@@ -14,6 +14,7 @@
 #include "core/runtime/job.h"
 #include "core/runtime/linux/linux_world.h"
 #include "core/runtime/metric_page.h"
+#include "core/runtime/range_scanner.h"
 #include "core/runtime/task.h"
 #include "core/runtime/together.h"
 #include "tests/runtime/scratch_dir.h"
@@ -77,6 +78,40 @@ TEST_F(ThreadsTest, ShortJobsStayInlineAndMediumOnesLeaveOnlyUnderLoad) {
     while (where(100us) == logic_thread_ && world_.now() < deadline) world_.yield();
     EXPECT_LT(world_.now(), deadline);
     EXPECT_EQ(where(10us), logic_thread_);
+  });
+}
+
+TEST_F(ThreadsTest, OneJobScansALargeCachedRange) {
+  world_.run([&] {
+    const auto file = world_.open(dir_.path() + "/file", OpenMode::create).value();
+    const ByteBuffer written(1 << 20, 7);
+    ASSERT_TRUE(pwrite_all(*file, written, 0));
+    world_.set_thread_limits({.offloading = Offloading::always});
+    ByteBuffer read;
+    const auto scan = [&](ByteView bytes) { read.assign(bytes.begin(), bytes.end()); };
+    auto& scanner = dynamic_cast<RangeScanner&>(*file);
+    EXPECT_FALSE(scanner.scan_in_job(0, 4096, scan));
+    const bool is_scanned = scanner.scan_in_job(0, written.size(), scan);
+    EXPECT_EQ(scrape().job_pool.tasks, is_scanned ? 1U : 0U);
+    if (!is_scanned) GTEST_SKIP() << "the file system lacks RWF_NOWAIT";
+    EXPECT_EQ(read, written);
+    EXPECT_FALSE(scanner.scan_in_job(1, written.size(), scan)) << "past the end";
+  });
+}
+
+TEST_F(ThreadsTest, DueTimerWaitsForAtMostTwoLongSlices) {
+  world_.run([&] {
+    int slices = 0;
+    auto busy = start_task(world_, "busy", [&] {
+      for (; slices < 8; world_.yield()) {
+        for (const Instant end = world_.now() + 1ms; world_.now() < end;) {
+        }
+        ++slices;
+      }
+    });
+    (void)world_.park_until(world_.now());
+    EXPECT_LE(slices, 2);
+    EXPECT_TRUE(busy.join());
   });
 }
 

@@ -17,6 +17,8 @@ namespace {
 
 constexpr std::uint64_t page_bytes = 4096;
 constexpr std::uint64_t readahead_bytes = std::uint64_t{128} * 1024;
+constexpr std::size_t scanned_bytes_min = std::size_t{128} << 10;
+constexpr std::size_t scanned_bytes_max = std::size_t{4} << 20;  // each job thread keeps a buffer
 
 // With more dirty pages than the disk can take the kernel holds up who writes, by up to 200 ms a call; a file system does so
 // while it commits its journal. After a write that took so long the next ones are left to helpers for a while.
@@ -89,6 +91,23 @@ Result<std::size_t> LinuxFile::pread(MutableBytes into, std::uint64_t at) {
   return got;
 }
 
+bool LinuxFile::scan_in_job(std::uint64_t at, std::size_t bytes, const std::function<void(ByteView)>& scan) {
+  const Duration estimate = OffloadPolicy::copy_time(bytes);
+  if (bytes < scanned_bytes_min || bytes > scanned_bytes_max || !core_.threads.should_offload(estimate)) return false;
+  const auto pinned = pin();
+  if (!pinned || !cached(at, bytes)) return false;
+  const auto job = [&] {
+    thread_local ByteBuffer buffer;
+    if (buffer.size() < bytes) buffer = ByteBuffer(bytes);
+    const iovec vector{.iov_base = buffer.data(), .iov_len = bytes};
+    const ssize_t count = uninterrupted([&] { return preadv2(fd(), &vector, 1, static_cast<off_t>(at), RWF_NOWAIT); });
+    if (count != static_cast<ssize_t>(bytes)) return false;
+    scan(ByteView{buffer}.first(bytes));
+    return true;
+  };
+  return core_.threads.jobs().run(job, estimate);
+}
+
 Result<std::size_t> LinuxFile::pwritev(std::span<const ByteView> from, std::uint64_t at) {
   Iovecs vectors{from};
   if (vectors.bytes() == 0) return std::size_t{0};
@@ -126,6 +145,9 @@ Result<void> LinuxFile::sync() {
 Result<void> LinuxFile::truncate(std::uint64_t size) {
   const auto pinned = pin(FileCache::Access::write);
   if (!pinned) return std::unexpected{pinned.error()};
+  // Callers empty each file that they create. On ext4 that costs as much as the creation.
+  struct stat status{};
+  if (size == 0 && fstat(fd(), &status) == 0 && status.st_size == 0 && status.st_blocks == 0) return {};
   return queue_.blocking.run([&] { return checked(uninterrupted([&] { return ftruncate(fd(), static_cast<off_t>(size)); })); });
 }
 

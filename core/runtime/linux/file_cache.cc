@@ -29,6 +29,7 @@ class AtScopeEnd {
 
 // Drops repeated and trailing slashes, and "." components.
 std::string cache_key_of(std::string_view path) {
+  if (!path.contains("//") && !path.contains("/./") && !path.ends_with('/')) return std::string{path};
   std::string key;
   key.reserve(path.size());
   for (const char letter : path) {
@@ -53,6 +54,15 @@ CachedFile::CachedFile(FileCache& cache, std::string path, int flags)
 
 CachedFile::~CachedFile() {
   SQUALL_ASSERT(pins_ == 0, "a file outlives the calls that use it");
+  // Closing a file that has a name and was only read needs no disk access, so it is not worth a thread switch.
+  if (fd_ && path_ && (flags_ & O_ACCMODE) == O_RDONLY) {
+    const DiskQueue& disk = cache_.threads_.disk_of((*path_)->first);
+    const Instant now = cache_.metrics_.machine().loop_woke_at.value_or(Instant{});
+    if (!disk.metrics.directory.empty() && !cache_.threads_.write_may_block(disk, now)) {
+      fd_.reset();
+      --cache_.held_;
+    }
+  }
   cache_.forget_name(*this);
   if (fd_) cache_.close_later(*this, false);
   cache_.wake_slot_waiter();

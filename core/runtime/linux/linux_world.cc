@@ -15,6 +15,8 @@ namespace squall::runtime {
 namespace {
 
 constexpr int rounds_per_poll = 16;  // of all ready fibers, before the kernel is asked again
+// Fibers that keep yielding must not hide new requests and due timers for longer than this.
+constexpr Duration time_per_poll = std::chrono::microseconds{200};
 
 std::uint64_t entropy() {
   std::uint64_t seed = 0;
@@ -64,8 +66,10 @@ void LinuxWorld::run(FiberFunction main) {
 }
 
 void LinuxWorld::run_fibers() {
+  const Instant poll_at = core_.metrics.machine().loop_woke_at.value_or(Instant{}) + time_per_poll;
   for (int round = 0; round < rounds_per_poll && core_.scheduler.run_ready(); ++round) {
     core_.threads.exchange();
+    if (core_.clock.now() >= poll_at) break;
   }
   events_.flush();
 }

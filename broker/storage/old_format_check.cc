@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/storage/lost_identity.h"
+#include "core/log/directory/for_each_log.h"
 #include "core/log/directory/log_dir.h"
 #include "core/log/files.h"
 #include "core/log/manifest/manifest.h"
@@ -83,12 +84,14 @@ std::expected<void, StartError> check_message_formats(runtime::World& world, con
   for (const std::string& dir : config.log_dirs) {
     const std::vector<log::TopicPartition> partitions = stored_partitions(world, dir);
     const bool is_clean = !partitions.empty() && can_open_in(world, dir, log::clean_shutdown_name);
-    for (const log::TopicPartition& partition : partitions) {
-      const std::string path = fmt::format("{}/{}", dir, log::directory_name(partition));
-      if (can_open_in(world, path, log::log_manifest_copy_name)) continue;  // Kafka would have removed it
-      if (const auto segment = find_old_segment(world, path, is_clean))
-        return cannot_start(ExitCode::not_admitted, old_format_text(*segment));
-    }
+    std::optional<std::string> found;
+    log::for_each_log(world, partitions.size(), [&](std::size_t index) {
+      const std::string path = fmt::format("{}/{}", dir, log::directory_name(partitions[index]));
+      if (can_open_in(world, path, log::log_manifest_copy_name)) return true;  // Kafka would have removed it
+      if (auto segment = find_old_segment(world, path, is_clean)) found = std::move(segment);
+      return !found;
+    });
+    if (found) return cannot_start(ExitCode::not_admitted, old_format_text(*found));
   }
   return {};
 }

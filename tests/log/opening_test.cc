@@ -47,6 +47,34 @@ TEST_F(OpeningTest, UnchangedLogIsNotWritten) {
   EXPECT_EQ(stored_manifest().generation, generation);
 }
 
+TEST_F(OpeningTest, IdleRestartListsALogOnceAndWritesNothingInIt) {
+  for (const bool is_empty : {true, false}) {
+    with_log([&](Log& log) {
+      if (!is_empty) abort_transaction(log);
+    });
+    std::map<std::string, int> calls;
+    boot([](LogManager&) {}, End::clean, 1,
+         [&](tests::DiskWorld& world) {
+           world.fault = [&](std::string_view call, const std::string& file) {
+             if (file.contains("orders-0") && call != "open" && call != "size" && !call.contains("read"))
+               ++calls[std::string{call}];
+             return Fault{};
+           };
+         });
+    EXPECT_EQ(calls, (std::map<std::string, int>{{"list", 1}}));
+    boot([](LogManager& manager) { EXPECT_TRUE(manager.was_clean_shutdown()); });
+  }
+}
+
+TEST_F(OpeningTest, IdleShutdownReplacesFilesThatWereCorruptedMeanwhile) {
+  with_log(abort_transaction);
+  for (const std::string& file :
+       {path(log_manifest_name), path(log_manifest_copy_name), path(segment_file_name(Offset{2}, snapshot_suffix))}) {
+    with_log([&](Log&) { disk_.file(file)->resize(3); });
+    EXPECT_GT(disk_.file(file)->size(), 3U) << file;
+  }
+}
+
 TEST_F(OpeningTest, AdoptedLogHasAManifestBeforeItIsUsed) {
   with_log(fill);
   remove_manifests();

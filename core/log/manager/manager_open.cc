@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/log/directory/checkpoint_text.h"
+#include "core/log/directory/for_each_log.h"
 #include "core/log/directory/online_dirs.h"
 #include "core/log/files.h"
 #include "core/log/manager/manager_state.h"
@@ -17,6 +18,7 @@
 #include "core/log/recovery/recovery.h"
 #include "core/runtime/cost.h"
 #include "core/runtime/events.h"
+#include "core/runtime/semaphore.h"
 #include "core/runtime/together.h"
 
 namespace squall::log {
@@ -162,6 +164,19 @@ bool overrules_recovery_point(LogDir& dir, const Log* log, const Checkpoints& ch
   if (entry_of(checkpoints.recovery_points, partition) <= log->log_end_offset()) return false;
   dir.world().emit(EventName::checkpoint_ignored, {{"dir", dir.path()}, {"file", recovery_point_checkpoint_name}});
   return true;
+}
+
+// Logs that Squall has closed need only small reads, so more of them load at once than there are recovery threads.
+std::size_t loading_fibers(const LogDir& dir, const StoredManifests& manifests, std::size_t threads) {
+  const std::size_t logs = manifests.logs.size();
+  return std::min(logs, std::max(threads, reading_fibers(dir.was_clean && manifests.directory ? logs : 0)));
+}
+
+// In the simulator, num.recovery.threads.per.data.dir limits the cores that loading uses.
+void charge_opening(runtime::World& world, runtime::Semaphore& cores) {
+  cores.acquire();
+  const runtime::SemaphoreUnits core{cores, 1};
+  world.charge(runtime::Cost::opened_log, 1);
 }
 
 // It is written before the first log is made, so a directory with logs had one.
@@ -423,10 +438,11 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
     if (fresh) known->second = std::make_shared<const LogConfig>(options.config_of(topic));
     return known->second;
   };
+  runtime::Semaphore cores{world, static_cast<std::uint64_t>(options.recovery_fibers_per_dir)};
   const auto work = [&] {
     while (next < found.size() && dir->online()) {
       const TopicPartition& partition = found[next++];
-      world.charge(runtime::Cost::opened_log, 1);
+      charge_opening(world, cores);
       auto state = std::make_unique<LogState>(world, dir, partition, dir->path() + "/" + directory_name(partition),
                                               config_of(partition.topic));
       dir->add(*state);
@@ -439,8 +455,7 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
       }
     }
   };
-  runtime::together(world, "log-recovery", std::min(static_cast<std::size_t>(options.recovery_fibers_per_dir), found.size()),
-                    work);
+  runtime::together(world, "log-recovery", loading_fibers(*dir, *manifests, cores.available()), work);
   // Not earlier: a checkpoint during recovery would drop the logs that are not loaded yet.
   for (const TopicPartition& partition : found) {
     if (!checkpoints->recovery_points.contains(partition) || manifests->entry_of(partition) == nullptr)

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/log/directory/for_each_log.h"
 #include "core/log/files.h"
 #include "core/log/segment/batch_scanner.h"
 
@@ -56,11 +57,17 @@ runtime::Result<StoredManifests> read_manifests(runtime::World& world, const std
     stored.directory = parse_directory_manifest(as_text(*bytes));
     stored.is_directory_manifest_corrupt = !stored.directory;
   }
-  for (const TopicPartition& name : logs) {
-    auto log = read_log_manifest(world, dir + "/" + directory_name(name));
-    if (!log) return std::unexpected(log.error());
-    stored.logs.emplace(name, *std::move(log));
-  }
+  std::optional<runtime::IoError> error;
+  for_each_log(world, logs.size(), [&](std::size_t index) {
+    auto log = read_log_manifest(world, dir + "/" + directory_name(logs[index]));
+    if (log) {
+      stored.logs.emplace(logs[index], *std::move(log));
+    } else {
+      error = log.error();
+    }
+    return !error;
+  });
+  if (error) return std::unexpected(*error);
   const bool are_partitions_superseded = has_other_broker_run(stored, shutdown_epoch);
   if (are_partitions_superseded) {
     stored.superseded.push_back(path);

@@ -55,6 +55,31 @@ std::expected<void, LogError> write_final_snapshot(LogState& log, ByteView bytes
   return {};
 }
 
+// Whether the files of the last clean shutdown, which are durable, still describe the log. The manifest and the snapshot are
+// read again, so that a shutdown still replaces one that was removed or corrupted meanwhile.
+bool is_as_last_closed(LogState& log) {
+  const auto is_stored = [](const auto& one) {
+    return one->indexes_durable() && !one->has_lost_transactions() && !one->is_damaged();
+  };
+  if (!log.dir->was_clean || !log.appending->batches.empty() || log.truncations > 0 || log.needs_replay ||
+      log.snapshots_dirty || log.dir->damage_of(log.partition) || !std::ranges::all_of(log.segments, is_stored) ||
+      log.manifest.has_changed()) {
+    return false;
+  }
+  const auto read = [&](std::string_view name) {
+    return read_file(log.world, log.path + "/" + std::string{name}).value_or(std::nullopt).value_or(ByteBuffer{});
+  };
+  const ByteBuffer text = read(log_manifest_name);
+  const auto stored = parse_log_manifest(as_text(text));
+  if (!stored || !stored->active || stored->generation != log.manifest.generation() || stored->flushed != log.log_end)
+    return false;
+  SegmentRecord active = log.active().record(log.log_end);
+  if (active.size == 0) active.checksums = stored->active->checksums;  // a start drops those of an empty segment
+  if (active != *stored->active || !active.checksums.times || read(log_manifest_copy_name) != text) return false;
+  const ByteBuffer snapshot = read(segment_file_name(log.log_end, snapshot_suffix));
+  return snapshot == encode_producer_snapshot(log.producers.producers());
+}
+
 // Syncs every segment that reaches above the recovery point.
 std::expected<void, LogError> flush_round(LogState& log) {
   FlushRound round{log};
@@ -199,6 +224,7 @@ std::expected<void, LogError> close_cleanly(LogState& log) {
   if (log.lacks_files) return {};
   if (auto flushed = log.flush_until(log.log_end); !flushed) return flushed;
   SQUALL_ASSERT(log.recovery_point == log.log_end, "a cleanly closed log is fully flushed");
+  if (is_as_last_closed(log)) return log.commit(edit::Correction{});
   log.active().seal();
   for (const auto& segment : log.segments) {
     if (segment->indexes_durable() && !segment->has_lost_transactions()) continue;

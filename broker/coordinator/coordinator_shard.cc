@@ -2,6 +2,7 @@
 #include "broker/coordinator/coordinator_shard.h"
 
 #include <algorithm>
+#include <mutex>
 
 #include "core/base/assert.h"
 #include "core/base/reached.h"
@@ -78,12 +79,20 @@ void CoordinatorShard::run() {
   on_exit();
 }
 
+// The next holder yields before its slice, so at most one slice runs in each round of the scheduler.
+void CoordinatorShard::wait_for_turn() {
+  const std::lock_guard turn{*turns_};
+  world_.yield();
+}
+
 void CoordinatorShard::work() {
   Watch watch{world_, 2};
   watch.add(partition_->watchers());
   watch.add(work_);
   Instant quiet_until{};
   while (remains()) {
+    // A deadline that stays due over many slices is no sign of a pause.
+    quiet_until = std::max(quiet_until, world_.now());
     if (may_write() && world_.now() >= quiet_until) run_timers(std::exchange(has_refused_, false));
     if (!append_written()) return refuse_all(ErrorCode::coordinator_not_available);
     if (!remains()) return;
@@ -96,6 +105,7 @@ void CoordinatorShard::work() {
     constexpr Duration timer_delay = std::chrono::seconds{1};
     const Instant look = sleeps_until_ == end_of_time ? end_of_time : std::min(sleeps_until_, world_.now() + noticeable);
     (void)watch.wait_until(look);
+    if (is_large() && next_deadline() <= world_.now()) wait_for_turn();
     if (const Instant now = world_.now(); has_pause_grace_ && now - look >= noticeable) {
       if (sleeps_until_ <= now) reached<"regression: own: timers wait after a pause">();
       quiet_until = now + timer_delay;

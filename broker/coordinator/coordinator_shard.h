@@ -11,16 +11,19 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <vector>
 
 #include "broker/coordinator/record.h"
+#include "broker/coordinator/slice.h"
 #include "broker/node/fetch_watch.h"
 #include "broker/partition/partition.h"
 #include "core/protocol/compression.h"
 #include "core/protocol/error_code.h"
 #include "core/protocol/record_batch_builder.h"
+#include "core/runtime/mutex.h"
 #include "core/runtime/wait_queue.h"
 
 namespace squall::broker {
@@ -38,6 +41,8 @@ class CoordinatorShard {
   void stop();
   // Whether timers wait for a second after a process pause (squall.pause.grace.enable).
   void set_pause_grace(bool has_grace) { has_pause_grace_ = has_grace; }
+  // Large shards that share `turns` run one slice of work at a time, so that their slices do not add up to a stall.
+  void share_turns(std::shared_ptr<runtime::Mutex> turns) { turns_ = std::move(turns); }
   // Whether it works for the leadership that `partition` has now.
   [[nodiscard]] bool is_of(const PartitionRef& partition) const;
   [[nodiscard]] bool is_loaded() const { return loaded_ && leads(); }
@@ -55,6 +60,7 @@ class CoordinatorShard {
   // Whether a request may step the state machine now. If not: NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, or, for a request
   // that `writes` while the ISR is too small, COORDINATOR_NOT_AVAILABLE.
   [[nodiscard]] protocol::ErrorCode admit(bool writes);
+  [[nodiscard]] bool may_write() const;
   // Queues the records of one step. They go into one batch if they fit. Call `stepped` afterwards.
   // The records of a `transaction` get batches of their own.
   void write(std::vector<CoordinatorRecord> records, const std::optional<RecordTransaction>& transaction = std::nullopt);
@@ -81,8 +87,10 @@ class CoordinatorShard {
   // for that reason since the last call.
   virtual void run_timers(bool resumed) = 0;
   [[nodiscard]] virtual Instant next_deadline() const = 0;
-  // The shard's fiber is about to exit.
+  // The shard's fiber is about to exit. Only this one may wait.
   virtual void on_exit() {}
+  // Whether it has more than `coordinator_slice` entries.
+  [[nodiscard]] virtual bool is_large() const { return false; }
 
   struct Written {
     std::vector<CoordinatorRecord> records;
@@ -96,11 +104,11 @@ class CoordinatorShard {
   // Whether the leadership continues. It may be suspended while a new leader epoch is made durable.
   [[nodiscard]] bool remains() const;
   [[nodiscard]] bool leads() const;
-  [[nodiscard]] bool may_write() const;
+  void wait_for_turn();
 
   bool load();
   bool replay_log(Offset end);
-  void replay_batch(const protocol::RecordBatchView& batch);
+  void replay_batch(const protocol::RecordBatchView& batch, std::size_t& slice_left);
 
   void work();
   bool append_written();
@@ -129,6 +137,7 @@ class CoordinatorShard {
   CoordinatorPosition committed_ = 0;
   std::multimap<CoordinatorPosition, std::move_only_function<void()>> held_;
   protocol::RecordBatchBuilder builder_;
+  std::shared_ptr<runtime::Mutex> turns_ = std::make_shared<runtime::Mutex>(world_);
 };
 
 }  // namespace squall::broker

@@ -11,6 +11,7 @@ namespace squall::broker {
 namespace {
 
 constexpr std::uint64_t load_bytes = std::uint64_t{1} << 20;
+constexpr std::size_t load_slice_records = 4 * coordinator_slice;
 
 }  // namespace
 
@@ -20,7 +21,9 @@ bool CoordinatorShard::load() {
   begin_load();
   // A leader's log has no other writer, and is never truncated.
   const Offset end = partition_->log().log_end_offset();
-  if (!replay_log(end) || !leads()) return false;
+  if (!replay_log(end)) return false;
+  if (is_large()) wait_for_turn();
+  if (!leads()) return false;
   loaded_ = true;
   committed_ = 0;
   // The loaded records may not be committed yet, so responses wait for them too.
@@ -37,6 +40,7 @@ bool CoordinatorShard::replay_log(Offset end) {
   // No CRC covers a base offset. A corrupt one must not make the load skip batches, so it fails until the batch is repaired.
   Offset lowest_base{0};  // the log start may lie inside the first batch
   log::FileRange replayed;
+  std::size_t slice_left = std::cmp_greater(end - next, load_slice_records) ? 0 : load_slice_records;
   while (next < end) {
     if (!leads()) return false;
     const auto read = partition_->log().read(next, {.max_bytes = load_bytes, .upper_bound = end, .min_one_message = true});
@@ -52,7 +56,7 @@ bool CoordinatorShard::replay_log(Offset end) {
       if (!batch.validate() || batch.base_offset() < lowest_base || batch.next_offset() > read->range_bound) return false;
       next = lowest_base = batch.next_offset();
       replayed.bytes += batch.size_bytes();
-      replay_batch(batch);
+      replay_batch(batch, slice_left);
     }
     if (next <= before) return false;
     world_.yield();  // lets other requests run during a long load
@@ -60,11 +64,17 @@ bool CoordinatorShard::replay_log(Offset end) {
   return true;
 }
 
-void CoordinatorShard::replay_batch(const protocol::RecordBatchView& batch) {
+void CoordinatorShard::replay_batch(const protocol::RecordBatchView& batch, std::size_t& slice_left) {
   ByteBuffer scratch;
   auto records = protocol::RecordReader::open(batch, compressor_, scratch, log::decompressed_bytes_max);
   if (!records) return;
-  for (protocol::RecordView record; records->next(record);) replay(batch, record);
+  for (protocol::RecordView record; records->next(record); --slice_left) {
+    if (slice_left == 0) {
+      wait_for_turn();
+      slice_left = load_slice_records;
+    }
+    replay(batch, record);
+  }
 }
 
 }  // namespace squall::broker

@@ -1,9 +1,12 @@
 #include "broker/groups/group_service.h"
 
+#include <algorithm>
+
 #include "broker/groups/core/coordinator_key.h"
 #include "broker/partition/partition_table.h"
 #include "core/base/saturated_duration.h"
 #include "core/runtime/events.h"
+#include "core/runtime/pacer.h"
 #include "raft/shell/metadata_loader.h"
 
 namespace squall::broker {
@@ -68,11 +71,13 @@ GroupService::GroupService(runtime::World& world, const BrokerConfig& config, co
       topics_{applied, control},
       random_{world.fork_random("group-members")},
       topic_{world, config, control, {offsets_topic_name, "offsets.topic.replication.factor", &describe_offsets_topic}},
-      shards_{world, status, offsets_topic_name, "group-coordinator", [this, &compressor](const PartitionRef& partition) {
+      shards_{world, status, offsets_topic_name, "group-coordinator",
+              [this, &compressor, turns = std::make_shared<runtime::Mutex>(world)](const PartitionRef& partition) {
                 auto shard = std::make_shared<GroupShard>(world_, partition, compressor,
                                                           config_.milliseconds("offsets.commit.timeout.ms"), topics_,
                                                           group_config_, Random{random_.next()}, observer_);
                 shard->set_pause_grace(config_.boolean("squall.pause.grace.enable"));
+                shard->share_turns(turns);
                 return shard;
               }} {}
 
@@ -111,18 +116,40 @@ GroupOutcome GroupService::ask_shard(const GroupAsker& asker, std::string_view g
 }
 
 std::expected<std::vector<ListedGroup>, ErrorCode> GroupService::list() const {
+  const auto is_loaded = [](const auto& shard) { return shard.second->is_loaded(); };
+  if (!std::ranges::all_of(shards_.by_partition(), is_loaded)) return std::unexpected(ErrorCode::coordinator_load_in_progress);
   std::vector<ListedGroup> all;
-  for (const auto& [index, shard] : shards_.by_partition()) {
-    if (!shard->is_loaded()) return std::unexpected(ErrorCode::coordinator_load_in_progress);
-    for (ListedGroup& group : shard->list()) all.push_back(std::move(group));
-  }
+  all.reserve(size());
+  if (!for_each_in_slices([&](const GroupCoordinator::Group& group) { all.push_back(group.listed()); }))
+    return std::unexpected(ErrorCode::coordinator_load_in_progress);
   return all;
 }
 
-void GroupService::for_each(const std::function<void(const GroupCoordinator::Group&)>& visit) const {
+std::size_t GroupService::size() const {
+  std::size_t count = 0;
+  for (const auto& [index, shard] : shards_.by_partition()) count += shard->is_loaded() ? shard->coordinator().size() : 0;
+  return count;
+}
+
+bool GroupService::for_each_in_slices(const std::function<void(const GroupCoordinator::Group&)>& visit) const {
+  const auto shards = shards_.by_partition();  // NOLINT(performance-unnecessary-copy-initialization): it changes during a wait
+  runtime::Pacer pacer{world_};
+  bool is_complete = true;
+  for (const auto& [index, shard] : shards) {
+    const auto groups = [&one = *shard] { return one.is_loaded() ? &one.coordinator().groups() : nullptr; };
+    if (!runtime::for_each_paced(pacer, groups, [&](const std::string&, const auto& group) { visit(group); }))
+      is_complete = false;
+  }
+  return is_complete;
+}
+
+void GroupService::for_each(const std::function<void(const GroupCoordinator::Group&)>& visit, std::size_t limit) const {
   for (const auto& [index, shard] : shards_.by_partition()) {
     if (!shard->is_loaded()) continue;
-    for (const auto& [id, group] : shard->coordinator().groups()) visit(group);
+    for (const auto& [id, group] : shard->coordinator().groups()) {
+      if (limit-- == 0) return;
+      visit(group);
+    }
   }
 }
 

@@ -53,10 +53,14 @@ class GroupService {
   // The published metadata, by which handlers resolve topic ids and features.
   [[nodiscard]] const ImageRef& image() const { return control_.image(); }
   [[nodiscard]] const GroupTopics& topics() const { return topics_; }
-  // The groups of all shards. COORDINATOR_LOAD_IN_PROGRESS if one is not loaded.
+  // May wait. The groups of all shards. COORDINATOR_LOAD_IN_PROGRESS if one is not loaded.
   [[nodiscard]] std::expected<std::vector<ListedGroup>, protocol::ErrorCode> list() const;
-  // Visits the groups of the loaded shards. Never waits.
-  void for_each(const std::function<void(const GroupCoordinator::Group&)>& visit) const;
+  // Visits at most `limit` groups of the loaded shards. Never waits.
+  void for_each(const std::function<void(const GroupCoordinator::Group&)>& visit, std::size_t limit = SIZE_MAX) const;
+  // May wait. Visits them all in slices, and returns whether every shard was loaded throughout.
+  bool for_each_in_slices(const std::function<void(const GroupCoordinator::Group&)>& visit) const;
+  // The number of groups in the loaded shards.
+  [[nodiscard]] std::size_t size() const;
 
   // May wait, for the controller: makes the offsets topic if there is none. The number of its partitions, or the reason
   // why it cannot be created, which is also logged.

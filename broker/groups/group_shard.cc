@@ -8,6 +8,7 @@
 #include "core/base/assert.h"
 #include "core/protocol/framing.h"
 #include "core/runtime/events.h"
+#include "core/runtime/pacer.h"
 
 namespace squall::broker {
 namespace {
@@ -24,6 +25,15 @@ bool fetches_or_commits_offsets(const GroupRequest& request) {
          std::holds_alternative<const TransactionalCommit*>(request);
 }
 
+std::string_view requested_group(const GroupRequest& request) {
+  return std::visit([](const auto* one) -> std::string_view { return one->group_id; }, request);
+}
+
+// The lowest possible id after a slice, unless that was the last one.
+std::optional<std::string> start_after(const GroupIds& slice) {
+  return slice.size() < coordinator_slice ? std::nullopt : std::optional{*slice.rbegin() + '\0'};
+}
+
 }  // namespace
 
 GroupShard::GroupShard(runtime::World& world, PartitionRef partition, protocol::Compressor& compressor, Duration commit_timeout,
@@ -37,6 +47,7 @@ GroupMoment GroupShard::moment() const { return {world().now(), to_ms(world().wa
 
 void GroupShard::begin_load() {
   if (observer_) observer_->load_began();
+  discarded_.reset();
   coordinator_ = std::make_unique<GroupCoordinator>(config_, Random{random_.next()});
 }
 
@@ -94,31 +105,77 @@ void GroupShard::delete_offsets_of_deleted_topics(const GroupMoment& at) {
   find_deleted_topics();
   if (deleted_topics_.empty() || topics_.may_be_stale()) return;
   const std::set<std::string> deleted = std::exchange(deleted_topics_, {});
-  carry_out(GroupStep::TopicsDeleted{&deleted}, at, coordinator_->topics_deleted(deleted, topics_));
+  if (!is_large()) return carry_out(GroupStep::TopicsDeleted{&deleted}, at, coordinator_->topics_deleted(deleted, topics_));
+  if (deletions_.empty() || !deletions_.back().next.empty() || !deletions_.back().done.empty()) deletions_.emplace_back();
+  deletions_.back().topics.insert(deleted.begin(), deleted.end());
+}
+
+void GroupShard::delete_offsets(const GroupMoment& at, const Deletion& deletion, const GroupIds& ids) {
+  carry_out(GroupStep::TopicsDeleted{&deletion.topics, &ids}, at, coordinator_->topics_deleted(deletion.topics, topics_, ids));
+}
+
+void GroupShard::finish_deletions_of(const GroupMoment& at, std::string_view group) {
+  if (deletions_.empty() || topics_.may_be_stale() || !may_write()) return;
+  for (Deletion& deletion : deletions_) {
+    if (group >= deletion.next && deletion.done.emplace(group).second) delete_offsets(at, deletion, {std::string{group}});
+  }
+}
+
+void GroupShard::continue_deletion(const GroupMoment& at) {
+  if (deletions_.empty() || topics_.may_be_stale()) return;
+  Deletion& deletion = deletions_.front();
+  GroupIds ids = coordinator_->groups_from(deletion.next, coordinator_slice);
+  const auto next = start_after(ids);
+  std::erase_if(ids, [&](const std::string& id) { return deletion.done.contains(id); });
+  delete_offsets(at, deletion, ids);
+  if (next) {
+    deletion.next = *next;
+  } else {
+    deletions_.pop_front();
+  }
+}
+
+void GroupShard::tick_in_slices(const GroupMoment& at) {
+  if (const GroupIds due = coordinator_->due_groups(at.now, coordinator_slice); !due.empty())
+    carry_out(GroupStep::Tick{&due, false}, at, coordinator_->tick(at, due, false));
+  if (!retention_from_ && coordinator_->next_retention_check() > at.now) return;
+  const GroupIds ids = coordinator_->groups_from(retention_from_.value_or(""), coordinator_slice);
+  retention_from_ = start_after(ids);
+  carry_out(GroupStep::Tick{&ids, true}, at, coordinator_->tick(at, ids, true));
+}
+
+Instant GroupShard::next_deadline() const {
+  const bool has_slices_left = retention_from_ || (!deletions_.empty() && !topics_.may_be_stale());
+  return has_slices_left ? Instant{} : coordinator_->next_deadline();
 }
 
 void GroupShard::destroy_state_machine() {
   if (observer_) observer_->discarded();
-  coordinator_.reset();
+  discarded_ = std::move(coordinator_);
+  retention_from_.reset();
 }
 
 void GroupShard::on_exit() {
   if (observer_) observer_->ended();
+  const std::size_t groups = discarded_ ? discarded_->size() : 0;
+  runtime::dispose(world(), groups * allocations_per_entry, std::move(discarded_));
 }
 
 void GroupShard::run_timers(bool resumed) {
   const GroupMoment at = moment();
   if (observer_) observer_->timers_checked(at);
   if (resumed) coordinator_->resume(at);
+  continue_deletion(at);  // a new one first waits for its turn
   delete_offsets_of_deleted_topics(at);
+  if (is_large() || retention_from_) return tick_in_slices(at);
   if (coordinator_->next_deadline() <= at.now) carry_out(GroupStep::Tick{}, at, coordinator_->tick(at));
 }
 
 GroupOutcome GroupShard::ask(const GroupAsker& asker, const GroupRequest& request) {
   // A stored topic id may be newer than the metadata. A fetch would omit that offset, and a commit would give it the old id.
   if (topics_.may_be_stale() && is_loaded() && fetches_or_commits_offsets(request)) {
-    const auto group = std::visit([](const auto* one) -> std::string_view { return one->group_id; }, request);
-    if (!deleted_topics_.empty() || coordinator_->has_offset_of_deleted_topic(group, topics_))
+    if (!deleted_topics_.empty() || !deletions_.empty() ||
+        coordinator_->has_offset_of_deleted_topic(requested_group(request), topics_))
       return std::unexpected(protocol::ErrorCode::coordinator_load_in_progress);
   }
   CoordinatorRequestId admitted = 0;
@@ -127,6 +184,7 @@ GroupOutcome GroupShard::ask(const GroupAsker& asker, const GroupRequest& reques
     GroupMoment at = moment();
     // Offsets without a topic id depend on this order, and the timers may be delayed.
     if (writes_records(request)) delete_offsets_of_deleted_topics(at);
+    finish_deletions_of(at, requested_group(request));
     at.topic_filter = asker.topic_filter;
     const GroupCall call{.at = at,
                          .request = id,

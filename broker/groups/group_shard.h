@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -40,25 +42,36 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   // May wait, until the marker is committed. Fails as `ask`, or with INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED.
   protocol::ErrorCode end_transaction(const OffsetsMarker& marker, bool bumps_epoch);
   // Only if it is loaded.
-  [[nodiscard]] std::vector<ListedGroup> list() const { return coordinator_->list(); }
   [[nodiscard]] const GroupCoordinator& coordinator() const { return *coordinator_; }
   void topics_deleted(const std::set<std::string>& topics);
   void topics_changed();
 
  private:
+  // The removal of offsets in slices. It covers each group once, and before any later request of that group.
+  struct Deletion {
+    std::set<std::string> topics;
+    std::string next{};  // the groups below it are done
+    GroupIds done{};     // so are these
+  };
+
   void begin_load() override;
   void replay(const protocol::RecordBatchView& batch, const protocol::RecordView& record) override;
   void end_load() override;
   void destroy_state_machine() override;
   void on_exit() override;
   void run_timers(bool resumed) override;
-  [[nodiscard]] Instant next_deadline() const override { return coordinator_->next_deadline(); }
+  [[nodiscard]] Instant next_deadline() const override;
+  [[nodiscard]] bool is_large() const override { return coordinator_->size() > coordinator_slice; }
 
   [[nodiscard]] GroupMoment moment() const;
   void carry_out(const GroupStep::Input& input, const GroupMoment& at, GroupEffects effects);
   void emit(const GroupNews& news) const;
   void find_deleted_topics();
   void delete_offsets_of_deleted_topics(const GroupMoment& at);
+  void delete_offsets(const GroupMoment& at, const Deletion& deletion, const GroupIds& ids);
+  void finish_deletions_of(const GroupMoment& at, std::string_view group);
+  void continue_deletion(const GroupMoment& at);
+  void tick_in_slices(const GroupMoment& at);
 
   void apply_record(const protocol::RecordBatchView& batch, ByteView key_bytes, protocol::NullableBytes value_bytes);
 
@@ -69,6 +82,9 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   std::set<std::string> deleted_topics_;           // whose offsets are still to be forgotten
   std::unique_ptr<GroupShardObserver> observer_;   // null in production
   bool has_compared_topics_ = false;               // the loaded offsets with the metadata
+  std::deque<Deletion> deletions_;
+  std::optional<std::string> retention_from_;    // the next group of a retention check in slices
+  std::unique_ptr<GroupCoordinator> discarded_;  // until `on_exit` frees it
 };
 
 }  // namespace squall::broker

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "broker/handlers/ask_coordinator.h"
+#include "broker/handlers/long_response.h"
 #include "core/protocol/messages/list_groups.h"
 
 namespace squall::broker {
@@ -24,7 +25,10 @@ Disposition handle(RequestContext& context, GroupService& groups) {
   protocol::ListGroupsResponse response;
   if (const auto all = groups.list()) {
     const bool sees_all = may_on_cluster(context, AclOperation::describe, Audit::none);
+    runtime::Pacer pacer{context.world};
+    response.groups.reserve(all->size());
     for (const ListedGroup& group : *all) {
+      pacer.step();
       if (!sees_all && !may_access(context, group.id, Audit::none)) continue;
       if (!passes(request.states_filter, group.state) || !passes(request.types_filter, group.type)) continue;
       auto& listed = response.groups.emplace_back();
@@ -37,7 +41,7 @@ Disposition handle(RequestContext& context, GroupService& groups) {
     response.error_code = wire(all.error());
   }
   context.metrics.error(response.error_code);
-  return context.answer(response);
+  return answer_long(context, response.groups.size(), response);
 }
 
 }  // namespace

@@ -3,8 +3,9 @@
 
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
+#include "broker/handlers/long_response.h"
 #include "broker/partition/topic_lookup.h"
-#include "core/log/producers/producer_state.h"
+#include "core/log/producers/paced_producers.h"
 #include "core/protocol/messages/describe_producers.h"
 #include "raft/controller/decision.h"
 
@@ -14,7 +15,7 @@ namespace {
 
 using protocol::ErrorCode;
 
-void describe(const PartitionLookup& partitions, const std::string& topic,
+void describe(runtime::World& world, const PartitionLookup& partitions, const std::string& topic,
               protocol::DescribeProducersResponse::PartitionResponse& result) {
   if (auto invalid = raft::check_topic_name(topic)) {
     result.error_code = wire(ErrorCode::invalid_topic_exception);
@@ -24,14 +25,16 @@ void describe(const PartitionLookup& partitions, const std::string& topic,
   const FoundPartition found = find_partition(partitions, TopicNaming::by_name, topic, {}, result.partition_index);
   result.error_code = wire(found.error);
   if (found.error != ErrorCode::none) return;
-  for (const auto& [id, entry] : found.partition->log().producers().producers()) {
+  const auto held = found.partition->log().shared_from_this();
+  result.active_producers.reserve(held->producers().producers().size());
+  log::for_each_producer(world, held->producers(), [&](ProducerId id, const log::ProducerEntry& entry) {
     result.active_producers.push_back({.producer_id = id.value(),
                                        .producer_epoch = entry.producer_epoch.value(),
                                        .last_sequence = entry.last_sequence(),
                                        .last_timestamp = entry.last_timestamp_ms,
                                        .coordinator_epoch = entry.coordinator_epoch,
                                        .current_txn_start_offset = entry.current_txn_first_offset.value()});
-  }
+  });
 }
 
 Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
@@ -39,6 +42,8 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
   if (!context.decode_body(request)) return Disposition::close;
   protocol::DescribeProducersResponse response;
   std::set<std::pair<std::string_view, std::int32_t>> seen;  // a repeated partition must not multiply the response
+  std::size_t entries = 0;
+  runtime::Pacer pacer{context.world};
   for (const auto& topic : request.topics) {
     auto& results = response.topics.emplace_back();
     results.name = topic.name;
@@ -48,11 +53,13 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions) {
       auto& result = results.partitions.emplace_back();
       result.partition_index = index;
       result.error_code = wire(ErrorCode::topic_authorization_failed);
-      if (permitted) describe(partitions, topic.name, result);
+      if (permitted) describe(context.world, partitions, topic.name, result);
+      entries += result.active_producers.size();
+      pacer.step(result.active_producers.size());
       context.metrics.error(result.error_code);
     }
   }
-  return context.answer(response);
+  return answer_long(context, entries, response);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/handler.h"
+#include "broker/handlers/long_response.h"
 #include "broker/transactions/transaction_service.h"
 #include "core/protocol/messages/list_transactions.h"
 
@@ -22,7 +23,7 @@ bool passes(const Values& sorted_filter, const Value& value) {
   return sorted_filter.empty() || std::binary_search(sorted_filter.begin(), sorted_filter.end(), value);
 }
 
-protocol::ListTransactionsResponse list(const TransactionService& transactions,
+protocol::ListTransactionsResponse list(runtime::Pacer& pacer, const TransactionService& transactions,
                                         const protocol::ListTransactionsRequest& request, std::int64_t now_ms) {
   // A linear search of a long filter for every id would stall the broker.
   std::vector<std::string_view> states{request.state_filters.begin(), request.state_filters.end()};
@@ -37,7 +38,7 @@ protocol::ListTransactionsResponse list(const TransactionService& transactions,
       return response;
     }
   }
-  const bool is_complete = transactions.for_each([&](const std::string& id, const TransactionMetadata& metadata) {
+  const bool is_complete = transactions.for_each(pacer, [&](const std::string& id, const TransactionMetadata& metadata) {
     const std::string_view state = to_string(metadata.state);
     if (!passes(states, state) || !passes(producers, metadata.producer.id.value())) return;
     if (request.duration_filter >= 0 && metadata.start_ms >= now_ms - request.duration_filter) return;
@@ -58,11 +59,14 @@ protocol::ListTransactionsResponse list(const TransactionService& transactions,
 Disposition handle(RequestContext& context, TransactionService& transactions) {
   protocol::ListTransactionsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
-  protocol::ListTransactionsResponse response = list(transactions, request, to_ms(context.world.wall_now()));
-  std::erase_if(response.transaction_states,
-                [&](const auto& state) { return !may_access(context, state.transactional_id, Audit::none); });
+  runtime::Pacer pacer{context.world};
+  protocol::ListTransactionsResponse response = list(pacer, transactions, request, to_ms(context.world.wall_now()));
+  std::erase_if(response.transaction_states, [&](const auto& state) {
+    pacer.step();
+    return !may_access(context, state.transactional_id, Audit::none);
+  });
   context.metrics.error(response.error_code);
-  return context.answer(response);
+  return answer_long(context, response.transaction_states.size(), response);
 }
 
 }  // namespace

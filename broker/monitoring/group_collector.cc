@@ -11,10 +11,6 @@ namespace {
 
 using CoordinatedGroup = GroupCoordinator::Group;
 
-std::string_view group_state_name(const CoordinatedGroup& group) {
-  return group.consumer ? group.consumer->state() : to_string(group.classic.state);
-}
-
 void collect_members(const CoordinatedGroup& group, const runtime::Labels& labels, runtime::MetricPage& page) {
   constexpr std::size_t client_ids_max = 20;
   std::map<std::string, std::size_t> clients;
@@ -57,12 +53,10 @@ void collect_groups(const MonitoredNode& node, LagMonitor& lag, runtime::MetricP
   std::map<std::string_view, std::size_t> states{{"Assigning", 0},          {"CompletingRebalance", 0}, {"Empty", 0},
                                                  {"PreparingRebalance", 0}, {"Reconciling", 0},         {"Stable", 0}};
   std::set<std::string> exported;  // label values: a group id may equal the escaped form of another
-  std::size_t groups = 0;
+  for (const auto& [state, count] : lag.group_counts()) states[state] = count;
   std::size_t offsets = 0;
-  node.groups.for_each([&](const CoordinatedGroup& group) {
-    ++groups;
-    ++states[group_state_name(group)];
-    if (exported.size() == exported_groups_max || !exported.insert(runtime::label_value(group.id)).second) return;
+  const auto collect = [&](const CoordinatedGroup& group) {
+    if (!exported.insert(runtime::label_value(group.id)).second) return;
     const auto labels = runtime::Labels{}.with("group", group.id);
     collect_group(group, labels, page);
     for (const auto& [topic, partitions] : group.offsets) {
@@ -78,10 +72,11 @@ void collect_groups(const MonitoredNode& node, LagMonitor& lag, runtime::MetricP
         lag_seconds.add(of_partition, history->age_of(Offset{committed.offset}, now));
       }
     }
-  });
+  };
+  node.groups.for_each(collect, exported_groups_max);
   for (const auto& [state, count] : states)
     page.family("squall_broker_groups").add(runtime::Labels{}.with("state", state), count);
-  count_omitted(page, "groups", groups - exported.size());
+  count_omitted(page, "groups", node.groups.size() - exported.size());
   count_omitted(page, "group_partitions", offsets - std::min(offsets, exported_offsets_max));
 }
 

@@ -20,6 +20,7 @@ void LagMonitor::start() {
   poller_ = node_.world.spawn("lag-monitor", [this, running = Running{node_.status.keep_alive(), *std::move(inside)}] {
     while (!gate_.closed()) {
       update(node_.world.now());
+      count_many_groups();
       poll_leaders();
       runtime::sleep_for(node_.world, poll_interval);
     }
@@ -35,7 +36,7 @@ void LagMonitor::stop() {
 void LagMonitor::update(Instant now) {
   ++updates_;
   std::size_t offsets = 0;
-  node_.groups.for_each([&](const GroupCoordinator::Group& group) {
+  const auto watch_offsets = [&](const GroupCoordinator::Group& group) {
     for (const auto& [topic, partitions] : group.offsets) {
       WatchedTopic& watched = topics_[topic];
       for (const auto& [index, committed] : partitions) {
@@ -43,9 +44,25 @@ void LagMonitor::update(Instant now) {
         if (++offsets <= exported_offsets_max) watch(topic, index, watched[index], now);
       }
     }
-  });
+  };
+  node_.groups.for_each(watch_offsets, exported_groups_max);
   for (auto& [name, topic] : topics_) std::erase_if(topic, [&](const auto& entry) { return entry.second.update != updates_; });
   std::erase_if(topics_, [](const auto& entry) { return entry.second.empty(); });
+}
+
+// A scrape must not wait, so it would count them all in one step.
+void LagMonitor::count_many_groups() {
+  constexpr std::size_t counted_at_scrape_max = 10'000;
+  GroupCounts counts;
+  if (node_.groups.size() > counted_at_scrape_max)
+    node_.groups.for_each_in_slices([&](const GroupCoordinator::Group& group) { ++counts[group_state_name(group)]; });
+  counted_ = std::move(counts);
+}
+
+LagMonitor::GroupCounts LagMonitor::group_counts() const {
+  GroupCounts counts = counted_;
+  if (counts.empty()) node_.groups.for_each([&](const GroupCoordinator::Group& group) { ++counts[group_state_name(group)]; });
+  return counts;
 }
 
 void LagMonitor::watch(const std::string& topic, std::int32_t index, Watched& watched, Instant now) {

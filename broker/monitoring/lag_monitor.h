@@ -16,6 +16,10 @@
 
 namespace squall::broker {
 
+[[nodiscard]] inline std::string_view group_state_name(const GroupCoordinator::Group& group) {
+  return group.consumer ? group.consumer->state() : to_string(group.classic.state);
+}
+
 class LagMonitor {
  public:
   static constexpr Duration poll_interval = std::chrono::seconds{5};
@@ -30,6 +34,9 @@ class LagMonitor {
   void update(Instant now);
   // Null unless the partition has a recent sample.
   [[nodiscard]] const OffsetHistory* find(std::string_view topic, std::int32_t partition, Instant now) const;
+  // Never waits. The number of groups in each state. With very many groups, it dates from the last poll.
+  using GroupCounts = std::map<std::string_view, std::size_t>;
+  [[nodiscard]] GroupCounts group_counts() const;
 
  private:
   struct Watched {
@@ -41,9 +48,11 @@ class LagMonitor {
 
   void watch(const std::string& topic, std::int32_t index, Watched& watched, Instant now);
   void poll_leaders();
+  void count_many_groups();
 
   const MonitoredNode& node_;
   std::map<std::string, WatchedTopic, std::less<>> topics_;
+  GroupCounts counted_;  // empty unless there were very many
   std::uint64_t updates_ = 0;
   std::unique_ptr<BrokerChannel> channel_;  // null until `start`
   runtime::FiberId poller_;

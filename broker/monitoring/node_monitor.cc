@@ -72,9 +72,9 @@ void collect_old_transactions(const MonitoredNode& node, runtime::MetricPage& pa
   constexpr std::size_t exported_max = 20;
   const WallTime now = node.world.metrics().machine().wall_now;
   std::vector<std::pair<Duration, std::string_view>> old;
-  node.transactions.for_each([&](const std::string& id, const TransactionMetadata& transaction) {
+  node.transactions.for_each_open([&](const std::string& id, const TransactionMetadata& transaction) {
     const Duration age = now - wall_time_ms(transaction.start_ms);
-    if (transaction.is_open() && transaction.start_ms >= 0 && age >= age_min) old.emplace_back(age, id);
+    if (transaction.start_ms >= 0 && age >= age_min) old.emplace_back(age, id);
   });
   std::ranges::sort(old, std::greater{});
   std::set<std::string> exported;

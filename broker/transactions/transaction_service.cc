@@ -103,8 +103,12 @@ TransactionService::TransactionService(runtime::World& world, const BrokerConfig
              {protocol::transaction_state_topic_name, "transaction.state.log.replication.factor", &describe_state_topic}},
       markers_{world, config, status, applied, control, std::move(write_markers)},
       shards_{world, status, protocol::transaction_state_topic_name, "transaction-coordinator",
-              [this, &world, &applied, &compressor](const PartitionRef& partition) {
-                return std::make_shared<TransactionShard>(world, partition, compressor, config_, applied, markers_, metrics_);
+              [this, &world, &applied, &compressor,
+               turns = std::make_shared<runtime::Mutex>(world)](const PartitionRef& partition) {
+                auto shard =
+                    std::make_shared<TransactionShard>(world, partition, compressor, config_, applied, markers_, metrics_);
+                shard->share_turns(turns);
+                return shard;
               }} {}
 
 void TransactionService::follow(const MetadataImage& image, const PartitionTable& partitions) {
@@ -171,6 +175,22 @@ bool TransactionService::for_each(const Visit& visit) const {
     }
   }
   return are_all_loaded;
+}
+
+bool TransactionService::for_each(runtime::Pacer& pacer, const Visit& visit) const {
+  const auto shards = shards_.by_partition();  // NOLINT(performance-unnecessary-copy-initialization): it changes during a wait
+  return std::ranges::all_of(shards, [&](const auto& shard) {
+    const auto entries = [&one = *shard.second] { return one.is_loaded() ? &one.coordinator().entries() : nullptr; };
+    return runtime::for_each_paced(pacer, entries,
+                                   [&](const std::string& id, const auto& entry) { visit(id, entry.metadata); });
+  });
+}
+
+void TransactionService::for_each_open(const Visit& visit) const {
+  for (const auto& [index, shard] : shards_.by_partition()) {
+    if (!shard->is_loaded()) continue;
+    for (const std::string& id : shard->coordinator().open_ids()) visit(id, *shard->coordinator().find(id));
+  }
 }
 
 }  // namespace squall::broker

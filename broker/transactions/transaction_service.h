@@ -12,6 +12,7 @@
 #include "broker/coordinator/shard_set.h"
 #include "broker/transactions/transaction_shard.h"
 #include "core/protocol/messages/add_partitions_to_txn.h"
+#include "core/runtime/pacer.h"
 
 namespace squall::broker {
 
@@ -41,6 +42,10 @@ class TransactionService {
                                                                     std::int16_t version);
   // Visits the ids of all loaded shards, and returns whether every shard is loaded. Never waits.
   bool for_each(const Visit& visit) const;
+  // The same in slices, so it may wait.
+  bool for_each(runtime::Pacer& pacer, const Visit& visit) const;
+  // Visits the ids with an open transaction. Never waits.
+  void for_each_open(const Visit& visit) const;
 
   // May wait, for the controller: creates `__transaction_state` if it does not exist. Returns the number of its partitions,
   // or the reason why it cannot be created, which is also logged.

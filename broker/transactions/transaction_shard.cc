@@ -7,6 +7,7 @@
 #include "core/base/assert.h"
 #include "core/protocol/framing.h"
 #include "core/runtime/events.h"
+#include "core/runtime/pacer.h"
 
 namespace squall::broker {
 namespace {
@@ -40,7 +41,10 @@ TransactionMoment TransactionShard::moment() const {
 
 // ---- loading ----
 
-void TransactionShard::begin_load() { coordinator_ = std::make_unique<TransactionCoordinator>(config_); }
+void TransactionShard::begin_load() {
+  discarded_.reset();
+  coordinator_ = std::make_unique<TransactionCoordinator>(config_);
+}
 
 // Like Kafka, it skips record types and versions from later releases.
 void TransactionShard::replay(const protocol::RecordBatchView& batch, const protocol::RecordView& record) {
@@ -64,8 +68,13 @@ void TransactionShard::end_load() {
 void TransactionShard::destroy_state_machine() {
   markers_.cancel(*this);
   completable_.clear();
-  coordinator_.reset();
+  discarded_ = std::move(coordinator_);
   update_gauges();
+}
+
+void TransactionShard::on_exit() {
+  const std::size_t ids = discarded_ ? discarded_->size() : 0;
+  runtime::dispose(world(), ids * allocations_per_entry, std::move(discarded_));
 }
 
 // ---- steps ----

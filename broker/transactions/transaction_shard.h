@@ -42,6 +42,8 @@ class TransactionShard final : public RequestShard<TransactionResponse>, private
   void replay(const protocol::RecordBatchView& batch, const protocol::RecordView& record) override;
   void end_load() override;
   void destroy_state_machine() override;
+  void on_exit() override;
+  [[nodiscard]] bool is_large() const override { return coordinator_->size() > coordinator_slice; }
   void run_timers(bool resumed) override;
   [[nodiscard]] Instant next_deadline() const override { return coordinator_->next_deadline(); }
 
@@ -63,6 +65,7 @@ class TransactionShard final : public RequestShard<TransactionResponse>, private
   // This shard's part of the gauges.
   std::int64_t counted_ids_ = 0;
   std::int64_t counted_open_ = 0;
+  std::unique_ptr<TransactionCoordinator> discarded_;  // until `on_exit` frees it
 };
 
 }  // namespace squall::broker

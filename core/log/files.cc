@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "core/log/directory/checkpoint_text.h"
+#include "core/runtime/pacer.h"
 
 namespace squall::log {
 
@@ -19,7 +20,7 @@ Result<std::optional<ByteBuffer>> read_file(World& world, const std::string& pat
   }
   const auto size = (*file)->size();
   if (!size) return std::unexpected(size.error());
-  ByteBuffer bytes(*size);
+  ByteBuffer bytes = runtime::compute_if_large(world, *size / 1024, [&] { return ByteBuffer(*size); });
   const auto read = runtime::pread_full(**file, bytes, 0);
   if (!read) return std::unexpected(read.error());
   bytes.resize(*read);

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "broker/coordinator/request_shard.h"
+#include "broker/groups/group_shard.h"
 #include "core/log/log_manager.h"
 #include "core/runtime/deadline.h"
 #include "sim/world/simulation.h"
@@ -226,6 +227,84 @@ TEST(CoordinatorShard, RecordsOfTimersAreAppended) {
     EXPECT_EQ(replica.partition->log().log_end_offset(), Offset{1});
     replica.follower_catches_up();
     EXPECT_EQ(shard.read(), CounterShard::Outcome{10});
+  });
+}
+
+// A group coordinator with three slices of groups. Their offsets have no topic id, so only the order of steps protects them.
+struct LargeShard final : GroupTopics, GroupObserver {
+  struct Steps final : GroupShardObserver {
+    explicit Steps(std::size_t& most) : records_max{most} {}
+    void stepped(const GroupStep& step) override { records_max = std::max(records_max, step.effects.records.size()); }
+    void load_began() override {}
+    void replayed(const protocol::RecordBatchView&, const protocol::RecordView&) override {}
+    void timers_checked(const GroupMoment&) override {}
+    void responded(GroupRequestId, ErrorCode) override {}
+    void discarded() override {}
+    void ended() override {}
+    std::size_t& records_max;
+  };
+
+  LargeShard(Replica& its_replica, CounterShard& counter) : replica{its_replica} {
+    counter.stop();
+    replica.registration.replicas = replica.registration.in_sync = {NodeId{0}};
+    replica.update();
+    GroupConfig config;
+    config.offsets_retention = 1s;
+    config.offsets_retention_check_interval = 30s;
+    shard = std::make_shared<GroupShard>(replica.world, replica.partition, replica.compressor, commit_timeout, *this, config,
+                                         Random{1}, this);
+    shard->share_turns(turns);
+    replica.world.spawn("groups", [running = shard] { running->run(); });
+    replica.settle();
+    for (std::size_t i = 0; i < 3 * coordinator_slice; ++i) commit(std::to_string(i), 0);
+  }
+  ~LargeShard() { shard->stop(); }
+
+  void commit(const std::string& group, std::int32_t partition) const {
+    protocol::OffsetCommitRequest request;
+    request.group_id = group;
+    request.topics.emplace_back().name = "orders";
+    request.topics[0].partitions.emplace_back().partition_index = partition;
+    EXPECT_TRUE(shard->ask({}, &request));
+  }
+  std::optional<Topic> find(std::string_view) const override { return Topic{Uuid{1, 1}, 2}; }
+  std::optional<std::string> name_of(Uuid) const override { return "orders"; }
+  std::expected<std::set<std::string>, std::string> matching(const std::string&) const override { return {}; }
+  std::unique_ptr<GroupShardObserver> shard_created(const Partition&, const GroupConfig&) override {
+    return std::make_unique<Steps>(records_max);
+  }
+  void leaderships_applied(const PartitionTable&) override {}
+  void topics_changed() override {}
+  void stopping() override {}
+
+  Replica& replica;
+  std::shared_ptr<runtime::Mutex> turns = std::make_shared<runtime::Mutex>(replica.world);
+  std::shared_ptr<GroupShard> shard;
+  std::size_t records_max = 0;
+};
+
+TEST(CoordinatorShard, TopicDeletionRunsInSlicesAndKeepsLaterCommits) {
+  with_shard([](Replica& replica, CounterShard& counter) {
+    LargeShard large{replica, counter};
+    large.shard->topics_deleted({"orders"});
+    large.commit("99", 1);
+    replica.settle();
+    EXPECT_EQ(large.records_max, coordinator_slice);
+    ASSERT_EQ(large.shard->coordinator().size(), 1U);
+    EXPECT_EQ(large.shard->coordinator().groups().at("99").offsets.at("orders").begin()->first, 1);
+  });
+}
+
+TEST(CoordinatorShard, RetentionCheckWaitsForItsTurnAndRunsInSlices) {
+  with_shard([](Replica& replica, CounterShard& counter) {
+    LargeShard large{replica, counter};
+    large.turns->lock();
+    runtime::sleep_for(replica.world, 31s);
+    EXPECT_EQ(large.records_max, 1U);
+    large.turns->unlock();
+    runtime::sleep_for(replica.world, 2s);
+    EXPECT_EQ(large.records_max, coordinator_slice);
+    EXPECT_EQ(large.shard->coordinator().size(), 0U);
   });
 }
 

@@ -16,7 +16,7 @@ PURE = ("core/base", "core/protocol", "raft")
 # Pure cores inside a folder that is not: they include themselves and these folders alone.
 PURE_PARTS = {
     "broker/groups/core/": ("core/base/", "core/protocol/", "broker/coordinator/record.h"),
-    "broker/transactions/core/": ("core/base/", "core/protocol/", "broker/coordinator/record.h"),
+    "broker/transactions/core/": ("core/base/", "core/protocol/", "broker/coordinator/record.h", "broker/coordinator/slice.h"),
     "broker/zk_mode/migration/": ("core/base/", "core/protocol/", "raft/", "broker/zookeeper/controller/", "broker/zookeeper/wire/"),
     "broker/link/mirror/core/": ("core/base/", "core/protocol/"),
     "broker/partition/core/": ("core/base/", "core/protocol/"),

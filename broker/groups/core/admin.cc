@@ -6,17 +6,16 @@ namespace squall::broker {
 
 using protocol::ErrorCode;
 
+ListedGroup GroupCoordinator::Group::listed() const {
+  if (reserved) return {id, std::string{reserved->type()}, reserved->has_members() ? "Stable" : "Empty", reserved->type()};
+  if (consumer) return {id, "consumer", consumer->state(), "consumer"};
+  return {id, classic.protocol_type.value_or(""), to_string(classic.state), "classic"};
+}
+
 std::vector<ListedGroup> GroupCoordinator::list() const {
   std::vector<ListedGroup> listed;
-  for (const auto& [id, group] : groups_) {
-    if (const auto& reserved = group.reserved) {
-      listed.push_back({id, std::string{reserved->type()}, reserved->has_members() ? "Stable" : "Empty", reserved->type()});
-    } else if (group.consumer) {
-      listed.push_back({id, "consumer", group.consumer->state(), "consumer"});
-    } else {
-      listed.push_back({id, group.classic.protocol_type.value_or(""), to_string(group.classic.state), "classic"});
-    }
-  }
+  listed.reserve(size());
+  for (const auto& [id, group] : groups_) listed.push_back(group.listed());
   return listed;
 }
 

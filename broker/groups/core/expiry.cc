@@ -8,22 +8,39 @@
 namespace squall::broker {
 
 GroupEffects GroupCoordinator::tick(const GroupMoment& at) {
-  std::vector<std::string> due;
-  while (!alarms_.empty() && alarms_.begin()->first <= at.now) {
-    due.push_back(alarms_.begin()->second);
-    SQUALL_ASSERT(find(due.back()) != nullptr && find(due.back())->alarm == alarms_.begin()->first,
-                  "the timer queue matches the groups");
-    find(due.back())->alarm = end_of_time;
-    alarms_.erase(alarms_.begin());
-  }
-  for (const std::string& id : due) {
-    Group& group = *find(id);
-    expire(at, group);
-    arm(group, group.deadline());
-    forget_if_idle(id);
-  }
-  if (offsets_check_ <= at.now) expire_offsets(at);
+  const bool checks_retention = offsets_check_ <= at.now;
+  return tick(at, checks_retention ? groups_from({}, size()) : due_groups(at.now, size()), checks_retention);
+}
+
+GroupEffects GroupCoordinator::tick(const GroupMoment& at, const GroupIds& ids, bool checks_retention) {
+  for (const std::string& id : ids) run_alarm(at, id);
+  if (checks_retention) expire_offsets(at, ids);
   return take();
+}
+
+GroupIds GroupCoordinator::due_groups(Instant now, std::size_t count) const {
+  GroupIds due;
+  for (const auto& [alarm, id] : alarms_) {
+    if (alarm > now || due.size() == count) break;
+    SQUALL_ASSERT(groups_.contains(id) && groups_.at(id).alarm == alarm, "the timer queue matches the groups");
+    due.insert(id);
+  }
+  return due;
+}
+
+GroupIds GroupCoordinator::groups_from(std::string_view first, std::size_t count) const {
+  GroupIds ids;
+  for (auto at = groups_.lower_bound(first); at != groups_.end() && ids.size() < count; ++at) ids.insert(ids.end(), at->first);
+  return ids;
+}
+
+void GroupCoordinator::run_alarm(const GroupMoment& at, const std::string& id) {
+  Group& group = groups_.at(id);
+  if (group.alarm > at.now) return;
+  alarms_.erase({std::exchange(group.alarm, end_of_time), id});
+  expire(at, group);
+  arm(group, group.deadline());
+  forget_if_idle(id);
 }
 
 void GroupCoordinator::resume(const GroupMoment& at) {
@@ -65,11 +82,10 @@ void GroupCoordinator::expire_members(const GroupMoment& at, Group& group) {
   }
 }
 
-void GroupCoordinator::expire_offsets(const GroupMoment& at) {
-  offsets_check_ = at.now + config_.offsets_retention_check_interval;
-  std::vector<std::string> ids;
-  for (const auto& [id, group] : groups_) ids.push_back(id);
+void GroupCoordinator::expire_offsets(const GroupMoment& at, const GroupIds& ids) {
+  if (offsets_check_ <= at.now) offsets_check_ = at.now + config_.offsets_retention_check_interval;
   for (const std::string& id : ids) {
+    if (!groups_.contains(id)) continue;
     Group& group = *find(id);
     if (group.reserved) continue;  // its members cannot commit here, and need their offsets when Kafka returns
     const bool any_left = expire_offsets(group, at.wall_ms);

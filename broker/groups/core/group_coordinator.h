@@ -66,6 +66,8 @@ struct ReservedGroup {
   [[nodiscard]] std::string_view type() const { return is_share ? "share" : "streams"; }
 };
 
+using GroupIds = std::set<std::string, std::less<>>;
+
 struct ListedGroup {
   std::string id;
   std::string protocol_type;
@@ -119,15 +121,22 @@ class GroupCoordinator {
   // ---- other events ----
   // At `next_deadline`.
   GroupEffects tick(const GroupMoment& at);
+  // One slice of a tick: the due timers of these groups, and their retention check if requested.
+  GroupEffects tick(const GroupMoment& at, const GroupIds& ids, bool checks_retention);
   // Members were refused for a while, and could not say that they were there: they have their whole time again.
   void resume(const GroupMoment& at);
   // Deletes the offsets of `topics`, except those that were committed for a re-created topic in `current`.
   GroupEffects topics_deleted(const std::set<std::string>& topics, const GroupTopics& current);
+  GroupEffects topics_deleted(const std::set<std::string>& topics, const GroupTopics& current, const GroupIds& ids);
   // Topics were made, or have more partitions: groups hear of it with the next heartbeat of a member.
   void topics_changed();
 
   // ---- questions ----
   [[nodiscard]] Instant next_deadline() const;
+  [[nodiscard]] Instant next_retention_check() const { return offsets_check_; }
+  // At most `count` groups: those whose timers have been due longest, or those from `first` on.
+  [[nodiscard]] GroupIds due_groups(Instant now, std::size_t count) const;
+  [[nodiscard]] GroupIds groups_from(std::string_view first, std::size_t count) const;
   [[nodiscard]] std::vector<ListedGroup> list() const;  // by id
   [[nodiscard]] std::size_t size() const { return groups_.size(); }
   [[nodiscard]] std::set<std::string> committed_topics() const;
@@ -147,6 +156,7 @@ class GroupCoordinator {
     GroupActivity activity;
     std::optional<ReservedGroup> reserved{};
 
+    [[nodiscard]] ListedGroup listed() const;
     [[nodiscard]] bool is_share() const { return reserved && reserved->is_share; }
     [[nodiscard]] bool has_members() const {
       return classic.state != ClassicState::empty || (consumer && !consumer->members.empty()) ||
@@ -286,7 +296,8 @@ class GroupCoordinator {
   // ---- expiry.cc ----
   void expire(const GroupMoment& at, Group& group);
   void expire_members(const GroupMoment& at, Group& group);
-  void expire_offsets(const GroupMoment& at);
+  void run_alarm(const GroupMoment& at, const std::string& id);
+  void expire_offsets(const GroupMoment& at, const GroupIds& ids);
   // Whether it has any left.
   bool expire_offsets(Group& group, std::int64_t now_ms);
 

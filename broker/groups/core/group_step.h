@@ -11,9 +11,14 @@ namespace squall::broker {
 
 struct GroupStep {
   struct Loaded {};
-  struct Tick {};
+  // With `groups`, a step is a slice that covers only those.
+  struct Tick {
+    const GroupIds* groups = nullptr;
+    bool checks_retention = false;  // of a slice
+  };
   struct TopicsDeleted {
     const std::set<std::string>* topics = nullptr;
+    const GroupIds* groups = nullptr;
   };
   struct Request {
     const GroupCall* call = nullptr;

@@ -292,30 +292,24 @@ void GroupCoordinator::topics_changed() {
 }
 
 GroupEffects GroupCoordinator::topics_deleted(const std::set<std::string>& topics, const GroupTopics& current) {
-  std::vector<std::string> ids;
-  for (const auto& [id, group] : groups_) {
-    for (const std::string& topic : topics) {
-      if (group.offsets.contains(topic)) {
-        ids.push_back(id);
-        break;
-      }
-    }
-  }
+  return topics_deleted(topics, current, groups_from({}, size()));
+}
+
+GroupEffects GroupCoordinator::topics_deleted(const std::set<std::string>& topics, const GroupTopics& current,
+                                              const GroupIds& ids) {
+  const auto is_deleted = [&](const auto& entry) { return topics.contains(entry.first); };
   for (const std::string& id : ids) {
-    const GroupOffsets offsets = find(id)->offsets;
+    Group* const group = find(id);
+    if (group == nullptr || (group->pending_offsets.empty() && std::ranges::none_of(group->offsets, is_deleted))) continue;
+    const GroupOffsets offsets = group->offsets;
     for (const auto& [topic, partitions] : offsets) {
       if (!topics.contains(topic)) continue;
       for (const auto& [index, committed] : partitions) {
         if (!has_current_offset(*find(id), {topic, index}, current)) forget_offset(id, topic, index);
       }
     }
+    forget_pending(*group, &topics, &current);
     forget_if_idle(id);
-  }
-  for (const auto& [producer, affected] : open_transactions_) {
-    for (const std::string& id : affected) {
-      if (Group* const group = find(id)) forget_pending(*group, &topics, &current);
-      forget_if_idle(id);
-    }
   }
   return take();
 }

@@ -115,24 +115,18 @@ GroupEffects GroupCoordinator::loaded(const GroupMoment& at) {
   offsets_check_ = at.now + config_.offsets_retention_check_interval;
   ++position_;
   erase_stale_keys();
-  std::vector<std::string> ids;
-  for (auto& [id, group] : groups_) {
+  for (auto next = groups_.begin(); next != groups_.end();) {
+    Group& group = (next++)->second;
     group.activity = {};
-    ids.push_back(id);
-  }
-  for (const std::string& id : ids) {
-    Group& group = *find(id);
     group.written = position_;
     for (auto& [name, member] : group.classic.members) renew_session(at, group, member);
     if (group.consumer) repair_consumer_group(at, group);
     if (group.consumer) resume_consumers(at, group);
     if (group.classic.members.size() > config_.max_size) prepare_rebalance(at, group, "group-too-large");
-    forget_if_idle(id);
-  }
-  for (auto& [id, group] : groups_) {
     resume_reserved(at, group);
     const bool is_stable = group.classic.state == ClassicState::stable;
     if (is_stable && group.classic.recorded_without_leader) prepare_rebalance(at, group, "protocol-changed");
+    if (!group.recorded && group.offsets.empty()) forget_if_idle(group.id);
   }
   return take();
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/coordinator/slice.h"
 #include "core/base/assert.h"
 #include "core/base/reached.h"
 
@@ -75,7 +76,13 @@ TransactionPartitions partitions_missing_from(const TransactionPartitions& prese
 void TransactionCoordinator::replay(const std::string& id, const protocol::TransactionLogValue* value) {
   if (value == nullptr) {
     entries_.erase(id);
+    open_.erase(id);
   } else if (auto metadata = stored_transaction(*value)) {
+    if (metadata->is_open()) {
+      open_.insert(id);
+    } else {
+      open_.erase(id);
+    }
     entries_[id].metadata = std::move(*metadata);
   }
 }
@@ -84,9 +91,8 @@ TransactionEffects TransactionCoordinator::loaded(const TransactionMoment& at) {
   next_timeout_check_ = at.now + config_.timeout_check_interval;
   next_expiration_check_ = at.now + config_.expiration_check_interval;
   TransactionEffects effects;
-  for (auto& [id, entry] : entries_) {
-    if (!entry.metadata.is_open()) continue;
-    ++open_count_;
+  for (const std::string& id : open_) {
+    Entry& entry = entries_.at(id);
     entry.ongoing_since = at.now;
     const TransactionState state = entry.metadata.state;
     if (state == TransactionState::ongoing) reached<"transactions: an ongoing transaction is loaded">();
@@ -206,27 +212,27 @@ void TransactionCoordinator::store(Step& step, TransactionMetadata next, Cause c
   SQUALL_ASSERT(next.producer.id != current.producer.id || next.producer.epoch >= current.producer.epoch,
                 "the epoch of a producer id never decreases");
   SQUALL_ASSERT(next.is_open() || next.partitions.empty(), "only an open transaction has partitions");
-  SQUALL_ASSERT(!current.is_open() || open_count_ > 0, "every open transaction is counted");
+  SQUALL_ASSERT(!current.is_open() || !open_.empty(), "every open transaction is counted");
   assert_transition_rules(current, next, cause);
   // A repeated InitProducerId changes neither, and must remain repeatable.
   const bool is_repeated = next.state == TransactionState::empty && next.producer == current.producer;
   if (!is_repeated) next.previous_id = current.producer.id;
   next.update_ms = step.at.wall_ms;
-  if (next.is_open() && !current.is_open()) ++open_count_;
-  if (!next.is_open() && current.is_open()) --open_count_;
+  if (next.is_open() && !current.is_open()) open_.insert(step.id);
+  if (!next.is_open() && current.is_open()) open_.erase(step.id);
   current = std::move(next);
   step.effects.records.push_back(transaction_record(step.id, &current, step.at.cluster_version));
   step.entry->position = ++position_;
   step.effects.changes.push_back(
       {step.id, position_, current.state, current.producer, partition_count(current.partitions), cause});
-  SQUALL_ASSERT(open_count_ <= entries_.size(), "a transactional id has at most one open transaction");
+  SQUALL_ASSERT(open_.size() <= entries_.size(), "a transactional id has at most one open transaction");
 }
 
 // ---- timers ----
 
 Instant TransactionCoordinator::next_deadline() const {
   if (entries_.empty()) return end_of_time;
-  return std::min({next_hold_check_, open_count_ > 0 ? next_timeout_check_ : end_of_time, next_expiration_check_});
+  return std::min({next_hold_check_, open_.empty() ? end_of_time : next_timeout_check_, next_expiration_check_});
 }
 
 TransactionEffects TransactionCoordinator::tick(const TransactionMoment& at) {
@@ -263,7 +269,9 @@ void TransactionCoordinator::reject_overdue(const TransactionMoment& at, Transac
 }
 
 void TransactionCoordinator::abort_timed_out(const TransactionMoment& at, TransactionEffects& effects) {
-  for (auto& [id, entry] : entries_) {
+  std::size_t aborted = 0;
+  for (const std::string& id : open_) {
+    Entry& entry = entries_.at(id);
     const TransactionMetadata& current = entry.metadata;
     if (current.state != TransactionState::ongoing) continue;
     // The stored start survives a failover, but may come from a wall clock that was ahead. The monotonic clock limits the
@@ -273,11 +281,20 @@ void TransactionCoordinator::abort_timed_out(const TransactionMoment& at, Transa
     reached<"transactions: a transaction times out">();
     Step step{.at = at, .effects = effects, .id = id, .entry = &entry};
     abort_and_fence(step, Cause::timed_out);
+    if (++aborted < coordinator_slice) continue;
+    next_timeout_check_ = at.now;
+    return;
   }
 }
 
 void TransactionCoordinator::expire_ids(const TransactionMoment& at, TransactionEffects& effects) {
-  for (auto entry = entries_.begin(); entry != entries_.end();) {
+  std::size_t visited = 0;
+  for (auto entry = entries_.lower_bound(std::exchange(expire_from_, {})); entry != entries_.end(); ++visited) {
+    if (visited == coordinator_slice) {
+      expire_from_ = entry->first;
+      next_expiration_check_ = at.now;
+      return;
+    }
     const TransactionMetadata& current = entry->second.metadata;
     if (current.is_open() || current.update_ms > at.wall_ms - to_ms(config_.id_expiration)) {
       ++entry;

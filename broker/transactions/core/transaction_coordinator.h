@@ -32,6 +32,7 @@ class TransactionCoordinator {
   [[nodiscard]] TransactionEffects step(const TransactionMoment& at, CoordinatorRequestId request_id,
                                         TransactionRequest request);
   [[nodiscard]] TransactionEffects markers_written(const TransactionMoment& at, const std::string& id);
+  // Aborts and expires one slice of ids. The deadline stays due while more are left.
   [[nodiscard]] TransactionEffects tick(const TransactionMoment& at);
   [[nodiscard]] Instant next_deadline() const;
 
@@ -42,11 +43,11 @@ class TransactionCoordinator {
   void for_each(const Visit& visit) const {
     for (const auto& [id, entry] : entries_) visit(id, entry.metadata);
   }
+  [[nodiscard]] const std::set<std::string>& open_ids() const { return open_; }
   [[nodiscard]] std::size_t size() const { return entries_.size(); }
-  [[nodiscard]] std::size_t open_count() const { return open_count_; }
+  [[nodiscard]] std::size_t open_count() const { return open_.size(); }
   [[nodiscard]] CoordinatorPosition position() const { return position_; }
 
- private:
   // A request that waits for a prepared transaction to complete.
   struct Held {
     CoordinatorRequestId request_id = 0;
@@ -59,6 +60,9 @@ class TransactionCoordinator {
     std::vector<Held> held;                          // in order of arrival
     Instant ongoing_since{};                         // when this coordinator began or loaded the transaction
   };
+  [[nodiscard]] const std::map<std::string, Entry, std::less<>>& entries() const { return entries_; }
+
+ private:
   // The context of a step for one transactional id.
   struct Step {
     const TransactionMoment& at;
@@ -100,7 +104,8 @@ class TransactionCoordinator {
   TransactionConfig config_;
   std::map<std::string, Entry, std::less<>> entries_;
   std::set<std::string> holding_;  // the ids with held requests
-  std::size_t open_count_ = 0;
+  std::set<std::string> open_;     // the ids with an open transaction
+  std::string expire_from_;        // the next id of an expiration check in slices
   CoordinatorPosition position_ = loaded_position;
   CoordinatorPosition last_tombstone_ = loaded_position;
   Instant next_hold_check_ = end_of_time;

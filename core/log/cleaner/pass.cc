@@ -12,6 +12,7 @@
 #include "core/log/damage/transaction_check.h"
 #include "core/log/files.h"
 #include "core/log/partition/log_state.h"
+#include "core/log/producers/paced_producers.h"
 #include "core/log/producers/producer_snapshot.h"
 #include "core/runtime/cost.h"
 
@@ -34,7 +35,6 @@ class CleaningPass {
         mapped_end_{plan_.sources.back().end},
         decided_end_{log.high_watermark},
         swaps_{log.swaps},
-        producers_{.entries = log.producers.producers(), .end = log.log_end},
         result_{.error = std::nullopt, .end = plan_.first_dirty} {}
   ~CleaningPass() { options_.map_bytes.add(-reported_map_bytes_); }
   CleaningPass(const CleaningPass&) = delete;
@@ -43,7 +43,8 @@ class CleaningPass {
   CleaningPass& operator=(CleaningPass&&) = delete;
 
   PassResult run() {
-    auto done = plan_.age_error ? CleaningResult<void>{read_failed(*plan_.age_error)} : collect_aborted();
+    auto done = copy_producers();
+    if (done) done = plan_.age_error ? CleaningResult<void>{read_failed(*plan_.age_error)} : collect_aborted();
     if (done) done = build_map();
     if (done) done = check_transaction_indexes();
     if (done) done = await_commit();
@@ -51,6 +52,8 @@ class CleaningPass {
     if (done) done = store_checkpoint();
     // A truncation can look like corruption to a reader.
     if (!done) result_.error = check_current() ? done.error() : CleaningError::interrupted;
+    const std::size_t producers = producers_.entries.size();
+    runtime::dispose(log_.world, producers, std::move(producers_.entries));
     return result_;
   }
 
@@ -239,10 +242,26 @@ class CleaningPass {
     return {};
   }
 
+  // The filter judges each entry by itself, so appends may go on meanwhile. A replay would show it entries that are too old.
+  CleaningResult<void> copy_producers() {
+    const auto replays = [this] { return std::pair{log_.truncations, log_.needs_replay}; };
+    const auto before = replays();
+    for_each_producer(log_.world, log_.producers, [this](ProducerId id, const ProducerEntry& entry) {
+      producers_.entries.emplace_hint(producers_.entries.end(), id, entry);
+    });
+    producers_.end = log_.log_end;
+    if (replays() != before) return std::unexpected(CleaningError::interrupted);
+    return {};
+  }
+
   // The filter keeps every batch of a producer whose state is not committed, so a short wait saves many empty batches.
   CleaningResult<void> await_commit() {
     constexpr Duration wait_max = std::chrono::seconds{1};
-    const auto is_committed = [this](const auto& entry) { return producers_.is_committed(entry.second, log_.high_watermark); };
+    runtime::Pacer pacer{log_.world};
+    const auto is_committed = [&](const auto& entry) {
+      pacer.step();
+      return producers_.is_committed(entry.second, log_.high_watermark);
+    };
     for (Duration wait = std::chrono::milliseconds{1}; !std::ranges::all_of(producers_.entries, is_committed); wait *= 2) {
       if (wait > wait_max) {
         reached<"cleaner: a producer's last batches are not committed">();

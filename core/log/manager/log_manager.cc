@@ -10,10 +10,12 @@
 #include "core/base/saturated_duration.h"
 #include "core/log/damage/damage_remedy.h"
 #include "core/log/directory/checkpoint_text.h"
+#include "core/log/directory/for_each_log.h"
 #include "core/log/files.h"
 #include "core/log/manager/manager_state.h"
 #include "core/log/manager/replaced_logs.h"
 #include "core/log/partition/log_state.h"
+#include "core/log/producers/paced_producers.h"
 #include "core/runtime/events.h"
 #include "core/runtime/together.h"
 
@@ -155,10 +157,11 @@ void ManagerState::checkpoint() {
 
 void ManagerState::expire_producers() {
   const std::int64_t now_ms = to_ms(world.wall_now());
-  logs.for_each([&](const std::string&, PartitionIndex, const std::shared_ptr<Log>& log) {
-    const std::size_t expired = log->state().producers.remove_expired(now_ms, options.producer_id_expiration_ms);
-    if (expired > 0) reached<"log: the state of a producer has expired">();
-  });
+  runtime::Pacer pacer{world};
+  for (const auto& log : all()) {
+    if (remove_expired_producers(pacer, log->state().producers, now_ms, options.producer_id_expiration_ms))
+      reached<"log: the state of a producer has expired">();
+  }
 }
 
 // Each waits for the disk a few times: a fiber waits at less cost than the thread that Kafka would have for it.
@@ -179,7 +182,7 @@ std::vector<std::shared_ptr<LogDir>> ManagerState::close_logs() {
     }
   };
   const std::size_t fibers = fibers_for_a_thread * static_cast<std::size_t>(options.recovery_fibers_per_dir) * dirs.size();
-  runtime::together(world, "log-closer", std::min(fibers, open.size()), work);
+  runtime::together(world, "log-closer", std::min(std::max(fibers, reading_fibers(open.size())), open.size()), work);
   return unclean;
 }
 
@@ -360,6 +363,11 @@ std::expected<void, LogError> LogManager::remove_log(const TopicPartition& parti
   if (!path) return std::unexpected(path.error());
   state_->world.emit(runtime::EventName::log_removed, {{"partition", directory_name(partition)}});
   if (!path->empty()) log->state().dir->delete_later({std::move(*path)}, log->config().file_delete_delay_ms);
+  // The log's destructor would free them all in one step.
+  if (ProducerStateManager& producers = log->state().producers; producers.producers().size() > runtime::items_per_slice) {
+    runtime::Pacer pacer{state_->world};
+    (void)remove_expired_producers(pacer, producers, to_ms(state_->world.wall_now()), 0);
+  }
   return {};
 }
 

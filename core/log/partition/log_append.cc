@@ -525,7 +525,7 @@ std::expected<void, LogError> LogState::roll(const std::shared_ptr<Log>& self, O
     if (auto synced = sealed->sync_records(); !synced) return failed(synced.error(), "truncate");
     tail_dirty = false;
   }
-  ByteBuffer snapshot = encode_producer_snapshot(producers.producers());
+  ByteBuffer snapshot = encode_producer_snapshot(world, producers);
   const Offset at = log_end;
   // Recovery does not replay a sealed segment below the log start, so its snapshot must precede the next segment.
   const bool is_written = log_start == at && !producers.producers().empty();

@@ -12,10 +12,15 @@
 
 #include "core/base/bytes.h"
 #include "core/log/producers/producer_state.h"
+#include "core/runtime/world.h"
 
 namespace squall::log {
 
+inline constexpr std::size_t snapshot_entry_bytes = 46;
+
 [[nodiscard]] ByteBuffer encode_producer_snapshot(const std::map<ProducerId, ProducerEntry>& producers);
+// May wait. The same in slices. The caller holds the log's write lock, so producers can only expire meanwhile.
+[[nodiscard]] ByteBuffer encode_producer_snapshot(runtime::World& world, const ProducerStateManager& producers);
 // Fails with the reason if the bytes are corrupt, or contain an offset at or above `taken_at`.
 [[nodiscard]] std::expected<std::vector<ProducerEntry>, std::string_view> decode_producer_snapshot(ByteView bytes,
                                                                                                    Offset taken_at);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "core/base/assert.h"
 #include "core/base/reached.h"
@@ -271,16 +272,33 @@ void ProducerStateManager::on_log_start(Offset log_start) {
 }
 
 std::size_t ProducerStateManager::remove_expired(std::int64_t now_ms, std::int64_t expiration_ms) {
+  const std::size_t before = producers_->size();
+  (void)remove_expired(now_ms, expiration_ms, no_producer, before);
+  return before - producers_->size();
+}
+
+std::optional<ProducerId> ProducerStateManager::remove_expired(std::int64_t now_ms, std::int64_t expiration_ms, ProducerId from,
+                                                               std::size_t count) {
   constexpr std::int64_t grace_ms = 600'000;  // five times the default of delivery.timeout.ms
-  if (!verifications_->empty()) {
+  if (from == no_producer && !verifications_->empty()) {
     std::erase_if(verifications_.change(), [&](const auto& item) { return now_ms - item.second.began_ms >= grace_ms; });
   }
   const bool in_grace = reset_ms_ >= 0 && now_ms - reset_ms_ < std::min(expiration_ms, grace_ms);
-  if (producers_->empty() || in_grace) return 0;
-  return std::erase_if(producers_.change(), [&](const auto& item) {
+  if (producers_->empty() || in_grace) return std::nullopt;
+  const auto has_expired = [&](const auto& item) {
     const ProducerEntry& entry = item.second;
     return entry.current_txn_first_offset == no_offset && now_ms - entry.last_seen_ms >= expiration_ms;
-  });
+  };
+  auto& all = producers_.change();
+  auto at = all.lower_bound(from);
+  for (; at != all.end() && count > 0; --count) at = has_expired(*at) ? all.erase(at) : std::next(at);
+  return at == all.end() ? std::nullopt : std::optional{at->first};
+}
+
+ProducerStateManager ProducerStateManager::replace(ProducerStateManager loaded) {
+  loaded.last_guard_ = last_guard_;
+  loaded.has_predecessor_ = has_predecessor_;
+  return std::exchange(*this, std::move(loaded));
 }
 
 void ProducerStateManager::reset(std::span<const ProducerEntry> entries, Offset end, std::int64_t now_ms) {
@@ -307,17 +325,23 @@ const ProducerEntry* ProducerStateManager::find(ProducerId producer) const {
 }
 
 void ProducerStateManager::check_invariants() const {
-  for (const auto& [id, entry] : *producers_) {
-    SQUALL_ASSERT(id == entry.producer_id && id > no_producer, "an entry lies under its producer's id");
-    Offset last = no_offset;
-    for (const KeptBatch& kept : entry.batches()) {
-      SQUALL_ASSERT(kept.last_offset > last, "the kept batches have rising offsets");
-      last = kept.last_offset;
-    }
-    const auto open = open_transactions_->find(entry.current_txn_first_offset);
-    SQUALL_ASSERT(entry.current_txn_first_offset == no_offset || (open != open_transactions_->end() && open->second == id),
-                  "an open transaction is known by its first offset");
+  for (const auto& [id, entry] : *producers_) check_entry(id, entry);
+  check_open_transactions();
+}
+
+void ProducerStateManager::check_entry(ProducerId id, const ProducerEntry& entry) const {
+  SQUALL_ASSERT(id == entry.producer_id && id > no_producer, "an entry lies under its producer's id");
+  Offset last = no_offset;
+  for (const KeptBatch& kept : entry.batches()) {
+    SQUALL_ASSERT(kept.last_offset > last, "the kept batches have rising offsets");
+    last = kept.last_offset;
   }
+  const auto open = open_transactions_->find(entry.current_txn_first_offset);
+  SQUALL_ASSERT(entry.current_txn_first_offset == no_offset || (open != open_transactions_->end() && open->second == id),
+                "an open transaction is known by its first offset");
+}
+
+void ProducerStateManager::check_open_transactions() const {
   for (const auto& [first, producer] : *open_transactions_) {
     const ProducerEntry* entry = find(producer);
     SQUALL_ASSERT(entry != nullptr && entry->current_txn_first_offset == first, "an open transaction has its producer");

@@ -161,6 +161,11 @@ class ProducerStateManager {
   // Forgets producers not seen for `expiration_ms`; never one with an open transaction. After a `reset` all are kept for a
   // while, so that a producer of records with old timestamps can finish its retries.
   std::size_t remove_expired(std::int64_t now_ms, std::int64_t expiration_ms);
+  // The same for at most `count` producers from `from` on; the first slice starts at `no_producer`. Returns the next one's
+  // start.
+  std::optional<ProducerId> remove_expired(std::int64_t now_ms, std::int64_t expiration_ms, ProducerId from, std::size_t count);
+  // Like `reset`, with a state that was reset elsewhere. Returns the old state.
+  [[nodiscard]] ProducerStateManager replace(ProducerStateManager loaded);
   // Replaces all: the state at `end`, as a snapshot gives it.
   void reset(std::span<const ProducerEntry> entries, Offset end, std::int64_t now_ms);
   // Adds an entry of a snapshot, whose producer is unknown.
@@ -168,6 +173,9 @@ class ProducerStateManager {
   [[nodiscard]] const ProducerEntry* find(ProducerId producer) const;
   [[nodiscard]] const std::map<ProducerId, ProducerEntry>& producers() const { return *producers_; }
   void check_invariants() const;
+  // The two parts of `check_invariants`.
+  void check_entry(ProducerId id, const ProducerEntry& entry) const;
+  void check_open_transactions() const;
 
  private:
   // Lasts from the first attempt to verify a write until a write or a marker of that producer is applied.

@@ -5,6 +5,7 @@
 
 #include "core/log/files.h"
 #include "core/log/partition/log_state.h"
+#include "core/log/producers/paced_producers.h"
 #include "core/log/producers/producer_reset.h"
 #include "core/log/producers/producer_snapshot.h"
 #include "core/log/producers/uncommitted_markers.h"
@@ -16,6 +17,15 @@
 namespace squall::log {
 namespace {
 
+std::vector<Offset> snapshots_among(std::span<const runtime::DirectoryEntry> entries) {
+  std::vector<Offset> offsets;
+  for (const auto& entry : entries) {
+    const auto name = parse_segment_file_name(entry.name);
+    if (name && name->suffix == snapshot_suffix) offsets.push_back(name->base);
+  }
+  return offsets;
+}
+
 runtime::Result<std::vector<Offset>> snapshots_of(LogState& log) {
   // A roll writes its snapshot in the background. A truncation must neither miss that file nor take it for corrupt.
   while (log.snapshots_pending > 0 && log.usable()) {
@@ -24,15 +34,20 @@ runtime::Result<std::vector<Offset>> snapshots_of(LogState& log) {
   }
   const auto entries = log.world.list(log.path);
   if (!entries) return std::unexpected(entries.error());
-  std::vector<Offset> offsets;
-  for (const auto& entry : *entries) {
-    const auto name = parse_segment_file_name(entry.name);
-    if (name && name->suffix == snapshot_suffix) offsets.push_back(name->base);
-  }
-  return offsets;
+  return snapshots_among(*entries);
 }
 
 std::string snapshot_path(const LogState& log, Offset at) { return log.path + "/" + segment_file_name(at, snapshot_suffix); }
+
+void replace_producers(LogState& log, std::vector<ProducerEntry> entries, Offset end, std::int64_t now_ms) {
+  ProducerStateManager old = log.producers.replace(runtime::compute_if_large(log.world, entries.size(), [&] {
+    ProducerStateManager loaded;
+    loaded.reset(std::exchange(entries, {}), end, now_ms);
+    return loaded;
+  }));
+  const std::size_t count = old.producers().size();
+  runtime::dispose(log.world, count, std::move(old));
+}
 
 // The newest snapshot at or below `limit` that can be read; the producers are set to it. Where the replay begins.
 runtime::Result<Offset> load_snapshot(LogState& log, std::vector<Offset> offsets, Offset limit, std::int64_t now_ms,
@@ -45,9 +60,11 @@ runtime::Result<Offset> load_snapshot(LogState& log, std::vector<Offset> offsets
     const auto bytes = read_file(log.world, snapshot_path(log, at));
     if (!bytes) return std::unexpected(bytes.error());
     if (!*bytes) continue;
-    const auto entries = decode_producer_snapshot(**bytes, at);
+    const ByteView stored = **bytes;
+    auto entries = runtime::compute_if_large(log.world, stored.size() / snapshot_entry_bytes,
+                                             [&] { return decode_producer_snapshot(stored, at); });
     if (entries) {
-      log.producers.reset(*entries, at, now_ms);
+      replace_producers(log, *std::move(entries), at, now_ms);
       // An earlier start may have made this snapshot from the local records alone.
       if (log.remote_start != no_offset && std::ranges::count(offsets, first) == 0) log.lacks_remote_ids = true;
       return at;
@@ -57,7 +74,7 @@ runtime::Result<Offset> load_snapshot(LogState& log, std::vector<Offset> offsets
     if (auto removed = remove_if_exists(log.world, snapshot_path(log, at)); !removed) return std::unexpected(removed.error());
   }
   if (report != nullptr && log.log_end > first) report->note(RecoveryCase::snapshot_missing);
-  log.producers.reset({}, first, now_ms);
+  replace_producers(log, {}, first, now_ms);
   log.lacks_remote_ids = log.remote_start != no_offset;
   return first;
 }
@@ -110,7 +127,7 @@ runtime::Result<void> restore_snapshot(LogState& log, Offset at) {
   auto stored = read_file(log.world, snapshot_path(log, at));
   if (!stored) return std::unexpected(stored.error());
   const bool is_valid = *stored && decode_producer_snapshot(**stored, at);
-  const ByteBuffer bytes = is_valid ? std::move(**stored) : encode_producer_snapshot(log.producers.producers());
+  const ByteBuffer bytes = is_valid ? std::move(**stored) : encode_producer_snapshot(log.world, log.producers);
   const auto file = log.world.open(snapshot_path(log, at), runtime::OpenMode::create);
   if (!file) return std::unexpected(file.error());
   log.names_dirty = log.snapshots_dirty = true;
@@ -149,12 +166,13 @@ runtime::Result<void> remove_snapshots_above(LogState& log, Offset offset) {
 
 SegmentResult<void> replay_producers(LogState& log, std::int64_t now_ms, std::optional<Offset> transactions_from,
                                      RecoveryReport* report) {
-  auto offsets = snapshots_of(log);
+  const bool is_listed = report != nullptr && report->cases == std::vector{RecoveryCase::clean};
+  auto offsets = is_listed ? snapshots_among(report->files) : snapshots_of(log);
   if (!offsets) return segment_error(offsets.error());
-  if (report != nullptr && std::ranges::any_of(*offsets, [&](Offset at) { return at > log.log_end; })) {
-    report->note(RecoveryCase::snapshot_above_end);
+  if (std::ranges::any_of(*offsets, [&](Offset at) { return at > log.log_end; })) {
+    if (report != nullptr) report->note(RecoveryCase::snapshot_above_end);
+    if (auto removed = remove_snapshots_above(log, log.log_end); !removed) return segment_error(removed.error());
   }
-  if (auto removed = remove_snapshots_above(log, log.log_end); !removed) return segment_error(removed.error());
   std::erase_if(*offsets, [&](Offset at) { return at > log.log_end; });
   const auto from = load_snapshot(
       log, *offsets, std::max(transactions_from.value_or(log.log_end), log.segments.front()->base_offset()), now_ms, report);
@@ -177,7 +195,9 @@ SegmentResult<void> replay_producers(LogState& log, std::int64_t now_ms, std::op
     if (auto done = replay_segment(log, *segments[i], *from, next, now_ms, transactions, is_checked); !done) return done;
   }
   log.producers.set_end(log.log_end);
-  log.producers.check_invariants();
+  for_each_producer(log.world, log.producers,
+                    [&](ProducerId id, const ProducerEntry& entry) { log.producers.check_entry(id, entry); });
+  log.producers.check_open_transactions();
   if (report != nullptr) {
     if (auto removed = remove_strays(log, *offsets); !removed) return segment_error(removed.error());
   }

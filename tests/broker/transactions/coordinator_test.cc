@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/coordinator/slice.h"
 #include "broker/transactions/core/transaction_coordinator.h"
 #include "core/protocol/framing.h"
 
@@ -370,6 +371,22 @@ TEST_F(Transactions, TheFinalEpochFencesAnExhaustedProducerAndIsNeverHandedOut) 
     EXPECT_EQ(rejection(EndTransaction{{self.id, final_epoch}, false, new_protocol}), ErrorCode::producer_fenced);
     const Body resume = resumes_by_abort ? Body{EndTransaction{self, false, new_protocol}} : InitTransactions{timeout_ms, self};
     for (int attempt = 0; attempt < 2; ++attempt) EXPECT_EQ(ask(resume).producer, producer(self.id.value() + 1, 0));
+  }
+}
+
+TEST_F(Transactions, ManyIdsTimeOutAndExpireInSlices) {
+  for (std::size_t i = 0; i < 3 * coordinator_slice; ++i) {
+    id = std::to_string(i);
+    begin(old_protocol);
+  }
+  for (std::size_t slices = 1; slices <= 3; ++slices) {
+    pass(slices == 1 ? 2min : 0min);
+    EXPECT_EQ(markers.size(), slices * coordinator_slice);
+  }
+  for (const TransactionMarkers& one : std::exchange(markers, {})) take(coordinator.markers_written(at, one.id));
+  for (std::size_t slices = 1; slices <= 3; ++slices) {
+    pass(slices == 1 ? config.id_expiration : Duration{});
+    EXPECT_EQ(coordinator.size(), (3 - slices) * coordinator_slice);
   }
 }
 

@@ -250,9 +250,15 @@ void CoordinatorAudit::stepped(const broker::GroupStep& step) {
   for (const auto& [group, before] : classic_before) {
     if (group->log.classic == before) group->change.membership = group->change.group_tombstone = false;
   }
-  const bool checks_retention = std::holds_alternative<broker::GroupStep::Tick>(step.input) && retention_check_ <= step.at.now;
-  if (is_load || checks_retention) retention_check_ = step.at.now + config_.offsets_retention_check_interval;
+  const auto* const tick = std::get_if<broker::GroupStep::Tick>(&step.input);
+  const broker::GroupIds* slice = tick == nullptr ? nullptr : tick->groups;
+  if (const auto* const deleted = std::get_if<broker::GroupStep::TopicsDeleted>(&step.input)) slice = deleted->groups;
+  const bool is_retention_due = retention_check_ <= step.at.now;
+  const bool checks_retention = tick != nullptr && (slice == nullptr ? is_retention_due : tick->checks_retention);
+  if (is_load || (checks_retention && is_retention_due))
+    retention_check_ = step.at.now + config_.offsets_retention_check_interval;
   for (auto& entry : groups_) {
+    if (slice != nullptr && !slice->contains(entry.first)) continue;
     const AuditStep audited = view(step, entry);
     audit_group(audited, entry.second);
     if (checks_retention) audit_offset_expiry(audited, entry.second.classic.model());

@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""Compares two builds of squall-broker in alternating rounds: produce, fetch, and a clean start with many segments."""
+"""Compares two builds of squall-broker in alternating rounds: produce, fetch, restarts, and stalls of the logic thread."""
 
 import argparse
 import contextlib
 import json
 import pathlib
+import resource
 import statistics
 import subprocess
 import sys
@@ -12,15 +13,17 @@ import tempfile
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "clients"))
+from brokers import stalls
 from harness import BUILD, Broker
-from wire_codec import Client, squall_messages
+from wire_batches import batch
+from wire_codec import Client, call, squall_messages
 
 MESSAGES = squall_messages()
 
 
-def create_topic(broker, partitions, **configs):
+def create_topic(broker, partitions, name="load", **configs):
     with contextlib.closing(Client(broker.port, MESSAGES)) as client:
-        client.call("CreateTopics", 7, timeout_ms=30_000, topics=[{"name": "load", "num_partitions": partitions, "replication_factor": 1,
+        client.call("CreateTopics", 7, timeout_ms=30_000, topics=[{"name": name, "num_partitions": partitions, "replication_factor": 1,
                     "configs": [{"name": key.replace("_", "."), "value": str(value)} for key, value in configs.items()]}])
 
 
@@ -30,19 +33,30 @@ def load(broker, *arguments):
     return result["bytes"] / result["seconds"]
 
 
-def timed_start(broker, program):
-    begun = time.monotonic()
+def cpu_seconds(pid: int) -> tuple[float, float]:
+    """The CPU time of all threads, and of the logic thread."""
+    threads = {int(path.parent.name): int(path.read_text().split()[0]) / 1e9 for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")}
+    return sum(threads.values()), threads[pid]
+
+
+def timed_restart(broker, program, name, partitions):
+    begun, before = time.monotonic(), resource.getrusage(resource.RUSAGE_CHILDREN)
     with subprocess.Popen([program, "--config", broker.write_properties()], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as node:
-        next(line for line in node.stdout if "event=node-started" in line)
-        seconds = time.monotonic() - begun
+        for _ in range(partitions):
+            next(line for line in node.stdout if "event=leader-elected" in line)
+        started = time.monotonic()
+        start_cpu, _ = cpu_seconds(node.pid)
         node.terminate()
         node.communicate()
-    return {"clean start, time": seconds}
+    assert node.returncode == 0
+    cpu = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - sum(before[:2])
+    return {f"clean start with {name}, s": started - begun, f"clean start with {name}, CPU s": start_cpu,
+            f"idle stop with {name}, s": time.monotonic() - started, f"idle stop with {name}, CPU s": cpu - start_cpu}
 
 
 @contextlib.contextmanager
-def new_broker(program):
-    with tempfile.TemporaryDirectory(prefix="squall-release-") as directory, Broker(directory) as broker:
+def new_broker(program, **properties):
+    with tempfile.TemporaryDirectory(prefix="squall-release-") as directory, Broker(directory, **properties) as broker:
         yield broker.start(program=program)
 
 
@@ -51,7 +65,11 @@ def throughput(program):
         create_topic(broker, 4)
         rates = {"produce": load(broker, "produce", "--megabytes", 300), "fetch": load(broker, "fetch", "--milliseconds", 300)}
         broker.stop()
-        rates["first fetch after a restart"] = load(broker.start(program=program), "fetch", "--once")
+        before = cpu_seconds(broker.start(program=program).process.pid)
+        rates["first fetch after a restart"] = load(broker, "fetch", "--once")
+        stored = sum(path.stat().st_size for path in broker.log_dir.glob("load-*/*.log"))
+        for name, earlier, later in zip(("all threads", "logic thread"), before, cpu_seconds(broker.process.pid), strict=True):
+            rates[f"first fetch, bytes per CPU second, {name}"] = stored / (later - earlier)
         rates["produce, one record per request"] = load(broker, "produce", "--batch-records", 1, "--milliseconds", 300)
     return rates
 
@@ -63,12 +81,47 @@ def fill_segments(broker, count):
     broker.stop()
 
 
+def fill_partitions(broker: Broker, count: int) -> None:
+    records = batch(timestamp=int(time.time() * 1000))
+    for first in range(0, count, 1000):
+        name, size = f"load{first}", min(count - first, 1000)
+        create_topic(broker, size, name)
+        response = call(broker.port, "Produce", 9, acks=-1, timeout_ms=60_000,
+                        topic_data=[{"name": name, "partition_data": [{"index": index, "records": records} for index in range(size)]}])
+        assert not any(one["error_code"] for one in response["responses"][0]["partition_responses"])
+    broker.stop(600)
+
+
 def compare(rounds, measure):
     """Prints the median ratios of measure(0) to measure(1)."""
     pairs = [{side: measure(side) for side in (number % 2, 1 - number % 2)} for number in range(rounds)]
     for name in pairs[0][0]:
-        low, median, high = statistics.quantiles([pair[0][name] / pair[1][name] for pair in pairs])
-        print(f"{name}: {median:.3f} of the baseline (quartiles {low:.3f} to {high:.3f})", flush=True)
+        ratios = [pair[0][name] / pair[1][name] for pair in pairs]
+        low, median, high = statistics.quantiles(ratios, method="inclusive") if rounds > 1 else ratios * 3
+        ours, theirs = (statistics.median(pair[side][name] for pair in pairs) for side in (0, 1))
+        print(f"{name}: {median:.3f} of the baseline (quartiles {low:.3f} to {high:.3f}; {ours:.3g} and {theirs:.3g})", flush=True)
+
+
+def compare_restarts(options: argparse.Namespace, programs: list[pathlib.Path], part: str) -> None:
+    partitions = 100 if part == "segments" else options.partitions
+    with new_broker(programs[0]) as first, new_broker(programs[1]) as second:
+        for broker in (first, second):
+            (fill_segments if part == "segments" else fill_partitions)(broker, getattr(options, part))
+        compare(options.rounds, lambda side: timed_restart((first, second)[side], programs[side], f"many {part}", partitions))
+
+
+def compare_stalls(options: argparse.Namespace, programs: list[pathlib.Path], part: str) -> None:
+    count = getattr(options, part)
+    with new_broker(programs[1], offsets_topic_num_partitions=options.offsets_partitions, offsets_topic_replication_factor=1) as filled:
+        create_topic(filled, 1, segment_ms=stalls.SEGMENT_MS)
+        if part == "groups":
+            stalls.fill_groups(filled, count)
+        else:  # a batch has 69 bytes
+            load(filled, "produce", "--producer", "new", "--batch-records", 1, "--record-bytes", 1, "--in-flight", 64,
+                 "--megabytes", count * 69 // 1_000_000 + 1, "--milliseconds", 600_000)
+        filled.stop(600)
+        measure = stalls.group_stalls if part == "groups" else stalls.producer_stalls
+        compare(options.rounds, lambda side: measure(filled, programs[side], count))
 
 
 def main():
@@ -77,13 +130,19 @@ def main():
     parser.add_argument("baseline", type=pathlib.Path, help="a squall-broker to compare with")
     parser.add_argument("--rounds", type=int, default=20)
     parser.add_argument("--segments", type=int, default=10_000)
+    parser.add_argument("--partitions", type=int, default=20_000)
+    parser.add_argument("--groups", type=int, default=100_000)
+    parser.add_argument("--offsets-partitions", type=int, default=50)
+    parser.add_argument("--producers", type=int, default=1_000_000)
+    parser.add_argument("--parts", nargs="+", choices=["throughput", "segments", "partitions", "groups", "producers"],
+                        default=["throughput", "segments"], help="what to compare (throughput segments)")
     options = parser.parse_args()
     programs = [options.program.resolve(), options.baseline.resolve()]
-    compare(options.rounds, lambda side: throughput(programs[side]))
-    with new_broker(programs[0]) as first, new_broker(programs[1]) as second:
-        for broker in (first, second):
-            fill_segments(broker, options.segments)
-        compare(options.rounds, lambda side: timed_start((first, second)[side], programs[side]))
+    for part in options.parts:
+        if part == "throughput":
+            compare(options.rounds, lambda side: throughput(programs[side]))
+        else:
+            (compare_stalls if part in ("groups", "producers") else compare_restarts)(options, programs, part)
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ Exits with 0 if every measured goal is met, 1 if one is missed, and 3 if a load 
 
 import argparse
 import contextlib
+import dataclasses
 import json
 import os
 import pathlib
@@ -38,6 +39,10 @@ def positive(kind):
     return convert
 
 
+def read_equal_rates(path: pathlib.Path) -> dict[tuple[int, str], int]:
+    return report.equal_rates(json.loads(path.read_text())["results"])
+
+
 def parse_arguments():
     summaries = {load.name: load.summary + " (Squall only)" * load.squall_only for load in LOADS.values()} | OTHER_LOADS
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
@@ -58,8 +63,18 @@ def parse_arguments():
     add("--set", action="append", default=[], metavar="KEY=VALUE", help="a server property for both brokers; may be repeated")
     add("--directory", type=pathlib.Path, default=pathlib.Path("/var/tmp"), metavar="PATH", help="where the logs go; not a tmpfs (/var/tmp)")
     add("--json", type=pathlib.Path, metavar="FILE", help="also write the results here, after each load")
+    add("--equal-load", type=pathlib.Path, metavar="FILE",
+        help="compare p99: repeat the produce loads of this --json file as open loops, at 70%% of the slower broker's rate")
     options = parser.parse_args()
     options.loads = [name for name in summaries if name in options.loads and name not in options.skip]
+    if options.equal_load:
+        try:
+            measured = {name for nodes, name in read_equal_rates(options.equal_load) if nodes in options.nodes}
+        except (OSError, ValueError, KeyError, TypeError) as error:
+            parser.error(f"cannot read the results in {options.equal_load}: {error}")
+        options.loads = [name for name in options.loads if name in measured]
+        if not options.loads:
+            parser.error(f"{options.equal_load} has none of the selected produce loads")
     if any("=" not in setting for setting in options.set):
         parser.error("--set needs KEY=VALUE")
     for program in [options.generator, *([options.squall] if "squall" in options.brokers else [])]:
@@ -77,6 +92,7 @@ class Benchmark:
     def __init__(self, options, directory):
         self.options, self.directory, self.started = options, directory, time.monotonic()
         self.properties = dict(setting.split("=", 1) for setting in options.set)
+        self.rates = read_equal_rates(options.equal_load) if options.equal_load else {}
         self.programs = {broker: options.squall if broker == "squall" else None for broker in options.brokers}
         versions = {broker: subprocess.check_output([program, "--version"], text=True).strip() if program else LATEST
                     for broker, program in self.programs.items()}
@@ -103,6 +119,8 @@ class Benchmark:
         program, options = self.programs[broker], self.options
         loads = [load for load in LOADS.values()
                  if load.name in options.loads and (program or not load.squall_only) and (nodes == 1 or not load.cores)]
+        if self.rates:
+            loads = [dataclasses.replace(load, rate=self.rates[nodes, load.name]) for load in loads if (nodes, load.name) in self.rates]
         with contextlib.ExitStack() as running:
             cluster = workload = None
             for position, load in enumerate(loads):
@@ -126,7 +144,7 @@ class Benchmark:
                         return
                     cluster = None  # the next load gets a new one
                     continue
-                self.run["results"].append({"broker": broker, "nodes": nodes, "load": load.name, **result})
+                self.run["results"].append({"broker": broker, "nodes": nodes, "load": load.name, "rate": load.rate, **result})
                 self.log(f"{step}: {result['records_per_second']:,.0f} records/s")
                 self.save()
 

@@ -15,6 +15,7 @@ from brokers.cluster import BenchmarkError, Cluster
 from brokers.measure import is_stable, quantile_ms
 from brokers.workloads import Generator
 from kafka_comparison import BUILD, PROGRAM
+from wire_codec import call
 
 GENERATOR = BUILD / "tests/benchmarks/kafka_load"
 BRIEF = ("--brokers", "squall", "--seconds", "0.01", "--round-seconds", "0.04", "--round-megabytes", "6", "--first-warm-up", "0.01")
@@ -50,6 +51,13 @@ class Command(unittest.TestCase):
     def test_three_nodes_replicate_the_load(self):
         self.measure(3, ["single-5", "fetch"])
 
+    def test_equal_load_follows_the_slower_broker(self):
+        with tempfile.NamedTemporaryFile("w") as earlier:
+            json.dump({"results": [{"nodes": 1, "load": "idempotent", "records_per_second": rate} for rate in (25_000, 50_000)]}, earlier)
+            earlier.flush()
+            (result,) = self.measure(1, ["idempotent"], "--equal-load", earlier.name)["results"]
+        self.assertEqual((result["rate"], result["requests"]), (70, 9))
+
     def test_a_failed_load_is_reported_and_the_next_one_runs(self):
         process, run = self.run_benchmark("--nodes", "1", "--loads", "produce", "serial", "--set", "message.max.bytes=1000")
         self.assertEqual(process.returncode, 3)
@@ -84,6 +92,13 @@ class GeneratorChecks(unittest.TestCase):
         with self.connect("fetch", once=True, milliseconds=60_000, megabytes=100) as consumer:
             read = consumer.run_round()
         self.assertEqual((read["records"], read["bytes"]), (written["records"] + 7, self.segment().stat().st_size))
+
+    def test_an_idempotent_producer_numbers_its_records(self):
+        with self.connect("produce", producer="idempotent", batch_records=7) as producer:
+            written = producer.run_round()
+        response = call(self.cluster.nodes[0].port, "DescribeProducers", 0, topics=[{"name": self.topic, "partition_indexes": [0]}])
+        (state,) = response["topics"][0]["partitions"][0]["active_producers"]
+        self.assertEqual(state["last_sequence"], written["records"] + 6)
 
     def test_open_loop_latency_includes_the_wait_for_earlier_requests(self):
         with self.connect("produce", rate=1_000_000, milliseconds=1, in_flight=1, batch_records=1, megabytes=100) as producer:

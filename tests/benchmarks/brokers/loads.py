@@ -15,6 +15,7 @@ class Load:
     batch_records: int = 250
     payload: str = "random"
     codec: str = "none"
+    producer: str = "plain"  # or "idempotent"
     rate: int | None = None  # requests per second of an open loop
     topic_config: tuple[tuple[str, str], ...] = ()
     tls: bool = False
@@ -25,7 +26,7 @@ class Load:
     fresh: bool = False  # Squall restarts first, so that its memory shows this load alone
 
     def producer_options(self):
-        names = ("connections", "in_flight", "record_bytes", "batch_records", "payload", "codec", "rate")
+        names = ("connections", "in_flight", "record_bytes", "batch_records", "payload", "codec", "producer", "rate")
         return {name: getattr(self, name) for name in names}
 
 
@@ -41,6 +42,7 @@ BACKGROUND_WRITES = Load("background", "", connections=8, batch_records=16, rate
 # Many partitions come last, because they are slow to delete.
 LOADS = {load.name: load for load in (
     Load("single-5", "one 100-byte record per request, 5 in flight per connection", **SMALL),
+    Load("idempotent-5", "the same from idempotent producers", **SMALL, producer="idempotent"),
     Load("connections-100", "100 connections with one such request in flight each", **CONNECTIONS, connections=100, squall_only=True),
     Load("connections-1000", "the same with 1,000 connections", **CONNECTIONS, connections=1000),
     Load("fsync", "batches of 16 records of 1 KiB with flush.messages=1", batch_records=16, topic_config=(("flush.messages", "1"),)),
@@ -50,6 +52,7 @@ LOADS = {load.name: load for load in (
     Load("zstd-2-cores", "zstd on two cores", **ZSTD, cores=2, squall_only=True),
     Load("cold", "fetch from disk while a producer writes 8 MB/s; the latencies are the producer's", mode="cold"),
     Load("produce", "batches of 250 incompressible 1 KiB records"),
+    Load("idempotent", "the same from idempotent producers", producer="idempotent"),
     Load("fetch", "those batches from the page cache, 1 MiB per request", mode="fetch", connections=8),
     Load("single", "one 100-byte record per request, 64 in flight per connection", **SMALL, in_flight=64),
     Load("serial", "the same with one connection and one in flight", **SMALL, partitions=1, connections=1, in_flight=1, round_factor=2),

@@ -26,6 +26,7 @@ SCALING_GOALS = (
     ("Memory, 1,000 ÷ 100 connections", "connections-1000", "connections-100", "memory_mib", AT_MOST, 10),
     ("Memory, four times as long an overload", "overload", "overload-short", "memory_mib", AT_MOST, 1.25),
 )
+EQUAL_LOAD_SHARE = 0.7
 PROJECTED_CORES = 16
 PROJECTED_LOADS = ("produce", "zstd", "tls-produce", "single")
 
@@ -40,6 +41,17 @@ def kafka_ratios(results):
     return [{"nodes": nodes, "load": load, "kafka_reached_warm_up_cap": theirs["warm_up"]["reached_cap"],
              **{key: ours[key] / theirs[key] if ours[key] and theirs[key] else None for key in FIGURES}}
             for (broker, nodes, load), ours in indexed.items() if broker == "squall" and (theirs := indexed.get(("kafka", nodes, load)))]
+
+
+def equal_rates(results: list[dict]) -> dict[tuple[int, str], int]:
+    """Requests per second that every broker sustains, by cluster size and closed-loop produce load."""
+    rates: dict[tuple[int, str], int] = {}
+    for one in results:
+        load = LOADS[one["load"]]
+        if load.mode == "produce" and not load.rate and not load.squall_only:
+            rate = max(round(EQUAL_LOAD_SHARE * one["records_per_second"] / load.batch_records), 1)
+            rates[one["nodes"], load.name] = min(rate, rates.get((one["nodes"], load.name), rate))
+    return rates
 
 
 def goal(title, nodes, value, direction, bound, note=""):
@@ -74,6 +86,9 @@ def goals_of_squall(nodes, ours):
 
 def evaluate_goals(run):
     """The goals whose loads were measured."""
+    if run.get("options", {}).get("equal_load"):
+        return [goal(f"p99 of {one['load']} at equal load, ÷ Kafka", one["nodes"], one["p99_ms"], AT_MOST, 1,
+                     "Kafka was still warming up" if one["kafka_reached_warm_up_cap"] else "") for one in run["ratios"]]
     goals = []
     for nodes in sorted({one["nodes"] for one in run["results"]}):
         goals += goals_against_kafka(nodes, {one["load"]: one for one in run["ratios"] if one["nodes"] == nodes})

@@ -16,10 +16,11 @@ namespace squall::kafka_load {
 namespace {
 
 constexpr std::size_t crc_position = 17;
+constexpr std::size_t producer_position = 43;
 
-std::int32_t crc32c(std::string_view bytes) {
+std::int32_t crc32c(std::string_view bytes, std::uint32_t state = ~0U) {
   auto* data = reinterpret_cast<unsigned char*>(const_cast<char*>(bytes.data()));
-  return static_cast<std::int32_t>(~crc32_iscsi(data, static_cast<int>(bytes.size()), ~0U));
+  return static_cast<std::int32_t>(~crc32_iscsi(data, static_cast<int>(bytes.size()), state));
 }
 
 // Record values from a fixed seed, so that every broker receives the same ones.
@@ -102,6 +103,20 @@ std::string encode_batch(const Options& options, Values& values) {
 
 }  // namespace
 
+std::string Batch::header_for(std::int64_t producer_id, std::int64_t sequence) const {
+  const std::string_view plain = std::string_view{bytes}.substr(0, batch_header_bytes);
+  std::string header{plain.substr(0, producer_position)};
+  Writer{header}.int64(producer_id).int16(0).int32(sequence).raw(plain.substr(plain.size() - 4));
+  auto changed = static_cast<std::uint32_t>(crc32c(plain.substr(crc_position + 4)) ^
+                                            crc32c(std::string_view{header}.substr(crc_position + 4)));
+  auto crc = static_cast<std::uint32_t>(Reader{plain.substr(crc_position)}.int32());
+  for (; changed != 0; changed &= changed - 1) crc ^= crc_flips[static_cast<std::size_t>(std::countr_zero(changed))];
+  std::string field;
+  Writer{field}.int32(crc);
+  header.replace(crc_position, field.size(), field);
+  return header;
+}
+
 BatchPool::BatchPool(const Options& options) : file_{::memfd_create("batches", 0)} {
   Values values{options};
   const auto count = std::clamp<std::int64_t>(4'000'000 / (options.record_bytes * options.batch_records), 1, 1000);
@@ -109,6 +124,9 @@ BatchPool::BatchPool(const Options& options) : file_{::memfd_create("batches", 0
     batches_.push_back({.bytes = encode_batch(options, values), .file_offset = offset});
     const std::string& bytes = batches_.back().bytes;
     if (::write(file_, bytes.data(), bytes.size()) != std::ssize(bytes)) fail("cannot store the batches in a memory file");
+    const std::string_view records = std::string_view{bytes}.substr(batch_header_bytes);
+    for (unsigned bit = 0; bit < 32 && options.producer != "plain"; ++bit)
+      batches_.back().crc_flips[bit] = static_cast<std::uint32_t>(crc32c(records, 1U << bit) ^ crc32c(records, 0));
   }
 }
 

@@ -1,6 +1,7 @@
 // Record batches that are encoded before the measurement and sent many times.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -15,6 +16,11 @@ inline constexpr std::int64_t batch_header_bytes = 61;
 struct Batch {
   std::string bytes;
   std::int64_t file_offset = 0;  // of the same bytes in BatchPool::file()
+  // For each bit of the CRC's state after the header, the bits of the final CRC that it flips.
+  std::array<std::uint32_t, 32> crc_flips{};
+
+  // The header for this producer in epoch 0. Its CRC is derived without reading the records.
+  [[nodiscard]] std::string header_for(std::int64_t producer_id, std::int64_t sequence) const;
 };
 
 // About 4 MB of distinct batches without a producer id. A copy in a memory file lets sendfile send them without copying.

@@ -34,6 +34,7 @@ Options:
   --batch-records N   produce: records per batch (250)
   --payload KIND      produce: random or json (random)
   --codec NAME        produce: none, lz4 or zstd (none)
+  --producer KIND     produce: plain, idempotent, or new for another producer id in each batch (plain)
   --acks N            produce: -1 or 1 (-1)
   --once              fetch: end the round at the end of the log, instead of starting again
   --directory PATH    bare modes: where to create the files
@@ -70,6 +71,7 @@ void set_option(Options& options, const std::string& name, const std::string& va
   else if (name == "--directory") options.directory = value;
   else if (name == "--payload") options.payload = one_of(name, value, {"random", "json"});
   else if (name == "--codec") options.codec = one_of(name, value, {"none", "lz4", "zstd"});
+  else if (name == "--producer") options.producer = one_of(name, value, {"plain", "idempotent", "new"});
   else if (name == "--acks") options.acks = std::stoi(one_of(name, value, {"-1", "1"}));
   else if (name == "--port") options.port = up_to(65'535);
   else if (name == "--connections") options.connections = up_to(100'000);

@@ -11,6 +11,7 @@ struct Options {
   std::string topic = "load";
   std::string payload = "random";
   std::string codec = "none";
+  std::string producer = "plain";
   std::string ca_file;
   std::string directory;
   std::int64_t port = 9092;

@@ -1,4 +1,6 @@
 // Sends Produce v7 requests with one batch each, to the connection's partitions in turn.
+#include <poll.h>
+
 #include <array>
 #include <deque>
 
@@ -12,11 +14,29 @@ namespace {
 constexpr std::int64_t sendfile_bytes_min = 16 << 10;
 constexpr std::size_t output_bytes_max = 64 << 10;
 
+// InitProducerId v1.
+std::int64_t init_producer_id(const Options& options) {
+  constexpr std::int16_t load_in_progress = 14;
+  std::string request;
+  Writer{request}.int16(-1).int32(60'000);
+  for (int attempt = 0;; ++attempt) {
+    const std::string response = Socket{options.port, options.ca_file}.call(22, 1, request);
+    Reader reader{response};
+    reader.int32();  // throttle time
+    const std::int16_t error = reader.int16();
+    if (error == 0) return reader.int64();
+    if (error != load_in_progress || attempt == 600) expect("the InitProducerId error code", error, 0);
+    ::poll(nullptr, 0, 50);
+  }
+}
+
 class Producer final : public Connection {
  public:
   Producer(const Options& options, std::vector<Partition*> partitions, BatchPool& batches)
       : Connection{options, partitions.front()->leader_port}, options_{options}, batches_{batches} {
     for (Partition* partition : partitions) targets_.push_back({.partition = partition, .next_offset = partition->end_offset});
+    if (options.producer != "plain") producer_id_ = init_producer_id(options);
+    if (changes_id_) producer_id_ = (producer_id_ + 1) << 32;  // far above the ids that the cluster assigns
   }
 
   void prime(Round& round) override {
@@ -62,6 +82,7 @@ class Producer final : public Connection {
   struct Target {
     Partition* partition;
     std::int64_t next_offset;  // after the last batch that this connection wrote
+    std::int64_t sequence = 0;
   };
   struct Request {
     std::int32_t correlation_id;
@@ -78,11 +99,18 @@ class Producer final : public Connection {
     Writer writer{output_};
     writer.request(0, 7, correlation_id, 26 + std::ssize(options_.topic) + size).int16(-1).int16(options_.acks).int32(180'000);
     writer.int32(1).string(options_.topic).int32(1).int32(target.partition->index).int32(size);
+    const std::int64_t written = producer_id_ < 0 ? 0 : batch_header_bytes;
+    if (changes_id_) {
+      writer.raw(batch.header_for(producer_id_++, 0));
+    } else if (producer_id_ >= 0) {
+      writer.raw(batch.header_for(producer_id_, target.sequence));
+      target.sequence = (target.sequence + options_.batch_records) & INT32_MAX;
+    }
     if (size < sendfile_bytes_min || socket.is_tls()) {
-      writer.raw(batch.bytes);
+      writer.raw(std::string_view{batch.bytes}.substr(static_cast<std::size_t>(written)));
     } else {
-      file_offset_ = batch.file_offset;
-      file_bytes_ = size;
+      file_offset_ = batch.file_offset + written;
+      file_bytes_ = size - written;
     }
     in_flight_.push_back({.correlation_id = correlation_id, .target = &target, .due_ns = due_ns_.front(), .batch_bytes = size});
     due_ns_.pop_front();
@@ -132,6 +160,8 @@ class Producer final : public Connection {
   std::deque<std::int64_t> due_ns_;  // of requests that are not yet encoded
   std::deque<Request> in_flight_;
   std::size_t sent_ = 0;
+  std::int64_t producer_id_ = -1;
+  bool changes_id_ = options_.producer == "new";
   std::string input_;
   std::string output_;
   // The part of the pool's file that follows `output_`.

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <pthread.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 
 #include <array>
 #include <atomic>
@@ -12,9 +13,9 @@
 #include <vector>
 
 #include "core/runtime/job.h"
+#include "core/runtime/linux/file.h"
 #include "core/runtime/linux/linux_world.h"
 #include "core/runtime/metric_page.h"
-#include "core/runtime/range_scanner.h"
 #include "core/runtime/task.h"
 #include "core/runtime/together.h"
 #include "tests/runtime/scratch_dir.h"
@@ -89,12 +90,14 @@ TEST_F(ThreadsTest, OneJobScansALargeCachedRange) {
     world_.set_thread_limits({.offloading = Offloading::always});
     ByteBuffer read;
     const auto scan = [&](ByteView bytes) { read.assign(bytes.begin(), bytes.end()); };
-    auto& scanner = dynamic_cast<RangeScanner&>(*file);
+    auto& scanner = dynamic_cast<LinuxFile&>(*file);
     EXPECT_FALSE(scanner.scan_in_job(0, 4096, scan));
-    const bool is_scanned = scanner.scan_in_job(0, written.size(), scan);
-    EXPECT_EQ(scrape().job_pool.tasks, is_scanned ? 1U : 0U);
-    if (!is_scanned) GTEST_SKIP() << "the file system lacks RWF_NOWAIT";
-    EXPECT_EQ(read, written);
+    char byte = 0;
+    const iovec probe{.iov_base = &byte, .iov_len = 1};
+    const bool is_supported = preadv2(scanner.fd(), &probe, 1, 0, RWF_NOWAIT) == 1;  // not on a tmpfs
+    EXPECT_EQ(scanner.scan_in_job(0, written.size(), scan), is_supported);
+    EXPECT_EQ(scrape().job_pool.tasks, is_supported ? 1U : 0U);
+    EXPECT_EQ(read, is_supported ? written : ByteBuffer{});
     EXPECT_FALSE(scanner.scan_in_job(1, written.size(), scan)) << "past the end";
   });
 }

@@ -62,8 +62,11 @@ std::string_view InterimRead::read(runtime::World& world, client::Consumer& cons
   consumer.assign(std::array{partition});
   for (; world.now() < deadline; world.sleep_until(world.now() + pause)) {
     const std::int64_t start = offset_of(client::OffsetSpec::earliest(), read_uncommitted);
-    if (start > permitted_log_start(run_.cluster, run_.model, history.topic(), history.partition(), start))
+    if (start > permitted_log_start(run_.cluster, run_.model, history.topic(), history.partition(), start)) {
+      // Retention may permit that start by the end of the run.
+      run_.hooks.add_unmet_requirement(fmt::format("between two episodes, {} had lost its first records", history.name()));
       return "has lost its first records";
+    }
     const std::int64_t from = std::max({start, history.preload().end(), std::min(read_until_[id], end)});
     if (start < 0 || !consumer.seek(partition, Offset{from})) continue;
     ReadSession session;

@@ -109,7 +109,11 @@ void ServersFeature::observe_output(std::function<void(const OutputLine&)> obser
 std::optional<std::string> ServersFeature::end_episode() {
   if (!parts_) return std::nullopt;
   if (parts_->run.cluster.plan.has_brokers()) static_cast<void>(parts_->interim_comparison.run());
-  if (const auto& found = parts_->interim_checks.findings(); !found.empty()) return found.front().what;
+  if (const auto& found = parts_->interim_checks.findings(); !found.empty()) {
+    // Retention may remove the difference before the final comparison.
+    parts_->run.hooks.add_unmet_requirement("between two episodes, " + found.front().what);
+    return found.front().what;
+  }
   if (const std::string& missed = parts_->interim_comparison.missed(); !missed.empty()) return missed;
   for (const ServerFailure& failure : parts_->failures.all()) {
     if (failure.explanation.empty()) return failure.node + " " + failure.what;

@@ -280,9 +280,8 @@ class ApplicationTest {
 
   // Returns false if the failure is of a new kind.
   bool add_to_known_failure(const FailedRun& failed) {
-    const auto known = std::ranges::find_if(kinds_, [&](const auto& one) {
-      return same_failure(one.first, failed.run.failure) && (failed.pattern.empty() || one.second == cause_of(failed));
-    });
+    const auto known = std::ranges::find_if(
+        kinds_, [&](const auto& one) { return same_failure(one.first, failed.run.failure) && one.second == cause_of(failed); });
     if (known == kinds_.end()) return false;
     reports::TestFailure& summary = report_.failures.at(static_cast<std::size_t>(known - kinds_.begin()));
     if (!failed.pattern.empty() && failed.pattern != summary.pattern) summary.other_patterns.emplace(failed.pattern);

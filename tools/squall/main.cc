@@ -259,7 +259,7 @@ void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {
                    "with a budget, run only new seeds: no corpus, and nothing derived from earlier runs");
   command
       .add_option("--without", fuzz.without,
-                  "switch mechanisms off, to measure them: components, corpus, continuations, mutations, feature-time, "
+                  "switch mechanisms off, to measure them: components, corpus, mutations, feature-time, "
                   "held-messages, episodes or "
                   "restart-comparison")
       ->delimiter(',');

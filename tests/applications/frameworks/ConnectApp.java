@@ -36,7 +36,7 @@ public class ConnectApp extends SinkConnector {
     String converter = "org.apache.kafka.connect.storage.StringConverter";
     var worker = new ConnectDistributed().startConnect(new HashMap<>(Map.of(
         "bootstrap.servers", System.getenv("BOOTSTRAP_SERVERS"), "group.id", "workers", "plugin.discovery", "service_load",
-        "key.converter", converter, "value.converter", converter, "offset.flush.interval.ms", "1000", "scheduled.rebalance.max.delay.ms", "0",
+        "key.converter", converter, "value.converter", converter, "offset.flush.interval.ms", "1000",
         "config.storage.topic", "connect-configs", "offset.storage.topic", "connect-offsets", "status.storage.topic", "connect-status")));
     worker.herder().putConnectorConfig("ledger", Map.of("name", "ledger", "connector.class", "ConnectApp", "topics", "orders"), false,
         (error, created) -> { if (error != null && !(error instanceof AlreadyExistsException)) exit.run(); });

@@ -137,6 +137,20 @@ TEST_F(ReplicaTraffic, AMemberMayLeaveByChoiceButNotAfterAnError) {
   EXPECT_EQ(errors(), Names{"no_progress"});
 }
 
+TEST_F(ReplicaTraffic, AStoppedConnectTaskMayWaitForItsReassignment) {
+  client_id = "connector-consumer-ledger-0";
+  consume_ten();
+  fault();
+  heartbeat(ErrorCode::unknown_member_id);
+  leave();
+  grow(12);
+  pass(360s);
+  EXPECT_FALSE(monitor.progress(now).is_caught_up);
+  EXPECT_EQ(errors(), Names{});
+  pass(20s);
+  EXPECT_EQ(errors(), Names{"no_progress"});
+}
+
 TEST_F(ReplicaTraffic, RecordsThatAKilledProcessFetchedMustBeFetchedAgain) {
   consume_ten();
   grow(20);

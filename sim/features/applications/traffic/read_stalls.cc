@@ -9,6 +9,8 @@ namespace {
 
 // Clients find new partitions when they refresh their metadata, by default every 5 minutes.
 constexpr Duration partition_discovery_max = std::chrono::minutes{5};
+// The default `scheduled.rebalance.max.delay.ms`, for which Kafka Connect leaves the tasks of a lost worker unassigned.
+constexpr Duration connect_reassignment_delay = std::chrono::minutes{5};
 // A consumer need not commit its last records. It counts as done after this long without a sign of work.
 constexpr Duration uncommitted_idle_max = std::chrono::seconds{30};
 constexpr Duration groupless_idle_max = std::chrono::seconds{10};
@@ -90,6 +92,8 @@ void ReadProgress::find_stalls(Consumer& consumer, Instant now) const {
     if (cursor.owner == nullptr && !consumer.is_rebalancing() && !member->has_left) cursor.was_left_out = true;
     const bool is_assigned = cursor.client != nullptr && !cursor.was_left_out;
     if (silence < (is_assigned ? limit : std::max(limit, partition_discovery_max + HealthyPeriod::aftermath))) continue;
+    const bool is_stopped_task = member->has_left && member->client->id().starts_with("connector-consumer-");
+    if (is_stopped_task && silence < limit + connect_reassignment_delay) continue;
     std::string_view symptom = is_assigned ? "no member fetched the partition" : "no member was assigned the partition";
     if (consumer.is_rebalancing()) symptom = "the rebalance did not end";
     if (member->has_left) symptom = "the member had left after an error or a poll timeout, while its process kept running";

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 #include <pthread.h>
 #include <sys/stat.h>
-#include <sys/uio.h>
 
 #include <array>
 #include <atomic>
@@ -13,7 +12,6 @@
 #include <vector>
 
 #include "core/runtime/job.h"
-#include "core/runtime/linux/file.h"
 #include "core/runtime/linux/linux_world.h"
 #include "core/runtime/metric_page.h"
 #include "core/runtime/task.h"
@@ -79,26 +77,6 @@ TEST_F(ThreadsTest, ShortJobsStayInlineAndMediumOnesLeaveOnlyUnderLoad) {
     while (where(100us) == logic_thread_ && world_.now() < deadline) world_.yield();
     EXPECT_LT(world_.now(), deadline);
     EXPECT_EQ(where(10us), logic_thread_);
-  });
-}
-
-TEST_F(ThreadsTest, OneJobScansALargeCachedRange) {
-  world_.run([&] {
-    const auto file = world_.open(dir_.path() + "/file", OpenMode::create).value();
-    const ByteBuffer written(1 << 20, 7);
-    ASSERT_TRUE(pwrite_all(*file, written, 0));
-    world_.set_thread_limits({.offloading = Offloading::always});
-    ByteBuffer read;
-    const auto scan = [&](ByteView bytes) { read.assign(bytes.begin(), bytes.end()); };
-    auto& scanner = dynamic_cast<LinuxFile&>(*file);
-    EXPECT_FALSE(scanner.scan_in_job(0, 4096, scan));
-    char byte = 0;
-    const iovec probe{.iov_base = &byte, .iov_len = 1};
-    const bool is_supported = preadv2(scanner.fd(), &probe, 1, 0, RWF_NOWAIT) == 1;  // not on a tmpfs
-    EXPECT_EQ(scanner.scan_in_job(0, written.size(), scan), is_supported);
-    EXPECT_EQ(scrape().job_pool.tasks, is_supported ? 1U : 0U);
-    EXPECT_EQ(read, is_supported ? written : ByteBuffer{});
-    EXPECT_FALSE(scanner.scan_in_job(1, written.size(), scan)) << "past the end";
   });
 }
 

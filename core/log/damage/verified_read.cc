@@ -5,7 +5,6 @@
 #include "core/log/damage/examine.h"
 #include "core/log/partition/log_state.h"
 #include "core/runtime/cost.h"
-#include "core/runtime/range_scanner.h"
 
 namespace squall::log {
 namespace {
@@ -17,36 +16,16 @@ bool needs_no_check(const SegmentIntegrity& integrity, Offset from, std::uint64_
   return follows(integrity.checked.from) && position + bytes <= integrity.checked.to.position;
 }
 
-// The headers of the batches at the start of the range that match their CRCs.
-runtime::Result<ByteBuffer> read_valid_headers(runtime::World& world, runtime::File& file, std::uint64_t position,
-                                               std::uint64_t bytes) {
-  ByteBuffer headers;
-  const auto scan = [&headers](ByteView range) {
-    protocol::BatchCursor cursor{range};
-    for (protocol::RecordBatchView batch; cursor.next(batch) && batch.validate();) {
-      const ByteView header = batch.bytes().first(protocol::batch_header_bytes);
-      headers.insert(headers.end(), header.begin(), header.end());
-    }
-  };
-  auto* const scanner = dynamic_cast<runtime::RangeScanner*>(&file);
-  if (scanner != nullptr && scanner->scan_in_job(position, bytes, scan)) return headers;
-  const auto buffer = std::make_unique_for_overwrite<std::uint8_t[]>(bytes);  // NOLINT(*-avoid-c-arrays)
-  const auto read = runtime::pread_full(file, {buffer.get(), bytes}, position);
-  if (!read) return std::unexpected(read.error());
-  world.charge(runtime::Cost::checksummed_byte, *read);
-  scan({buffer.get(), *read});
-  return headers;
-}
-
 // The intact, consecutive batches at the start of the range. The first must contain `from`.
 runtime::Result<BatchRun> read_intact_run(LogState& log, Segment& segment, Offset from, std::uint64_t position,
                                           std::uint64_t bytes) {
-  const auto headers = read_valid_headers(log.world, *segment.file(), position, bytes);
-  if (!headers) return std::unexpected(headers.error());
+  const auto buffer = std::make_unique_for_overwrite<std::uint8_t[]>(bytes);  // NOLINT(*-avoid-c-arrays)
+  const auto read = runtime::pread_full(*segment.file(), {buffer.get(), bytes}, position);
+  if (!read) return std::unexpected(read.error());
+  log.world.charge(runtime::Cost::checksummed_byte, *read);
   BatchRun run{.from = {position, from}, .to = {position, from}};
-  for (ByteView rest = *headers; !rest.empty(); rest = rest.subspan(protocol::batch_header_bytes)) {
-    const protocol::RecordBatchView batch{rest.first(protocol::batch_header_bytes)};
-    if (!has_expected_epoch(batch, log.epochs)) break;
+  protocol::BatchCursor cursor{ByteView{buffer.get(), *read}};
+  for (protocol::RecordBatchView batch; cursor.next(batch) && batch.validate() && has_expected_epoch(batch, log.epochs);) {
     const bool is_first = run.to.position == position;
     if (is_first ? batch.base_offset() > from || batch.last_offset() < from : batch.base_offset() != run.to.offset) break;
     if (is_first) run.from.offset = batch.base_offset();

@@ -17,8 +17,6 @@ namespace {
 
 constexpr std::uint64_t page_bytes = 4096;
 constexpr std::uint64_t readahead_bytes = std::uint64_t{128} * 1024;
-constexpr std::size_t scanned_bytes_min = std::size_t{128} << 10;
-constexpr std::size_t scanned_bytes_max = std::size_t{4} << 20;  // each job thread keeps a buffer
 
 // With more dirty pages than the disk can take the kernel holds up who writes, by up to 200 ms a call; a file system does so
 // while it commits its journal. After a write that took so long the next ones are left to helpers for a while.
@@ -89,23 +87,6 @@ Result<std::size_t> LinuxFile::pread(MutableBytes into, std::uint64_t at) {
   const auto got = core_.run_timed(queue_.blocking, disk_, disk_.cold_reads, read);
   if (got) core_.metrics.count_cold_read(disk_, core_.scheduler.current(), *got);
   return got;
-}
-
-bool LinuxFile::scan_in_job(std::uint64_t at, std::size_t bytes, const std::function<void(ByteView)>& scan) {
-  const Duration estimate = OffloadPolicy::copy_time(bytes);
-  if (bytes < scanned_bytes_min || bytes > scanned_bytes_max || !core_.threads.should_offload(estimate)) return false;
-  const auto pinned = pin();
-  if (!pinned || !cached(at, bytes)) return false;
-  const auto job = [&] {
-    thread_local ByteBuffer buffer;
-    if (buffer.size() < bytes) buffer = ByteBuffer(bytes);
-    const iovec vector{.iov_base = buffer.data(), .iov_len = bytes};
-    const ssize_t count = uninterrupted([&] { return preadv2(fd(), &vector, 1, static_cast<off_t>(at), RWF_NOWAIT); });
-    if (count != static_cast<ssize_t>(bytes)) return false;
-    scan(ByteView{buffer}.first(bytes));
-    return true;
-  };
-  return core_.threads.jobs().run(job, estimate);
 }
 
 Result<std::size_t> LinuxFile::pwritev(std::span<const ByteView> from, std::uint64_t at) {

@@ -8,11 +8,10 @@
 #include "core/runtime/io.h"
 #include "core/runtime/linux/core.h"
 #include "core/runtime/linux/file_cache.h"
-#include "core/runtime/range_scanner.h"
 
 namespace squall::runtime {
 
-class LinuxFile final : public File, public RangeScanner {
+class LinuxFile final : public File {
  public:
   LinuxFile(Core& core, std::shared_ptr<CachedFile> file, DiskQueue& queue)
       : core_{core}, file_{std::move(file)}, queue_{queue}, disk_{queue.metrics} {}
@@ -24,7 +23,6 @@ class LinuxFile final : public File, public RangeScanner {
   Result<void> preallocate(std::uint64_t size) override;
   Result<std::uint64_t> size() override;
   Result<WallTime> modified_at() override;
-  bool scan_in_job(std::uint64_t at, std::size_t bytes, const std::function<void(ByteView)>& scan) override;
 
   // May wait, if the descriptor has been evicted. `fd` is valid while the pin lives.
   [[nodiscard]] Result<FileCache::Pin> pin(FileCache::Access access = FileCache::Access::read) {

@@ -76,11 +76,13 @@ std::string sweep_json(const SweepOutcome& outcome, const SweepFindings& finding
     const auto unfired_json = [](const auto& one) {
       return Json::object({{"scenario", one.first.first}, {"name", one.first.second}, {"runs", one.second}});
     };
+    // Runs with applications have no such counts.
+    const auto count_json = [&](std::int64_t count) { return findings.programs.applications.empty() ? Json{count} : Json{}; };
     json.add("server_programs", Json::object({{"name", findings.server_programs},
                                               {"ignored", Json::array(findings.programs.ignored_settings)},
                                               {"unfired_faults", Json::array(findings.programs.unfired_faults, unfired_json)},
-                                              {"faults_checked", findings.programs.faults_checked},
-                                              {"episodes_checked", findings.programs.episodes_checked},
+                                              {"faults_checked", count_json(findings.programs.faults_checked)},
+                                              {"episodes_checked", count_json(findings.programs.episodes_checked)},
                                               {"runs_with_exits", Json::array(findings.programs.server_exits)}}));
   }
   if (const SweptPrograms& programs = findings.programs; !programs.modes.empty()) {

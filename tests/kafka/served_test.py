@@ -85,6 +85,9 @@ class Served(ServeCase):
 
     def assert_no_false_finding(self, permitted):
         result, findings = self.end(0)
+        if "redelivered_after_rebalance" in permitted and (resent := findings.pop("records_resent", None)):
+            # A relay writes a redelivered record again.
+            self.assertLessEqual(resent["count"], sum(findings[name]["count"] for name in REDELIVERY & set(findings)), resent)
         self.assertEqual([one for name, one in findings.items() if name not in permitted], [])
         self.assertGreaterEqual(len(result["faults"]), 4)
         self.assertTrue(result["impact"]["complete"] and result["impact"]["errors"])

@@ -132,6 +132,12 @@ class OnKafka(DiskTest):
                 with_entries = {index.parent.name for index in kept.rglob("*.index") if any(index.read_bytes()[:8])}
                 self.assertEqual(with_entries & {"lazy-0", "safe-0"}, survivors)
 
+    def test_mapped_pages_are_written_back(self):
+        text = one_broker(f'at = "32s", {DROP_ALL.replace("100ms", "9s")}', duration="41s").replace("20/s", "2/s")
+        self.squall("run", self.scenario(text), "--target", KAFKA, "--keep", "kept", "--until", "35s")
+        (index,) = self.folder.rglob("lazy-0/*.index")
+        self.assertTrue(any(index.read_bytes()[:8]))
+
     def test_zookeeper_needs_the_write_back_of_its_first_snapshot(self):
         cut = DROP_ALL.replace("broker.1", "all.zookeepers")
         early = self.scenario(one_broker(f'at = "200ms", {cut}', cluster=", ensemble = 1"))

@@ -16,6 +16,9 @@ namespace {
 
 using FileCallKind = supervisor::StorageCall::Kind;
 
+constexpr Duration mapped_dirty_limit = std::chrono::seconds{30};  // Linux's dirty_expire_centisecs
+constexpr Duration mapped_scan_interval = std::chrono::seconds{10};
+
 // Otherwise every read finds its bytes in the page cache, and succeeds at once.
 bool can_disturb_reads(const Plan& plan) {
   return plan.page_cache || std::ranges::any_of(plan.faults, [](const FaultSpec& fault) {
@@ -38,6 +41,13 @@ runtime::Result<void> open_with_flags(runtime::World& world, const std::string& 
   const auto file = world.open(path, (flags & O_CREAT) != 0 ? creation : read_write);
   if (!file) return std::unexpected(file.error());
   return (flags & O_TRUNC) != 0 && (*file)->size().value_or(0) > 0 ? (*file)->truncate(0) : runtime::Result<void>{};
+}
+
+void store_durably(sim::FileImage& image, const DiskMirror::Pages& pages, Instant now) {
+  for (const auto& [at, bytes] : pages) {
+    if (at < image.size()) image.write(ByteView{bytes}.first(std::min(bytes.size(), image.size() - at)), at, now);
+  }
+  image.commit(image.mark());
 }
 
 }  // namespace
@@ -70,8 +80,26 @@ void ServerDisks::load() {
   copy_files([this] { mirror_.import_all(); });
 }
 
+// A store to mapped memory is no system call, so only a comparison finds it.
+void ServerDisks::write_back_mapped_files() {
+  const Instant now = mapped_scanned_at_ = machine_.simulation().now();
+  if (mapped_.empty()) return;
+  for (const auto& disk : machine_.disks()) {
+    disk->names().for_each_file([&](const std::string& path, const sim::Inode& inode) {
+      const auto clean = mapped_.find({disk->mount(), inode.id});
+      if (clean == mapped_.end()) return;
+      if (const DiskMirror::Pages pages = mirror_.changed_pages(path, inode.image); !pages.empty()) {
+        if (now - clean->second < mapped_dirty_limit) return;
+        store_durably(disk->names().find(path)->image, pages, now);
+      }
+      clean->second = now;
+    });
+  }
+}
+
 sim::FaultId ServerDisks::power_cut(const sim::PowerCut& fates, Random& random) {
   if (!machine_.powered()) return 0;
+  write_back_mapped_files();
   std::vector<std::pair<sim::InodeRef, DiskMirror::Pages>> unsynced;
   for (const auto& disk : machine_.disks()) {
     disk->names().for_each_file([&](const std::string& path, const sim::Inode& inode) {
@@ -83,13 +111,10 @@ sim::FaultId ServerDisks::power_cut(const sim::PowerCut& fates, Random& random) 
   // A page is not torn, so that weight counts half for each outcome.
   const std::uint64_t kept = 2 * std::uint64_t{fates.keep} + fates.tear;
   const std::uint64_t dropped = 2 * std::uint64_t{fates.drop} + fates.tear;
-  for (const auto& [inode, pages] : unsynced) {
-    sim::FileImage& image = inode->image;
-    for (const auto& [at, bytes] : pages) {
-      if (at >= image.size() || !random.chance(kept, kept + dropped)) continue;
-      image.write(ByteView{bytes}.first(std::min(bytes.size(), image.size() - at)), at, machine_.simulation().now());
-    }
-    image.commit(image.mark());
+  for (auto& [inode, pages] : unsynced) {
+    std::erase_if(pages,
+                  [&](const auto& page) { return page.first >= inode->image.size() || !random.chance(kept, kept + dropped); });
+    store_durably(inode->image, pages, machine_.simulation().now());
   }
   copy_files([this] { mirror_.export_all(); });
   return fault;
@@ -105,13 +130,17 @@ std::map<std::string, WallTime> ServerDisks::file_times() const {
 }
 
 bool ServerDisks::start(const std::shared_ptr<supervisor::StorageCall>& call, std::move_only_function<void()> done) {
+  const Instant now = machine_.simulation().now();
+  if (now - mapped_scanned_at_ >= mapped_scan_interval) write_back_mapped_files();
   const std::string path = machine_path(call->path);
   Operation operation{*call, static_cast<sim::NodeWorld&>(machine_.world()), machine_.disk(path), path, nullptr};
   copy_files([&] { operation.inode = mirror_.find_or_import(path); });
   if (finish_at_once(operation)) return true;
   if (call->kind == FileCallKind::write) observer_.writes(machine_.index(), path, call->bytes);
-  if (call->kind == FileCallKind::sync && operation.inode && mapped_.contains({operation.disk.mount(), operation.inode->id}))
+  if (call->kind == FileCallKind::sync && operation.inode && mapped_.contains({operation.disk.mount(), operation.inode->id})) {
     operation.mapped_pages = mirror_.changed_pages(path, operation.inode->image);
+    mapped_[{operation.disk.mount(), operation.inode->id}] = now;
+  }
   machine_.spawn("file call", [this, call, started = std::move(operation), resume = std::move(done)]() mutable {
     set_result(*call, run(started));
     resume();
@@ -135,7 +164,7 @@ bool ServerDisks::finish_at_once(const Operation& operation) {
       call.free_bytes = call.total_bytes - std::min(call.total_bytes, operation.disk.used_bytes());
       return true;
     case FileCallKind::map:
-      if (inode != nullptr) mapped_.emplace(operation.disk.mount(), inode->id);
+      if (inode != nullptr) mapped_.try_emplace({operation.disk.mount(), inode->id}, machine_.simulation().now());
       return true;
     case FileCallKind::rename:
       if (&machine_.disk(machine_path(call.new_path)) != &operation.disk) call.error = EXDEV;

@@ -5,8 +5,8 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
-#include <set>
 #include <string>
 
 #include "sim/programs/storage.h"
@@ -43,6 +43,7 @@ class ServerDisks final : public supervisor::Storage {
     DiskMirror::Pages mapped_pages{};  // that a sync must write first
   };
 
+  void write_back_mapped_files();
   void set_result(supervisor::StorageCall& call, const runtime::Result<void>& result) const;
   [[nodiscard]] bool finish_at_once(const Operation& operation);
   // These may wait.
@@ -61,7 +62,9 @@ class ServerDisks final : public supervisor::Storage {
   ServerProgramObserver& observer_;
   std::function<void(std::string)> abort_;
   DiskMirror mirror_;
-  std::set<std::pair<std::string, std::uint64_t>> mapped_;  // the mount and inode of each file mapped since the last start
+  // By the mount and inode of each file mapped since the last start: the last time at which it had no unsynced page.
+  std::map<std::pair<std::string, std::uint64_t>, Instant> mapped_;
+  Instant mapped_scanned_at_{};
 };
 
 }  // namespace squall::scenarios

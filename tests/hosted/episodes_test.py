@@ -14,6 +14,7 @@ run = { duration = "5m", heal = "5s" }
 """
 CRASH = 'crash = { for = "100ms" }'
 PAUSE = 'pause = { for = "300ms" }'
+FIRST_SEGMENT = "data/*/t-0/00000000000000000000.log"
 
 
 def episodes(*actions, base=BASE):
@@ -22,6 +23,23 @@ def episodes(*actions, base=BASE):
 
 def counts(result):
     return result["server_programs"]["episodes_checked"], result["server_programs"]["faults_checked"]
+
+
+class Quick(ExitTest):
+    def test_replicas_that_differ_between_episodes_never_pass(self):
+        base = BASE.replace('"t" }', '"t", replication = 2 }') + "cluster = { brokers = 2, controllers = 1, combined = true }\n"
+
+        def run(repair_at):
+            write = f"dd of=$(echo {FIRST_SEGMENT}) bs=1 seek=12 conv=notrunc"  # the leader epoch, which has no checksum
+            target = self.broker(f"(until [ -s {FIRST_SEGMENT} ]; do sleep 1; done; printf '\\200' | {write}) &\n"
+                                 f"(sleep {repair_at}; printf '\\0' | {write}) &")
+            return self.run_on(target, episodes(PAUSE, PAUSE, base=base + "expect.faults_min = 0\n"), code=1)
+
+        lasting = run(9999)
+        self.assertEqual((codes(lasting), counts(lasting)), (["content_differs"], (0, 0)))
+        repaired = run(next(one["at_s"] for one in lasting["timeline"] if "episode 2 never started" in one["text"]) + 0.2)
+        self.assertEqual(codes(repaired), [])
+        self.assertRegex(repaired["gates"][0], "^between two episodes, .*t/0")
 
 
 class Episodes(ExitTest):
@@ -41,6 +59,13 @@ class Episodes(ExitTest):
         result = self.run_on(self.broker("rm data/*/t-0/0*", start=2), episodes(CRASH, 'wipe = { for = "100ms" }'), code=1)
         self.assertTrue(result["findings"])
         self.assertEqual([fault["kind"] for fault in result["faults"]], ["crash"])
+
+    def test_a_later_wipe_does_not_cover_the_loss_of_old_records(self):
+        target = self.broker(f"printf '?' | dd of=$(echo {FIRST_SEGMENT}) bs=1 seek=80 conv=notrunc", start=2)
+        base = BASE.replace('"t" }', '"t", config = { segment.ms = 500 } }')
+        result = self.run_on(target, episodes(PAUSE, 'restart = { for = "100ms" }', 'wipe = { for = "100ms" }', base=base), code=1)
+        self.assertTrue(result["findings"])
+        self.assertEqual([fault["kind"] for fault in result["faults"]], ["pause", "restart"])
 
     def test_a_disk_error_explains_no_failure_in_a_later_episode(self):
         result = self.run_on(self.broker("exit 7", start=3), episodes('disk_full = { for = "400ms" }', CRASH), code=1)
@@ -69,11 +94,19 @@ class Search(ExitTest):
                          [30, None, None])
 
     def test_a_known_bug_keeps_its_bundle_and_does_not_end_the_search(self):
-        target = self.wrapped('[ -e started ] && echo Attempt to append to a full time index && exec sleep 9999\n'
+        target = self.wrapped('[ -e started ] && echo ERROR Attempt to append to a full time index && exec sleep 9999\n'
                               'touch started; exec $broker "$@"')
         done = self.squall("fuzz", "--target", target, "--seeds", "855300004..855300005", "--out", "out", "--jobs", 1, "--json", code=1)
         self.assertEqual([one["resembles"] for one in json.loads(done.stdout)["failures"]], ["a full index stops a follower"] * 2)
         self.assertEqual(len(list(self.folder.glob("out/*/bundle.json"))), 2)
+
+    def test_the_line_of_a_checked_episode_names_no_known_bug(self):
+        target = self.wrapped('[ -e ../late ] && exec sleep 9999\n'
+                              '[ -e started ] || echo ERROR Attempt to append to a full time index\n'
+                              '(sleep 25; touch ../late) & touch started; exec $broker "$@"')
+        done = self.squall("fuzz", "--target", target, "--seeds", "855300004..855300004", "--out", "out", "--json", code=1)
+        (failure,) = json.loads(done.stdout)["failures"]
+        self.assertEqual((failure["check"], failure.get("resembles")), ("recovers", None))
 
 
 if __name__ == "__main__":

@@ -64,10 +64,11 @@ std::string_view InterimRead::read(runtime::World& world, client::Consumer& cons
     const std::int64_t start = offset_of(client::OffsetSpec::earliest(), read_uncommitted);
     if (start > permitted_log_start(run_.cluster, run_.model, history.topic(), history.partition(), start)) {
       // Retention may permit that start by the end of the run.
-      run_.hooks.add_unmet_requirement(fmt::format("between two episodes, {} had lost its first records", history.name()));
+      run_.hooks.add_unmet_requirement(fmt::format("{}{} had lost its first records", interim_anomaly_prefix, history.name()));
       return "has lost its first records";
     }
-    const std::int64_t from = std::max({start, history.preload().end(), std::min(read_until_[id], end)});
+    // Old records are read again, because a later episode's waiver could cover their loss.
+    const std::int64_t from = std::max(start, history.preload().end());
     if (start < 0 || !consumer.seek(partition, Offset{from})) continue;
     ReadSession session;
     while (world.now() < deadline && consumer.position(partition) < Offset{end}) {
@@ -75,9 +76,7 @@ std::string_view InterimRead::read(runtime::World& world, client::Consumer& cons
       if (!polled) break;  // retention may have overtaken it
       if (!polled->empty()) report(id, *polled, session);
     }
-    if (consumer.position(partition) < Offset{end}) continue;
-    read_until_[id] = end;
-    return "";
+    if (consumer.position(partition) >= Offset{end}) return "";
   }
   return "cannot be read to its end";
 }

@@ -1,7 +1,6 @@
-// Between two episodes, writes to each partition and reads its new records. The checks treat it as one more consumer.
+// Between two episodes, writes to each partition and reads all its records. The checks treat it as one more consumer.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
 
@@ -25,7 +24,6 @@ class InterimRead {
 
   ClusterRun& run_;
   HistoryChecks& checks_;
-  std::map<PartitionId, std::int64_t> read_until_;
   std::optional<std::string> problem_;
 };
 

@@ -12,6 +12,7 @@
 #include "sim/features/servers/server_failures.h"
 #include "sim/targets/server_programs.h"
 #include "sim/verdict/impact/meter.h"
+#include "sim/verdict/phase_names.h"
 
 namespace squall::scenarios {
 
@@ -111,7 +112,7 @@ std::optional<std::string> ServersFeature::end_episode() {
   if (parts_->run.cluster.plan.has_brokers()) static_cast<void>(parts_->interim_comparison.run());
   if (const auto& found = parts_->interim_checks.findings(); !found.empty()) {
     // Retention may remove the difference before the final comparison.
-    parts_->run.hooks.add_unmet_requirement("between two episodes, " + found.front().what);
+    parts_->run.hooks.add_unmet_requirement(std::string{interim_anomaly_prefix} + found.front().what);
     return found.front().what;
   }
   if (const std::string& missed = parts_->interim_comparison.missed(); !missed.empty()) return missed;

@@ -32,6 +32,9 @@ bool weakens_other_episodes(const Draft& draft, const Table& fault) {
   return draft.has_transactions && (fault.has("reset") || fault.has("forget") || fault.has("reconnect_storm"));
 }
 
+// A known bug ends its run, so most seeds meet its conditions only in their last episodes.
+bool postpones_known_bugs(const Choices& choices) { return choices.percent("postpones known bugs", 70); }
+
 void fit_kafka_to_episodes(Draft& draft, const Choices& choices) {
   Table& config = draft.config;
   // Each idle thread wakes several times a second, and JMX registers an MBean again for each of its metrics.
@@ -39,7 +42,8 @@ void fit_kafka_to_episodes(Draft& draft, const Choices& choices) {
   if (!config.has("num.io.threads")) config.number("num.io.threads", choices.between("I/O threads", 2, 4));
   config.number("kafka_only.group.coordinator.threads", choices.between("coordinator threads", 1, 2));
   config.word("kafka_only.metric.reporters", "");
-  // Known bugs: a full index stops a follower, and an assignment waits for the wall clock.
+  if (!postpones_known_bugs(choices)) return;
+  // A full index stops a follower, and an assignment waits for the wall clock.
   config.number("log.index.size.max.bytes", 65'536);
   for (Topic& topic : draft.topics) topic.config.erase("segment.index.bytes");
   if (draft.cluster.has("clock_skew")) config.number("kafka_only.group.consumer.assignment.interval.ms", 0);
@@ -150,15 +154,16 @@ void place_in_episode(std::vector<Table>& faults, std::int64_t number, Duration 
   }
 }
 
-void avoid_known_kafka_bugs(std::vector<Table>& faults, const Choices& choices) {
+void postpone_known_kafka_bugs(std::vector<Table>& faults, std::int64_t number, const Choices& choices) {
+  constexpr std::int64_t early_episodes = 15;
+  if (number > early_episodes || !postpones_known_bugs(choices)) return;
   // A change of the cluster's min.insync.replicas clears the ELR.
   std::erase_if(faults, [](const Table& one) { return mentions(one, "min.insync.replicas") && !mentions(one, "topic"); });
-  // Log recovery deletes segments after an I/O error. So most errors end before the server starts again.
-  const bool spares_recovery = choices.percent("spares recovery", 85);
   for (Table& fault : faults) {
     if (Table::Entry* const jump = fault.find("clock_jump")) limit_time(jump->tables.front(), "by", std::chrono::seconds{5});
+    // Log recovery deletes segments after an I/O error. So these errors end before the server starts again.
     for (const char* error : {"disk_eio", "disk_fail_sync", "disk_full", "disk_capacity"}) {
-      if (!spares_recovery || !fault.has(error)) continue;
+      if (!fault.has(error)) continue;
       Table& action = fault.find(error)->tables.front();
       limit_time(action, "for", std::chrono::milliseconds{450});
       if (action.has("times")) action.number("times", 1);

@@ -15,8 +15,9 @@ void fit_to_episodes(Draft& draft, bool for_kafka, const Choices& choices);
 [[nodiscard]] Draft sample_episode(const Draft& base, std::int64_t number, std::int64_t restarts, const Choices& choices);
 // Gives the faults their episode, names of their own, and an end.
 void place_in_episode(std::vector<Table>& faults, std::int64_t number, Duration length);
-// Keeps an episode's faults away from the bugs in docs/reference/kafka-search.md, each of which would end the run.
-void avoid_known_kafka_bugs(std::vector<Table>& faults, const Choices& choices);
+// In most seeds, keeps the faults of an early episode away from the bugs in docs/reference/bugs-found.md. `choices` are those
+// of `fit_to_episodes`.
+void postpone_known_kafka_bugs(std::vector<Table>& faults, std::int64_t number, const Choices& choices);
 
 // Stops a server at one disk call, between two steps of a change to its files.
 [[nodiscard]] Table sample_crash_point(const Draft& draft, const Choices& choices);

@@ -154,7 +154,7 @@ std::expected<void, std::string> ProgramGenerator::add_episodes(Draft& draft, st
     const auto restarts = for_kafka_ ? own.weighted<std::int64_t>("restarts", {{0, 56}, {1, 40}, {3, 4}}) : INT64_MAX;
     Draft episode = sample_episode(draft, number, restarts, own);
     if (for_kafka_) fit_settings_to_kafka(episode);
-    if (for_kafka_) avoid_known_kafka_bugs(episode.faults, own);
+    if (for_kafka_) postpone_known_kafka_bugs(episode.faults, number, choices.in("episodes"));
     Table document = episode.document("episode");
     if (auto removed = remove_rejected_parts(document); !removed) return removed;
     if (!document.has("fault")) continue;

@@ -1,8 +1,11 @@
 #include "tools/squall/sweep/run_folders.h"
 
+#include <algorithm>
+
 #include "reports/database/failure_groups.h"
 #include "reports/database/reader.h"
 #include "sim/serve/whole_file.h"
+#include "sim/verdict/phase_names.h"
 #include "tools/squall/host/bundle.h"
 
 namespace squall::tools {
@@ -25,7 +28,11 @@ std::expected<void, std::string> RunFolder::write(const std::string& name, const
 std::expected<void, std::string> RunFolder::keep_if_failed(const scenarios::Scenario& scenario,
                                                            const std::string& report) const {
   const Json parsed = Json::parse(report, {.replace_invalid_utf8 = true}).value_or(Json{});
-  if (const std::string verdict = reports::text_of(parsed, "verdict"); verdict == "held" || verdict == "did-nothing") {
+  const std::string verdict = reports::text_of(parsed, "verdict");
+  const bool has_anomaly = std::ranges::any_of(parsed["gates"].elements(), [](JsonView gate) {
+    return gate.string().value_or("").starts_with(scenarios::interim_anomaly_prefix);
+  });
+  if (verdict == "held" || (verdict == "did-nothing" && !has_anomaly)) {
     std::error_code ignored;
     std::filesystem::remove_all(servers(), ignored);
     std::filesystem::remove(path_, ignored);  // only if it is empty

@@ -7,6 +7,7 @@
 #include "reports/run/report.h"
 #include "sim/scenario/plan/real_run_id.h"
 #include "sim/scenario/plan/run_id.h"
+#include "sim/verdict/phase_names.h"
 #include "tools/squall/host/bundle.h"
 #include "tools/squall/sweep/known_kafka_bugs.h"
 
@@ -83,8 +84,7 @@ void SweepResults::take_line(const scenarios::Scenario& scenario, const reports:
   programs_.faults_checked += reports::integer_of(servers, "faults_checked");
   programs_.episodes_checked += reports::integer_of(servers, "episodes_checked");
   if (skips_inconclusive_ && servers.exists()) {  // only a search passes over known bugs
-    const std::string_view bug =
-        resembled_kafka_bug(reports::text_of(finding, "check"), reports::text_of(servers, "directory"));
+    const std::string_view bug = resembled_kafka_bug(reports::text_of(finding, "check"), head["timeline"]);
     if (!bug.empty()) programs_.known_bugs[key.id] = bug;
   }
   if (has_programs && error_.empty()) (void)works(database_.remove(key));
@@ -112,7 +112,7 @@ void SweepResults::note_programs(const std::string& id, JsonView programs) {
 }
 
 void SweepResults::note(reports::RunRow row) {
-  if (skips_inconclusive_ && row.inconclusive()) {
+  if (skips_inconclusive_ && row.inconclusive() && !row.what.starts_with(scenarios::interim_anomaly_prefix)) {
     ++skipped_;
     return;
   }

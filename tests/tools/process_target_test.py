@@ -282,9 +282,10 @@ class CleanUp(Case):
 
 class Commands(Case):
     def test_the_report_names_checks_and_ignored_settings(self):
-        output = self.finish(self.start(scenario(cluster='[cluster]\npage_cache = "1GiB"\n'), "--page", "run.html"), 0)
+        text = scenario(cluster='[cluster]\npage_cache = "1GiB"\n') + '[expect]\nfull_isr_after_heal = "< 10s"\n'
+        output = self.finish(self.start(text, "--page", "run.html"), 0)
         self.assertRegex(output, r"target squall: real processes.*\n  checks run +acknowledged_survive")
-        self.assertRegex(output, r"ignored +the hardware profile, its link latency, cluster.page_cache\n")
+        self.assertRegex(output, r"ignored +the hardware profile, its link latency, cluster.page_cache, expect.full_isr_after_heal\n")
         self.assertIn('"target":', (self.folder / "run.html").read_text())
         run_id = re.search(r"^id (\S+~squall) ", output, re.MULTILINE)[1]
         for command in ("replay", "shrink"):

@@ -35,7 +35,8 @@ bool needs_private_network(const Plan& plan) {
   return plan.core_first || std::ranges::count(plan.faults, FaultKind::partition, &FaultSpec::kind) > 0;
 }
 
-std::vector<std::string> settings_ignored_by_real_targets(const ClusterSpec& cluster) {
+std::vector<std::string> settings_ignored_by_real_targets(const Scenario& scenario) {
+  const ClusterSpec& cluster = scenario.cluster;
   std::vector<std::string> keys;
   if (cluster.hardware != ClusterSpec{}.hardware) keys.emplace_back("cluster.hardware");
   if (!cluster.costs.empty()) keys.emplace_back("cluster.costs");
@@ -48,6 +49,7 @@ std::vector<std::string> settings_ignored_by_real_targets(const ClusterSpec& clu
   const auto sets_it = [&](const ConfigEntries* entries) { return std::ranges::any_of(*entries, is_metrics_port); };
   if (std::ranges::any_of(std::array{&cluster.config, &cluster.broker_config, &cluster.controller_config}, sets_it))
     keys.emplace_back("squall.metrics.port");
+  if (scenario.expect.full_isr_after_heal) keys.emplace_back("expect.full_isr_after_heal");
   return keys;
 }
 
@@ -133,7 +135,7 @@ std::expected<RunResult, LanguageError> run_on_processes(runtime::LinuxWorld& wo
     result.id = id_on_real_target(result.id, choice.label());
     result.real = RealRun{.target = choice.label(),
                           .option = choice.name,
-                          .ignored_settings = settings_ignored_by_real_targets(scenario.cluster),
+                          .ignored_settings = settings_ignored_by_real_targets(scenario),
                           .kept_directory = choice.keep_directory.empty() ? "" : host.directory->path()};
     return result;
   };

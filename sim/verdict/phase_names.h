@@ -10,7 +10,4 @@ inline constexpr std::string_view load_phase = "running the workloads";
 inline constexpr std::string_view workloads_end_phase = "workloads end";
 inline constexpr std::string_view stopping_phase = "stopping";
 
-// Starts the reason of a run that is inconclusive because its data was wrong for a time. A search reports such a run.
-inline constexpr std::string_view interim_anomaly_prefix = "between two episodes, ";
-
 }  // namespace squall::scenarios

@@ -28,6 +28,10 @@ fault = [{ at = "1s", crash = { node = "broker.2" } }]
 """)
         self.assertEqual(result["server_evidence"]["failures"], [])
 
+    def test_a_search_leaves_out_newer_topic_settings(self):
+        shown = [self.squall("fuzz", "--target", kafka_release(version), "--show", 856093510).stdout for version in ("3.5.1", "3.9.1")]
+        self.assertEqual(["compression.lz4.level" in text for text in shown], [False, True])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -11,6 +11,7 @@
 #include "sim/features/records/read_pace.h"
 #include "sim/features/records/reader.h"
 #include "sim/features/records/record_clients.h"
+#include "sim/verdict/interim_anomaly.h"
 #include "sim/verdict/phase_names.h"
 
 namespace squall::scenarios {

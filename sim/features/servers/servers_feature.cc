@@ -12,7 +12,7 @@
 #include "sim/features/servers/server_failures.h"
 #include "sim/targets/server_programs.h"
 #include "sim/verdict/impact/meter.h"
-#include "sim/verdict/phase_names.h"
+#include "sim/verdict/interim_anomaly.h"
 
 namespace squall::scenarios {
 

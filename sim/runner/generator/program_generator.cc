@@ -186,6 +186,11 @@ std::expected<GeneratedScenario, std::string> ProgramGenerator::generate(const R
     if (workload.has("transactions") && !has_episodes)
       workload.word("rate", draft.rate(12));  // cheap, compared with the starts
   }
+  // Older releases lack these. A target checks only the broker settings, which have the same names.
+  for (const char* key : {"compression.gzip.level", "compression.lz4.level", "compression.zstd.level"}) {
+    if (!rejection_of(probe_with_cluster(Table{}.number("controllers", 1).table("config", Table{}.number(key, 1))))) continue;
+    for (Topic& topic : draft.topics) topic.config.erase(key);
+  }
   if (for_kafka_) fit_workloads_to_kafka(draft);
   remove_rejected_actions(draft, Choices{of_probes});
   remove_rejected_transitions(draft);

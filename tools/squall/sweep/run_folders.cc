@@ -5,7 +5,7 @@
 #include "reports/database/failure_groups.h"
 #include "reports/database/reader.h"
 #include "sim/serve/whole_file.h"
-#include "sim/verdict/phase_names.h"
+#include "sim/verdict/interim_anomaly.h"
 #include "tools/squall/host/bundle.h"
 
 namespace squall::tools {

@@ -7,7 +7,7 @@
 #include "reports/run/report.h"
 #include "sim/scenario/plan/real_run_id.h"
 #include "sim/scenario/plan/run_id.h"
-#include "sim/verdict/phase_names.h"
+#include "sim/verdict/interim_anomaly.h"
 #include "tools/squall/host/bundle.h"
 #include "tools/squall/sweep/known_kafka_bugs.h"
 

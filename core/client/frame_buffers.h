@@ -15,6 +15,10 @@ inline constexpr std::size_t small_response_bytes_max = std::size_t{32} << 10;
   return buffer.size() > small_response_bytes_max;
 }
 
+// A thread keeps at most 16 MiB of idle buffers for responses, which fits a replica fetch of the default size, and 4 MiB for
+// requests. This call raises both limits fourfold, for a thread that runs all nodes of a simulation.
+void raise_idle_frame_limits();
+
 // Returns a large buffer of at least `size` bytes, with any content.
 [[nodiscard]] ByteBuffer take_response_buffer(std::size_t size);
 // Takes the memory of a large buffer, and leaves a small one alone. It is also correct to destroy a buffer instead.

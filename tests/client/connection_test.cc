@@ -1,6 +1,9 @@
 #include "core/client/connection.h"
 
+#include <thread>
+
 #include "core/client/admin.h"
+#include "core/client/frame_buffers.h"
 #include "core/protocol/messages/describe_cluster.h"
 #include "core/protocol/messages/metadata.h"
 #include "core/protocol/messages/produce.h"
@@ -241,6 +244,23 @@ TEST_F(AdminTest, UsesAnotherNodeAfterTheControllerTookAWholeCallToTimeOut) {
     EXPECT_FALSE(admin.list_topics(world.now() + 1s).has_value());
     EXPECT_TRUE(admin.list_topics(world.now() + 1s).has_value());
   });
+}
+
+TEST(FrameBuffers, ANewThreadKeepsTwentyMebibytes) {
+  const std::jthread thread{[] {
+    constexpr std::size_t mebibyte = 1 << 20;
+    for (int count = 0; count < 20; ++count) {
+      ByteBuffer used(mebibyte, 1);
+      release_request_buffer(used);
+      release_response_buffer(used);
+    }
+    std::size_t kept = 0;
+    for (int count = 0; count < 20; ++count) {
+      kept += take_request_buffer().capacity();
+      if (take_response_buffer(mebibyte).front() == 1) kept += mebibyte;
+    }
+    EXPECT_EQ(kept, 20 * mebibyte);
+  }};
 }
 
 }  // namespace

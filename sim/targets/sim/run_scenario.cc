@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "core/client/frame_buffers.h"
 #include "sim/features/applications/programs/start_date.h"
 #include "sim/features/applications/programs/time_choice.h"
 #include "sim/features/applications/result/applications_result.h"
@@ -18,6 +19,7 @@ namespace {
 // In an exact run, `real` and `simulated` are equal.
 std::expected<RunResult, LanguageError> simulate(const Scenario& real, const Scenario& simulated, const RunOptions& options,
                                                  std::optional<WallTime> wall_start = std::nullopt) {
+  client::raise_idle_frame_limits();
   auto target = std::make_unique<SimulatorTarget>(options, wall_start ? wall_start : start_date(real));
   ScaleHooks hooks;
   hooks.set_timed = [&target](bool is_timed) { target->set_data_timed(is_timed); };

@@ -2,6 +2,12 @@
 
 // The hash is compiled in, not called: most of what is hashed is shorter than a call is long.
 #define XXH_INLINE_ALL
+#if defined(__x86_64__)
+#include <immintrin.h>
+#define XXH_X86DISPATCH
+#define XXH_DISPATCH_AVX2 1
+#define XXH_TARGET_AVX2 __attribute__((target("avx2")))
+#endif
 #include <fmt/core.h>
 #include <xxhash.h>
 
@@ -12,13 +18,25 @@
 #include "core/base/assert.h"
 #include "core/runtime/events.h"
 
-// Gives the same hash with the widest vector instructions that the CPU has. Only some builds of the library have it.
-extern "C" [[gnu::weak]] std::uint64_t XXH3_64bits_dispatch(const void* input, std::size_t length);
-
 namespace squall::sim {
 namespace {
 
 std::string seconds(std::int64_t at) { return fmt::format("{:>5}.{:09} s", at / 1'000'000'000, at % 1'000'000'000); }
+
+// The library's own dispatch would choose AVX-512, which slows all other code on some Xeons. These functions are internal
+// to xxHash, so other versions use its portable code. The hash is the same.
+#if defined(__x86_64__) && XXH_VERSION_NUMBER >= 801 && XXH_VERSION_NUMBER <= 803
+XXH_TARGET_AVX2 std::uint64_t long_digest_with_avx2(ByteView bytes) {
+#if XXH_VERSION_NUMBER == 801
+  constexpr auto accumulate = XXH3_accumulate_512_avx2;
+#else
+  constexpr auto accumulate = XXH3_accumulate_avx2;
+#endif
+  return XXH3_hashLong_64b_internal(bytes.data(), bytes.size(), XXH3_kSecret, sizeof XXH3_kSecret, accumulate,
+                                    XXH3_scrambleAcc_avx2);
+}
+#define SQUALL_DIGEST_WITH_AVX2
+#endif
 
 }  // namespace
 
@@ -58,7 +76,9 @@ std::string_view to_string(Crossing crossing) {
 std::string to_string(const TraceHash& hash) { return fmt::format("{:016x}{:016x}", hash.high, hash.low); }
 
 std::uint64_t digest_of(ByteView bytes) {
-  if (bytes.size() > 240 && &XXH3_64bits_dispatch != nullptr) return XXH3_64bits_dispatch(bytes.data(), bytes.size());
+#ifdef SQUALL_DIGEST_WITH_AVX2
+  if (bytes.size() > XXH3_MIDSIZE_MAX && __builtin_cpu_supports("avx2")) return long_digest_with_avx2(bytes);
+#endif
   return XXH3_64bits(bytes.data(), bytes.size());
 }
 std::uint64_t digest_of(std::string_view text) { return XXH3_64bits(text.data(), text.size()); }

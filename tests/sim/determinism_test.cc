@@ -146,5 +146,11 @@ TEST(Trace, AnObserverMayCrashTheNodeThatEmitted) {
   EXPECT_EQ(node.state(), NodeState::off);
 }
 
+TEST(Digest, VectorCodeForBytesAgreesWithPortableCodeForText) {
+  Random random{1};
+  for (ByteBuffer bytes; bytes.size() < 2'200; bytes.push_back(static_cast<std::uint8_t>(random.below(256))))
+    ASSERT_EQ(digest_of(ByteView{bytes}), digest_of(as_text(bytes))) << bytes.size();
+}
+
 }  // namespace
 }  // namespace squall::sim

@@ -211,8 +211,8 @@ void FaultScheduler::event(const runtime::ProductEvent& event) {
 template <class Occurrence>
 void FaultScheduler::count(const Occurrence& occurrence) {
   if (over_) return;
-  for (std::size_t index = 0; index < armed_.size(); ++index) {
-    Armed& armed = armed_[index];
+  for (std::size_t next = 0; Armed & armed : armed_) {
+    const std::size_t index = next++;
     if (armed.left <= 0 || armed.events_needed == 0 || !owner_of(occurrence.node).filter_.matches(*armed.spec, occurrence))
       continue;
     if (cluster_.now() - cluster_.begun < armed.spec->since) continue;

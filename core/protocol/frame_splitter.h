@@ -21,6 +21,10 @@ class FrameSplitter {
   explicit FrameSplitter(std::size_t head_bytes) : head_bytes_{head_bytes} {}
 
   [[nodiscard]] bool is_between_frames() const { return seen_ == 0; }
+  // Whether `next` would read none of the next `count` bytes.
+  [[nodiscard]] bool ignores(std::size_t count) const {
+    return seen_ >= head_bytes_ && seen_ >= wanted_bytes_ && count <= frame_bytes_ - seen_;
+  }
 
   // Consumes `input` up to the end of the next frame. When its head is complete, `on_head(head, frame_bytes)` returns how many
   // bytes of the frame to keep. The head is always kept.

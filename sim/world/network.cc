@@ -401,7 +401,10 @@ void Network::deliver(Stream& stream, std::size_t direction) {
     return;
   }
   const std::uint64_t count = pipe.staged - pipe.delivered;
-  if (!pipe.file_ranges.empty() && !receiver.gone) pipe.reread_file_ranges();
+  if (!pipe.file_ranges.empty() && !receiver.gone) {
+    if (receiver.handle != nullptr) receiver.handle->deferred().fill_if_rewritten(pipe);
+    pipe.reread_file_ranges();
+  }
   pipe.delivered = pipe.staged;
   if (receiver.gone) {  // nobody reads here any more: the kernel answers
     if (count > 0) schedule_end(stream, 1 - direction, PipeEnd::reset);

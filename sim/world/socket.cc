@@ -92,7 +92,7 @@ Result<std::size_t> SimConnection::read(MutableBytes into) {
   if (count > 1 && world_.draw_short()) count = 1 + world_.io_random().below(count);
   const MutableBytes taken = into.first(count);
   if (count > 0) {
-    incoming().bytes.pop(taken);
+    deferred_.pop(incoming(), taken);
     if (stream_->observer) stream_->observer->taken(1 - side_, count, world_.scheduler().now());
     network_.consumed(*stream_, side_, count);
   }
@@ -181,7 +181,14 @@ Result<std::size_t> SimConnection::send_file(runtime::File& file, std::uint64_t 
                                     .file_position = at,
                                     .begin = begin,
                                     .end = begin + count});
-  (void)put(count, [&](MutableBytes bytes) { image.read(bytes, at); });
+  (void)put(count, [&](MutableBytes bytes) {
+    SimConnection* const reader = stream_->sides[1 - side_].handle;
+    if (reader != nullptr && image.is_generated(at, 1) && is_ignored_by(stream_->observer.get(), side_, count)) {
+      reader->deferred_.add(begin, image.slice(at, count));
+    } else {
+      image.read(bytes, at);
+    }
+  });
   world_.record(Crossing::send_file, serial_, count, combine(source.inode().id, at));
   sent(count, more);
   return static_cast<std::size_t>(count);

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "core/runtime/io.h"
+#include "sim/world/deferred_bytes.h"
 #include "sim/world/network.h"
 #include "sim/world/node_world.h"
 #include "sim/world/stream.h"
@@ -72,6 +73,7 @@ class SimConnection final : public runtime::Connection {
   [[nodiscard]] runtime::Endpoint peer() const override { return peer_; }
 
   void detach() { stream_ = nullptr; }
+  [[nodiscard]] DeferredBytes& deferred() { return deferred_; }
 
   // ---- for the relays of real programs, which do their kernel's work ----
   [[nodiscard]] PeerState peer_state() const;
@@ -105,6 +107,7 @@ class SimConnection final : public runtime::Connection {
   runtime::Endpoint peer_;
   Instant deadline_ = end_of_time;  // on the node's clock
   bool is_sent_ahead_ = false;      // the range of the last warm_for_send
+  DeferredBytes deferred_;          // of the incoming pipe
 };
 
 }  // namespace squall::sim

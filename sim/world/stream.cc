@@ -55,7 +55,7 @@ void ByteQueue::make_room(std::size_t count) {
 void ByteQueue::pop(MutableBytes into) {
   SQUALL_ASSERT(into.size() <= size(), "only what is there is taken");
   if (into.empty()) return;
-  std::memcpy(into.data(), bytes_.get() + begin_, into.size());
+  if (into.data() != bytes_.get() + begin_) std::memcpy(into.data(), bytes_.get() + begin_, into.size());
   begin_ += into.size();
   if (begin_ < end_) return;
   clear();

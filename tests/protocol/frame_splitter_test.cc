@@ -20,6 +20,8 @@ TEST(FrameSplitter, ResultDoesNotDependOnHowTheBytesArrive) {
     };
     for (std::size_t at = 0; at < stream.size(); at += step) {
       ByteView input = ByteView{stream}.subspan(at, std::min(step, stream.size() - at));
+      const ByteBuffer unfilled(input.size(), 0xEE);
+      if (splitter.ignores(input.size())) input = unfilled;
       while (!input.empty()) {
         const ByteView kept = splitter.next(input, keep_eight);
         if (!kept.empty()) frames.emplace_back(kept.begin(), kept.end());

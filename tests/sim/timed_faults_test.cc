@@ -264,6 +264,39 @@ TEST_F(TimedFaultTest, SendFileShowsATruncationAndRewriteAfterTheCall) {
   EXPECT_EQ(received, std::string(100, 'a') + std::string(50, 'b') + std::string(4'096 - 150, '\0') + std::string(904, 'a'));
 }
 
+TEST_F(TimedFaultTest, GeneratedBytesOfSendFileShowOnlyARewriteBeforeTheirDelivery) {
+  struct Letters final : ByteSource {
+    [[nodiscard]] std::uint64_t size() const override { return 26; }
+    void read(MutableBytes into, std::uint64_t at) const override {
+      for (std::uint8_t& byte : into) byte = static_cast<std::uint8_t>('a' + at++);
+      generated += into.size();
+    }
+    mutable std::size_t generated = 0;
+  };
+  const auto letters = std::make_shared<Letters>();
+  serve([this](runtime::World& world, Conn connection) {
+    for (int piece = 0; piece < 6; ++piece) {
+      world.sleep_until(world.now() + 1s);
+      received += read_some(*connection, 3);
+    }
+  });
+  use([&](runtime::World& world, Conn connection) {
+    auto file = world.open("/x", OpenMode::create).value();
+    client->disk("/x").names().find("/x")->image.install({{letters}, 26}, FileImage::Space::free);
+    world.sleep_until(world.now() + 500ms);
+    EXPECT_TRUE(runtime::send_file_all(*connection, *file, 2, 4));
+    EXPECT_TRUE(runtime::write_all(*connection, as_bytes("-")));
+    EXPECT_TRUE(runtime::send_file_all(*connection, *file, 10, 8));
+    EXPECT_EQ(letters->generated, 0U);
+    world.sleep_until(world.now() + 3s);  // the second range is half read
+    EXPECT_TRUE(runtime::send_file_all(*connection, *file, 14, 5));
+    EXPECT_TRUE(runtime::pwrite_all(*file, filled(2, '!'), 15));
+    world.sleep_until(world.now() + 4s);
+  });
+  run();
+  EXPECT_EQ(received, "cdef-klmnopqro!!rs");
+}
+
 TEST_F(TimedFaultTest, SendFileIsUnchangedByAnAppend) {
   send_then(5'000, [](runtime::File& file) { EXPECT_TRUE(runtime::pwrite_all(file, filled(50, 'b'), 5'000)); });
   EXPECT_EQ(received, std::string(5'000, 'a'));

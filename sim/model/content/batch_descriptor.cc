@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstring>
 
 #include "core/base/assert.h"
@@ -21,6 +22,10 @@ std::size_t record_number_size(std::int64_t value) {
   if (zigzag(value) < 1U << 7U) return 1;
   return zigzag(value) < 1U << 14U ? 2 : varlong_size(value);
 }
+
+// A tag is stored in whole words. A load that spans two narrower stores would wait until the previous record is in the cache.
+using TagWords = std::array<std::uint64_t, 3>;
+static_assert(offsetof(RecordTag, sequence) == 8 && offsetof(RecordTag, timestamp_ms) == 16);
 
 // Numbers are unsigned so that differences wrap.
 struct RecordShape {
@@ -40,15 +45,11 @@ struct RecordShape {
   }
   void set_tag(const RecordTag& tag) {
     numbers[sequence] = tag.sequence;
-    numbers[origin] = std::uint64_t{tag.partition} << 32 | std::uint64_t{tag.workload} << 16 | tag.client;
+    numbers[origin] = std::bit_cast<TagWords>(tag)[0];
     numbers[tag_time] = static_cast<std::uint64_t>(tag.timestamp_ms) - numbers[time_delta];
   }
   [[nodiscard]] RecordTag tag() const {
-    return {.workload = static_cast<std::uint16_t>(numbers[origin] >> 16),
-            .client = static_cast<std::uint16_t>(numbers[origin]),
-            .partition = static_cast<std::uint32_t>(numbers[origin] >> 32),
-            .sequence = numbers[sequence],
-            .timestamp_ms = static_cast<std::int64_t>(numbers[tag_time] + numbers[time_delta])};
+    return std::bit_cast<RecordTag>(TagWords{numbers[origin], numbers[sequence], numbers[tag_time] + numbers[time_delta]});
   }
   // The record's length field.
   [[nodiscard]] std::int64_t length() const {
@@ -157,6 +158,13 @@ unsigned read_record_group(VarintCursor& groups, RecordShape& shape) {
   return (start & group_length_mask) + 1;
 }
 
+// The reader's buffer is rarely in the cache, and plain stores fetch few lines at a time.
+void prefetch_for_writing(MutableBytes bytes, std::size_t count) {
+  constexpr std::size_t line_bytes = 64;
+  count = std::min({count, bytes.size(), 32 * line_bytes});
+  for (std::size_t at = 0; at < count; at += line_bytes) __builtin_prefetch(bytes.data() + at, 1);
+}
+
 }  // namespace
 
 std::optional<RecordTag> describe_batch(ByteView header, ByteView records, ByteBuffer& descriptor) {
@@ -210,6 +218,7 @@ std::uint64_t generated_records_size(ByteView rest) { return VarintCursor{rest}.
       continue;
     }
     const std::size_t wanted = std::min<std::size_t>(size - at, into.size());
+    prefetch_for_writing(into.subspan(wanted), size);
     if (wanted == size) {
       shape.encode(into.data());
     } else {

@@ -9,10 +9,11 @@
 #include "core/protocol/api.h"
 #include "core/protocol/frame_splitter.h"
 #include "sim/targets/sim/handshake_filter.h"
+#include "sim/world/deferred_bytes.h"
 
 namespace squall::scenarios {
 
-class ExchangeTap::Tapped final : public sim::ConnectionObserver {
+class ExchangeTap::Tapped final : public sim::SelectiveObserver {
  public:
   Tapped(ExchangeTap& tap, std::unique_ptr<sim::ConnectionObserver> next, NodeIndex client, NodeIndex server)
       : tap_{tap},
@@ -34,6 +35,9 @@ class ExchangeTap::Tapped final : public sim::ConnectionObserver {
     written_ = bytes;
     bytes = handshake_.skip(side, bytes);
     while (!bytes.empty()) side == 0 ? take_request(bytes, at) : take_response(bytes, at);
+  }
+  [[nodiscard]] bool ignores(std::size_t side, std::size_t count) const override {
+    return side == 1 && responses_.ignores(count) && sim::is_ignored_by(next_.get(), side, count);
   }
   void taken(std::size_t side, std::size_t count, Instant at) override { next_->taken(side, count, at); }
   void gone(std::size_t side) override {

@@ -8,11 +8,12 @@
 #include "core/base/fifo.h"
 #include "core/protocol/api.h"
 #include "core/protocol/frame_splitter.h"
+#include "sim/world/deferred_bytes.h"
 
 namespace squall::scenarios {
 
 // Cuts the two directions of a connection into messages.
-class MessageLog::Conversation final : public sim::ConnectionObserver {
+class MessageLog::Conversation final : public sim::SelectiveObserver {
  public:
   Conversation(MessageLog& log, std::uint32_t client, std::uint32_t server)
       : log_{log}, nodes_{client, server}, place_{log.conversations_.insert(log.conversations_.end(), this)} {}
@@ -27,6 +28,10 @@ class MessageLog::Conversation final : public sim::ConnectionObserver {
       return std::size_t{0};
     };
     while (!bytes.empty()) (side == 0 ? requests_ : responses_).next(bytes, on_head);
+  }
+
+  [[nodiscard]] bool ignores(std::size_t side, std::size_t count) const override {
+    return side == 1 && responses_.ignores(count);
   }
 
   [[gnu::flatten]] void taken(std::size_t side, std::size_t count, Instant at) override {

@@ -66,6 +66,37 @@ TEST_F(OpeningTest, IdleRestartListsALogOnceAndWritesNothingInIt) {
   }
 }
 
+TEST_F(OpeningTest, EmptyEpochIsOverwrittenInPlaceOnlyIfOneByteChanges) {
+  with_log([&](Log& log) {
+    ASSERT_TRUE(append(log, {}, AppendOrigin::client, 0));
+    for (const auto& [epoch, is_in_place] : {std::pair{6, false}, {8, true}, {10, false}, {19, true}, {21, false}}) {
+      std::map<std::string, int> calls;
+      world_->fault = [&](std::string_view call, const std::string&) {
+        ++calls[std::string{call}];
+        return Fault{};
+      };
+      EXPECT_TRUE(log.assign_epoch_start(LeaderEpoch{epoch}, Offset{1}));
+      world_->fault = {};
+      EXPECT_EQ(calls["rename"], is_in_place ? 0 : 1) << epoch;
+      EXPECT_EQ(durable_text(path(epoch_checkpoint_name)), fmt::format("0\n2\n0 0\n{} 1\n", epoch));
+    }
+  });
+}
+
+TEST_F(OpeningTest, RecoverySyncsAnEpochThatWasOverwrittenBeforeACrash) {
+  with_log([](Log& log) {
+    ASSERT_TRUE(append(log, {}, AppendOrigin::client, 0) && log.assign_epoch_start(LeaderEpoch{2}, Offset{1}));
+  });
+  boot(
+      [&](LogManager&) {
+        const auto file = world_->open(path(epoch_checkpoint_name), runtime::OpenMode::read_write).value();
+        ASSERT_TRUE(runtime::pwrite_all(*file, as_bytes("0\n2\n0 0\n4 1\n"), 0));
+      },
+      End::crash);
+  ASSERT_EQ(durable_text(path(epoch_checkpoint_name)), "0\n2\n0 0\n2 1\n");
+  with_log([&](Log&) { EXPECT_EQ(durable_text(path(epoch_checkpoint_name)), "0\n2\n0 0\n4 1\n"); });
+}
+
 TEST_F(OpeningTest, IdleShutdownReplacesFilesThatWereCorruptedMeanwhile) {
   with_log(abort_transaction);
   for (const std::string& file :

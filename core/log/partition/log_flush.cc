@@ -5,6 +5,7 @@
 #include "core/base/assert.h"
 #include "core/base/reached.h"
 #include "core/log/files.h"
+#include "core/log/partition/epoch_overwrite.h"
 #include "core/log/partition/log_state.h"
 #include "core/log/producers/producer_snapshot.h"
 #include "core/runtime/events.h"
@@ -213,8 +214,16 @@ std::expected<void, LogError> Log::assign_epoch_start(LeaderEpoch epoch, Offset 
   LogState& log = *state_;
   std::lock_guard turn{log.writing};
   if (const auto usable = log.usable(); !usable) return usable;
+  const auto known = log.epochs.entries();
+  const bool replaces_empty_epoch = !known.empty() && known.back().start == start && start == log.log_end;
   if (!log.epochs.assign(epoch, start) && !log.epochs_dirty) return {};
-  return log.write_epochs();
+  if (!replaces_empty_epoch || log.epochs_dirty || log.lacks_files) return log.write_epochs();
+  log.epochs_dirty = true;
+  const auto overwritten = overwrite_epochs(log);
+  if (!overwritten) return log.failed(overwritten.error(), epoch_checkpoint_name);
+  if (!*overwritten) return log.write_epochs();
+  log.epochs_dirty = false;
+  return {};
 }
 
 std::expected<void, LogError> close_cleanly(LogState& log) {

@@ -8,6 +8,7 @@
 #include "core/base/reached.h"
 #include "core/log/damage/examine.h"
 #include "core/log/files.h"
+#include "core/log/partition/epoch_overwrite.h"
 #include "core/log/partition/log_state.h"
 #include "core/log/tiering/tiering.h"
 #include "core/runtime/events.h"
@@ -142,6 +143,17 @@ std::expected<void, LogError> place_offsets(LogState& log, const LoadInput& inpu
   return {};
 }
 
+// The last process may have overwritten an empty epoch, and died before or in the sync. After a failed sync, only another
+// write reaches the disk.
+std::expected<void, LogError> sync_empty_epoch(LogState& log) {
+  const auto known = log.epochs.entries();
+  if (log.dir->was_clean || !is_partition_log(log.partition) || known.empty() || known.back().start < log.log_end) return {};
+  const auto written = overwrite_epochs(log);
+  if (!written && written.error() != runtime::IoError::no_space) return log.failed(written.error(), epoch_checkpoint_name);
+  log.epochs_dirty = !written.value_or(false);  // the log stays readable, and its first append replaces the file
+  return {};
+}
+
 // Rows 17 and 18.
 std::expected<void, LogError> settle_epochs(LogState& log, const LoadInput& input, RecoveryReport& report) {
   bool changed = log.epochs_dirty;
@@ -167,7 +179,7 @@ std::expected<void, LogError> settle_epochs(LogState& log, const LoadInput& inpu
     changed = changed || *restored;
   }
   changed = log.epochs.truncate_from_start(log.first_offset()) || changed;
-  return changed ? log.write_epochs() : std::expected<void, LogError>{};
+  return changed ? log.write_epochs() : sync_empty_epoch(log);
 }
 
 std::expected<void, LogError> open_segments(LogState& log, LoadInput& input, RecoveryReport& report) {

@@ -31,6 +31,7 @@ std::optional<std::vector<std::string_view>> CheckpointReader::line(std::size_t 
   auto rest = next();
   if (!rest) return std::nullopt;
   std::vector<std::string_view> found;
+  found.reserve(fields);
   while (found.size() + 1 < fields) {
     const std::size_t space = rest->find(' ');
     if (space == std::string_view::npos || space == 0) return std::nullopt;
@@ -68,7 +69,7 @@ std::optional<OffsetCheckpoint> parse_offset_checkpoint(std::string_view text) {
     const auto partition = parse_number<std::int32_t>((*fields)[1]);
     const auto offset = parse_number<std::int64_t>((*fields)[2]);
     if (!partition || !offset || *partition < 0 || *offset < 0) return std::nullopt;
-    offsets[{std::string{(*fields)[0]}, PartitionIndex{*partition}}] = Offset{*offset};
+    offsets.insert_or_assign(offsets.end(), {std::string{(*fields)[0]}, PartitionIndex{*partition}}, Offset{*offset});
   }
   if (!reader.at_end()) return std::nullopt;
   return offsets;

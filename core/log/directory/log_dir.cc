@@ -193,11 +193,12 @@ std::string LogDir::manifest_text() const {
   logs_.for_each([&](const std::string&, PartitionIndex, const LogState* log) {
     if (!is_partition_log(log->partition)) return;
     const Offset flushed = log->durable_point();
-    manifest.logs[log->partition] = {.topic_id = log->topic_id,
-                                     .generation = log->manifest.generation(),
-                                     .start = log->first_offset(),
-                                     .flushed = flushed,
-                                     .last_epoch = log->epochs.at(flushed - 1)};
+    const DirectoryManifest::Entry entry{.topic_id = log->topic_id,
+                                         .generation = log->manifest.generation(),
+                                         .start = log->first_offset(),
+                                         .flushed = flushed,
+                                         .last_epoch = log->epochs.at(flushed - 1)};
+    manifest.logs.emplace_hint(manifest.logs.end(), log->partition, entry);
   });
   if (!manifest.logs.empty()) manifest.shutdown_epoch = shutdown_epoch;
   return to_text(manifest);

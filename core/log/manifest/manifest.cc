@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "core/base/bytes.h"
 #include "core/base/crc32c.h"
@@ -85,6 +86,12 @@ void append_manifest_number(std::string& text, std::optional<std::uint64_t> valu
   text += value ? fmt::format_int{*value}.c_str() : "-";
 }
 
+void append_signed_number(std::string& text, std::int64_t value) {
+  const fmt::format_int digits{value};
+  text += ' ';
+  text.append(digits.data(), digits.size());
+}
+
 void append_segment_line(std::string& text, std::string_view key, const SegmentRecord& record) {
   text += key;
   append_manifest_number(text, static_cast<std::uint64_t>(record.base.value()));
@@ -164,9 +171,18 @@ std::string to_text(const DirectoryManifest& manifest) {
   std::string text{directory_manifest_header};
   const auto out = std::back_inserter(text);
   if (manifest.shutdown_epoch) fmt::format_to(out, "shutdown {}\n", *manifest.shutdown_epoch);
+  // A node whose metadata log shares the directory builds this text every second.
+  std::optional<Uuid> topic_id;
+  std::string topic_id_text;
   for (const auto& [name, log] : manifest.logs) {
-    fmt::format_to(out, "log {} {} {} {} {} {} {}\n", name.topic, name.partition, log.topic_id.to_string(), log.generation,
-                   log.start, log.flushed, log.last_epoch);
+    if (std::exchange(topic_id, log.topic_id) != log.topic_id) topic_id_text = " " + log.topic_id.to_string();
+    text.append("log ").append(name.topic);
+    append_signed_number(text, name.partition.value());
+    text += topic_id_text;
+    for (const std::int64_t number : {log.generation, log.start.value(), log.flushed.value()})
+      append_signed_number(text, number);
+    append_signed_number(text, log.last_epoch.value());
+    text += '\n';
   }
   for (const auto& [name, damage] : manifest.damage) {
     fmt::format_to(out, "damage {} {} {} {} {} {}{}\n", name.topic, name.partition, to_string(damage.kind), damage.from,
@@ -181,7 +197,7 @@ std::optional<DirectoryManifest> parse_directory_manifest(std::string_view text)
   DirectoryManifest manifest;
   if (words.take("shutdown")) manifest.shutdown_epoch = words.number<std::int64_t>();
   while (words.take("log")) {
-    DirectoryManifest::Entry& log = manifest.logs[words.partition()];
+    DirectoryManifest::Entry& log = manifest.logs.try_emplace(manifest.logs.end(), words.partition())->second;
     log = {.topic_id = words.id(),
            .generation = words.number<std::int64_t>(),
            .start = words.offset(),

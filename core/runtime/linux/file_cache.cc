@@ -73,10 +73,14 @@ Result<UniqueFd> CachedFile::open_descriptor(const std::string& path) {
     const Result<void> synced = eviction_.get();
     if (evicted_sync_) evicted_sync_ = synced;
   }
-  UniqueFd opened{uninterrupted([&] { return ::open(path.c_str(), flags_, 0644); })};
-  if (!opened) return last_error();
+  const auto open_with = [&](int flags) { return UniqueFd{uninterrupted([&] { return ::open(path.c_str(), flags, 0644); })}; };
   // Otherwise a read from the page cache updates the access time, and may wait for the journal. Only the owner may set it.
-  (void)fcntl(opened.get(), F_SETFL, O_NOATIME);
+  // A creation sets it afterwards, because a mount that maps users could create the file and then reject the flag.
+  const bool creates = (flags_ & O_CREAT) != 0;
+  UniqueFd opened = open_with(creates ? flags_ : flags_ | O_NOATIME);
+  if (!opened && errno == EPERM) opened = open_with(flags_);
+  if (!opened) return last_error();
+  if (creates) (void)fcntl(opened.get(), F_SETFL, O_NOATIME);
   struct stat status{};
   if (fstat(opened.get(), &status) != 0) return last_error();
   if (S_ISDIR(status.st_mode)) return std::unexpected{IoError::is_a_directory};  // open(2) permits it for reading

@@ -32,22 +32,25 @@ class BoundedOutput {
 
   // Room to write to; empty only when the limit is reached.
   [[nodiscard]] MutableBytes room() {
-    if (used_ == to_.size() && used_ < limit_) grow(std::max<std::size_t>(used_ * 2, 1024));
-    return MutableBytes{to_}.subspan(used_);
+    if (used_ == end_ && used_ < limit_) grow(used_ + std::max<std::size_t>(used_ / 4, 1024));
+    return MutableBytes{to_}.subspan(used_, end_ - used_);
   }
   void advance(std::size_t bytes) { used_ += bytes; }
   void finish() { to_.resize(used_); }
 
  private:
+  // Resizing clears the new bytes, so the steps are small and a reused buffer keeps its size until the end.
   void grow(std::size_t bytes) {
-    bytes = std::min(bytes, limit_);
-    to_.reserve(bytes);  // exactly: growing by itself, a vector would overshoot the limit
-    to_.resize(bytes);
+    end_ = std::min(bytes, limit_);
+    // Growing by itself, a vector would overshoot the limit.
+    if (end_ > to_.capacity()) to_.reserve(std::clamp(2 * used_, end_, limit_));
+    if (end_ > to_.size()) to_.resize(end_);
   }
 
   ByteBuffer& to_;
   std::size_t limit_;
   std::size_t used_ = 0;
+  std::size_t end_ = 0;  // of the room
 };
 
 // Four times the compressed size is a usual ratio of records.

@@ -188,6 +188,21 @@ TEST_F(ThreadsTest, ATransferMayBeClosedOrCancelledAtAnyMoment) {
   });
 }
 
+TEST_F(ThreadsTest, OtherFibersRunBeforeALargeInlineReadOfABacklog) {
+  world_.run([&] {
+    world_.set_thread_limits({.offloading = Offloading::never});
+    const auto ends = connected();
+    ASSERT_TRUE(write_all(*ends[0], as_bytes("size, request")));
+    ByteBuffer buffer(std::size_t{256} << 10U);
+    ASSERT_EQ(ends[1]->read(MutableBytes{buffer}.first(4)), 4U);
+    const auto other = start_task(world_, "other", [&] { ++started_; });
+    ASSERT_EQ(ends[1]->read(MutableBytes{buffer}.first(2)), 2U);
+    EXPECT_EQ(started_, 0);
+    ASSERT_EQ(ends[1]->read(buffer), 7U);
+    EXPECT_EQ(started_, 1);
+  });
+}
+
 TEST_F(ThreadsTest, DataAndTheEndOfTheStreamInOneEventAreBothRead) {
   world_.run([&] {
     const auto ends = connected();

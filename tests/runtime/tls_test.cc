@@ -183,6 +183,29 @@ TEST_F(LinuxTlsTest, TimeoutsLoseAndRepeatNothing) {
   });
 }
 
+TEST_F(LinuxTlsTest, FileTransferContinuesAfterAFullSocketAndStopsAtTheEndOfTheFile) {
+  with_tls([&] {
+    const ByteBuffer sent = random_bytes((std::size_t{16} << 20U) + 7);
+    const auto file = world_.open(directory_ / "file", OpenMode::create).value();
+    ASSERT_TRUE(pwrite_all(*file, sent, 0).has_value());
+    std::size_t at = 0;
+    const auto send_rest = [&] {
+      while (true) {
+        const auto taken = server_->send_file(*file, at, sent.size());
+        if (taken.value_or(0) == 0) return taken;
+        at += *taken;
+      }
+    };
+    server_->set_deadline(world_.now());
+    EXPECT_EQ(send_rest(), std::unexpected{IoError::timed_out});
+    auto received = start_task(world_, "receive", [&] { return read_to_end(*client_, false); });
+    server_->set_deadline(end_of_time);
+    EXPECT_EQ(send_rest(), 0U);
+    EXPECT_TRUE(server_->end_writing().has_value());
+    EXPECT_TRUE(received.join() == sent);
+  });
+}
+
 TEST_F(LinuxTlsTest, ForgedRecordFailsTheConnection) {
   with_sockets([&] {
     Connection& socket = *client_;

@@ -44,20 +44,6 @@ bool bind_source(int fd, const std::string& host) {
 
 }  // namespace
 
-// Keeps the descriptor open for a network thread.
-class LinuxConnection::Loan {
- public:
-  explicit Loan(LinuxConnection& connection) : connection_{connection} { ++connection_.loans_; }
-  ~Loan() {
-    if (--connection_.loans_ == 0) connection_.closing_.reset();
-  }
-  Loan(const Loan&) = delete;
-  Loan& operator=(const Loan&) = delete;
-
- private:
-  LinuxConnection& connection_;
-};
-
 LinuxConnection::~LinuxConnection() { SQUALL_ASSERT(loans_ == 0, "a connection outlives the calls that use it"); }
 
 Result<void> LinuxConnection::prepare() {
@@ -156,11 +142,18 @@ Result<std::size_t> LinuxConnection::transfer(Watch::Direction& direction, std::
 Result<std::size_t> LinuxConnection::read(MutableBytes into) {
   if (into.empty()) return std::size_t{0};
   const std::size_t size = std::min(into.size(), call_bytes_max);
+  const bool has_backlog = watch_.in.ready && reads_bulk_;
   if (!watch_.in.ready && !watch_.hung_up && (deadline_ == end_of_time || core_.clock.now() < deadline_)) {
     if (auto ready = wait(watch_.in); !ready) return std::unexpected{ready.error()};
   }
-  const auto got =
-      transfer(watch_.in, size, [&] { return plan_read(size); }, [&](int fd) { return ::recv(fd, into.data(), size, 0); });
+  const auto plan = [&] {
+    const std::optional<Duration> estimate = plan_read(size);
+    // Without a thread, a connection with a backlog of large requests would never wait, and the others would wait for all of
+    // it.
+    if (!estimate && has_backlog && size > 2 * bulk_read_bytes) core_.scheduler.yield();
+    return estimate;
+  };
+  const auto got = transfer(watch_.in, size, plan, [&](int fd) { return ::recv(fd, into.data(), size, 0); });
   reads_bulk_ = got.value_or(0) >= std::min(size, bulk_read_bytes);
   core_.metrics.machine().received_bytes += got.value_or(0);
   return got;

@@ -34,13 +34,26 @@ class LinuxConnection final : public Connection {
   // -1 once it is closed.
   [[nodiscard]] int descriptor() const { return fd_.get(); }
 
+  // Keeps the descriptor open for a network thread.
+  class Loan {
+   public:
+    explicit Loan(LinuxConnection& connection) : connection_{connection} { ++connection_.loans_; }
+    ~Loan() {
+      if (--connection_.loans_ == 0) connection_.closing_.reset();
+    }
+    Loan(const Loan&) = delete;
+    Loan& operator=(const Loan&) = delete;
+
+   private:
+    LinuxConnection& connection_;
+  };
+
  private:
   // Of one system call.
   struct Attempt {
     ssize_t count = 0;
     int error = 0;  // errno, if `count` is negative
   };
-  class Loan;
 
   // `call(fd)` is the system call, for `size` bytes. It runs on a network thread if `estimate` is set.
   template <class Call>

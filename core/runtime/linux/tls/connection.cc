@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <sys/socket.h>
+#include <sys/uio.h>
 
 #include <algorithm>
 #include <chrono>
@@ -9,6 +10,7 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "core/runtime/linux/file.h"
 #include "core/runtime/linux/socket.h"
 #include "core/runtime/linux/tls/kernel.h"
 
@@ -19,6 +21,8 @@ using SessionState = TlsSession::State;
 
 // Plaintext and ciphertext of one batch fit in a core's L2 cache together.
 constexpr std::size_t tls_batch_bytes = 16 * tls_record_bytes_max;
+constexpr std::size_t tls_piece_bytes = tls_batch_bytes / 2;
+constexpr std::uint64_t tls_task_bytes_max = std::uint64_t{1} << 20U;
 constexpr std::size_t tls_spare_buffers_max = 32;
 // Two records. Only the pages that are used take memory.
 constexpr std::size_t tls_small_input_bytes = (2 * tls_record_bytes_max) + 1024;
@@ -201,6 +205,10 @@ Result<std::size_t> TlsConnection::writev(std::span<const ByteView> from, More m
 Result<std::size_t> TlsConnection::send_file(File& file, std::uint64_t at, std::uint64_t length, More more) {
   if (kernel_encrypts_) return count_key_use(socket_->send_file(file, at, length, more));
   if (closed_ || writing_ended_) return std::unexpected{IoError::closed};
+  if (unreported_ == 0 && length >= tls_piece_bytes) {
+    if (const auto sent = send_cached(file, at, std::min(length, tls_task_bytes_max)); !sent)
+      return std::unexpected{sent.error()};
+  }
   if (unreported_ == 0 && length > 0) {
     const MutableBytes room = batch_room();
     const auto got = file.pread(room.first(std::min<std::uint64_t>(room.size(), length)), at);
@@ -209,6 +217,59 @@ Result<std::size_t> TlsConnection::send_file(File& file, std::uint64_t at, std::
     unreported_ = *got;
   }
   return finish_write(length, more);
+}
+
+// One task reads, encrypts and sends, so the bytes stay in its core's cache. It may take only some bytes or none. The caller's
+// next steps do all the waiting and key updates, and find the I/O errors.
+Result<void> TlsConnection::send_cached(File& file, std::uint64_t at, std::size_t bytes) {
+  auto* const source = dynamic_cast<LinuxFile*>(&file);
+  auto* const socket = dynamic_cast<LinuxConnection*>(socket_.get());
+  const std::size_t batched = batched_;
+  if (source == nullptr || socket == nullptr || !records_.empty() || batched >= tls_piece_bytes ||
+      bytes_under_key_ + batched + bytes >= key_update_bytes_) {
+    return {};
+  }
+  const std::scoped_lock turn{session_turn_};
+  const auto pinned = source->pin();
+  if (!pinned || closed_) return {};
+  const LinuxConnection::Loan loan{*socket};
+  (void)batch_room();
+  reserve_records();
+  const Duration estimate = tls_cipher_time(bytes) + (2 * OffloadPolicy::copy_time(bytes));
+  const std::size_t sent = core_.threads.on_network(
+      estimate, [&, from = source->fd(), to = socket->descriptor()] { return send_pieces(from, to, at, bytes); });
+  core_.metrics.machine().sent_bytes += sent;
+  if (const auto& error = session_->error()) {
+    fail(error->message);
+    return std::unexpected{IoError::connection_reset};
+  }
+  if (const auto counted = count_key_use(batched + unreported_); !counted) return std::unexpected{counted.error()};
+  return {};
+}
+
+// Never blocks. Returns the ciphertext bytes that it sent. If it took any plaintext, it leaves records for `send_records`,
+// whose write tells the kernel whether more follows.
+std::size_t TlsConnection::send_pieces(int file, int socket, std::uint64_t at, std::size_t bytes) {
+  std::size_t total = 0;
+  for (bool is_full = false; !is_full && unreported_ < bytes;) {
+    const iovec piece{.iov_base = &batch_[batched_], .iov_len = std::min(tls_piece_bytes - batched_, bytes - unreported_)};
+    const ssize_t got = ::preadv2(file, &piece, 1, static_cast<off_t>(at + unreported_), RWF_NOWAIT);
+    if (got <= 0) break;
+    if (!records_.empty()) {
+      const ssize_t sent = ::send(socket, records_.data(), records_.size(), MSG_NOSIGNAL | MSG_MORE);
+      records_sent_ = static_cast<std::size_t>(std::max<ssize_t>(sent, 0));
+      total += records_sent_;
+      is_full = records_sent_ < records_.size();
+      if (!is_full) {
+        records_.clear();
+        records_sent_ = 0;
+      }
+    }
+    const auto count = static_cast<std::size_t>(got);
+    if (!session_->encrypt(ByteView{batch_}.first(std::exchange(batched_, 0) + count), records_)) break;
+    unreported_ += count;
+  }
+  return total;
 }
 
 // Invariant: after a success, the batch has room and no records are unsent.
@@ -232,12 +293,16 @@ Result<std::size_t> TlsConnection::count_key_use(Result<std::size_t> written) {
   return std::unexpected{IoError::connection_reset};
 }
 
+void TlsConnection::reserve_records() {
+  if (records_.capacity() == 0) records_ = borrow_tls_buffer(spare_->records);
+  records_.reserve(tls_batch_bytes + tls_record_bytes_max);
+}
+
 Result<void> TlsConnection::encrypt(ByteView plain) {
   const std::scoped_lock turn{session_turn_};
   if (bytes_under_key_ >= key_update_bytes_ && session_->update_key()) bytes_under_key_ = 0;
   if (const auto counted = count_key_use(plain.size()); !counted) return std::unexpected{counted.error()};
-  if (records_.capacity() == 0) records_ = borrow_tls_buffer(spare_->records);
-  records_.reserve(tls_batch_bytes + tls_record_bytes_max);
+  reserve_records();
   if (core_.threads.on_network(tls_cipher_time(plain.size()), [&] { return session_->encrypt(plain, records_); })) return {};
   fail(session_->error().value().message);
   return std::unexpected{IoError::connection_reset};

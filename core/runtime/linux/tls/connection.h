@@ -55,6 +55,9 @@ class TlsConnection final : public Connection {
   [[nodiscard]] MutableBytes batch_room();
   [[nodiscard]] Result<std::size_t> finish_write(std::uint64_t offered, More more);
   [[nodiscard]] Result<void> encrypt(ByteView plain);
+  void reserve_records();
+  [[nodiscard]] Result<void> send_cached(File& file, std::uint64_t at, std::size_t bytes);
+  [[nodiscard]] std::size_t send_pieces(int file, int socket, std::uint64_t at, std::size_t bytes);
   // Counts a write against the sending key. Fails the connection once the key is used up.
   [[nodiscard]] Result<std::size_t> count_key_use(Result<std::size_t> written);
   [[nodiscard]] Result<void> flush(More more);

@@ -63,11 +63,14 @@ def new_broker(program, **properties):
 def throughput(program):
     with new_broker(program) as broker:
         create_topic(broker, 4)
-        rates = {"produce": load(broker, "produce", "--megabytes", 300), "fetch": load(broker, "fetch", "--milliseconds", 300)}
+        before = cpu_seconds(broker.process.pid)
+        rates = {"produce": load(broker, "produce", "--megabytes", 300)}
+        stored = sum(path.stat().st_size for path in broker.log_dir.glob("load-*/*.log"))
+        rates["produce, bytes per CPU second"] = stored / (cpu_seconds(broker.process.pid)[0] - before[0])
+        rates["fetch"] = load(broker, "fetch", "--milliseconds", 300)
         broker.stop()
         before = cpu_seconds(broker.start(program=program).process.pid)
         rates["first fetch after a restart"] = load(broker, "fetch", "--once")
-        stored = sum(path.stat().st_size for path in broker.log_dir.glob("load-*/*.log"))
         for name, earlier, later in zip(("all threads", "logic thread"), before, cpu_seconds(broker.process.pid), strict=True):
             rates[f"first fetch, bytes per CPU second, {name}"] = stored / (later - earlier)
         rates["produce, one record per request"] = load(broker, "produce", "--batch-records", 1, "--milliseconds", 300)

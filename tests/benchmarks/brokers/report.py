@@ -26,6 +26,9 @@ SCALING_GOALS = (
     ("Memory, 1,000 ÷ 100 connections", "connections-1000", "connections-100", "memory_mib", AT_MOST, 10),
     ("Memory, four times as long an overload", "overload", "overload-short", "memory_mib", AT_MOST, 1.25),
 )
+LEAD_MIN, BARE_SHARE_MIN = 1.5, 0.9
+# The bare loop that moves the same bytes as a load on one node.
+BARE_LOOPS = {"produce": "produce", "idempotent": "produce", "fetch": "fetch"}
 EQUAL_LOAD_SHARE = 0.7
 PROJECTED_CORES = 16
 PROJECTED_LOADS = ("produce", "zstd", "tls-produce", "single")
@@ -65,11 +68,27 @@ def goals_against_kafka(nodes, ratios):
     for title, load, key, direction, *bounds in KAFKA_GOALS:
         if load in ratios:
             yield goal(f"{title}, ÷ Kafka", nodes, ratios[load][key], direction, {1: bounds[0], 3: bounds[1]}.get(nodes), note(load))
-    # An open loop has the same throughput on both brokers, so its latency counts.
-    leads = {load: 1 / one["p99_ms"] if LOADS[load].rate else one["records_per_second"] for load, one in ratios.items()}
-    if leads:
-        worst = min(leads, key=leads.get)
-        yield goal(f"Smallest lead over Kafka ({worst})", nodes, leads[worst], AT_LEAST, 1, note(worst))
+
+
+def goal_against_warm_kafka(title: str, ratio: dict, key: str, direction: str, bound: float) -> dict:
+    """A lead over a Kafka that was still warming up is not judged."""
+    result = goal(f"{title}, ÷ Kafka", ratio["nodes"], ratio[key], direction, bound)
+    if ratio["kafka_reached_warm_up_cap"]:
+        result |= {"met": None if result["met"] else False, "note": "Kafka was still warming up; raise --warm-up"}
+    return result
+
+
+def goal_of_load(run: dict, ratio: dict) -> dict:
+    """An open loop must match Kafka's p99. A closed loop must lead Kafka, or come close to its bare loop."""
+    load = ratio["load"]
+    if LOADS[load].rate or run.get("options", {}).get("equal_load"):
+        return goal_against_warm_kafka(f"p99 of {load} at equal load", ratio, "p99_ms", AT_MOST, 1)
+    lead = goal_against_warm_kafka(f"Throughput of {load}", ratio, "records_per_second", AT_LEAST, LEAD_MIN)
+    bare = run.get("bare_loops", {}).get(BARE_LOOPS.get(load))
+    if lead["met"] or not bare or ratio["nodes"] != 1:
+        return lead
+    share = index_results(run["results"])["squall", 1, load]["megabytes_per_second"] / bare["megabytes_per_second"]
+    return lead if share < BARE_SHARE_MIN else goal(f"Throughput of {load}, ÷ the bare loop", 1, share, AT_LEAST, BARE_SHARE_MIN)
 
 
 def goals_of_squall(nodes, ours):
@@ -86,10 +105,9 @@ def goals_of_squall(nodes, ours):
 
 def evaluate_goals(run):
     """The goals whose loads were measured."""
+    goals = [goal_of_load(run, one) for one in run["ratios"]]
     if run.get("options", {}).get("equal_load"):
-        return [goal(f"p99 of {one['load']} at equal load, ÷ Kafka", one["nodes"], one["p99_ms"], AT_MOST, 1,
-                     "Kafka was still warming up" if one["kafka_reached_warm_up_cap"] else "") for one in run["ratios"]]
-    goals = []
+        return goals
     for nodes in sorted({one["nodes"] for one in run["results"]}):
         goals += goals_against_kafka(nodes, {one["load"]: one for one in run["ratios"] if one["nodes"] == nodes})
         goals += goals_of_squall(nodes, {one["load"]: one for one in run["results"] if (one["broker"], one["nodes"]) == ("squall", nodes)})
@@ -150,7 +168,7 @@ def print_report(run):
                 [[one["load"], f"{one['measured_megabytes_per_second']:,.0f}", f"{one['megabytes_per_second']:,.0f}"] for one in run["projections"]])
     print_table("Goals", ["Nodes", "Figure", "Measured", "Goal", "Result", "Note"],
                 [[one["nodes"], one["title"], number(one["value"], "," if isinstance(one["value"], int) else ".3g"), one["goal"] or "",
-                  {True: "met", False: "MISSED", None: ""}[one["met"]], one["note"]] for one in run["goals"]])
+                  {True: "met", False: "MISSED", None: "not judged" if one["goal"] else ""}[one["met"]], one["note"]] for one in run["goals"]])
     if settings := run["options"]["set"]:
         print(f"\nServer properties from --set: {', '.join(settings)}")
     for failure in run["failures"]:

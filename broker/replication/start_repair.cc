@@ -27,9 +27,15 @@ StartRepair::StartRepair(runtime::World& world, const BrokerConfig& config, Part
 std::optional<log::RepairResult> StartRepair::run() {
   drop_uploaded_segments();
   if (awaits_store_ && world_.now() < repair_.store_deadline) return log::RepairResult::postponed;
-  const Offset expired = log::expired_damage_end(log_, [this](std::int64_t since_ms) { return first_offset_since(since_ms); });
-  if (expired > log_.log_start_offset() && advance_to(expired)) reached<"log: retention passes damaged segments">();
   const bool leads = state_.leader == config_.node_id || repair_.resignation.acts_as_leader();
+  // While segments are uploaded, the leader decides which records expire. A follower's size may include a divergent tail.
+  if (!leads && partition_.online() && log_config_->remote_storage && !log_config_->remote_copy_disabled) {
+    if (log::lacks_only_start(log_)) reached<"regression: a damaged follower leaves remote retention to its leader">();
+  } else {
+    const Offset expired =
+        log::expired_damage_end(log_, [this](std::int64_t since_ms) { return first_offset_since(since_ms); });
+    if (expired > log_.log_start_offset() && advance_to(expired)) reached<"log: retention passes damaged segments">();
+  }
   const auto result = leads && log::lacks_only_start(log_) ? skip_lost_records() : std::nullopt;
   if (log::has_passed_damage(log_)) return log::repair_segments(log_, {});
   const bool lacks_room = !result && log::lacks_only_start(log_) && !log::has_room_for_start(log_);

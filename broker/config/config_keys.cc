@@ -345,6 +345,8 @@ constexpr ConfigKey broker_table[] = {
            "How long an idle transactional id without an open transaction is kept, in ms."),
     number("transaction.remove.expired.transaction.cleanup.interval.ms", int32, "3600000", 1, int_max,
            "Interval between checks for expired transactional ids, in ms."),
+    number("squall.coordinator.slice.size", int16, "128", 1, 32767,
+           "How many groups or transactional ids a timer or a topic deletion handles before other requests may run."),
     number("squall.transaction.initial.epoch", int16, "0", 0, 32766,
            "For tests of epoch exhaustion: the first producer epoch of a new transactional id."),
     flag("transaction.partition.verification.enable", "true",

@@ -43,6 +43,8 @@ class CoordinatorShard {
   void set_pause_grace(bool has_grace) { has_pause_grace_ = has_grace; }
   // Large shards that share `turns` run one slice of work at a time, so that their slices do not add up to a stall.
   void share_turns(std::shared_ptr<runtime::Mutex> turns) { turns_ = std::move(turns); }
+  void set_slice_size(std::size_t entries) { slice_size_ = entries; }
+  [[nodiscard]] std::size_t slice_size() const { return slice_size_; }
   // Whether it works for the leadership that `partition` has now.
   [[nodiscard]] bool is_of(const PartitionRef& partition) const;
   [[nodiscard]] bool is_loaded() const { return loaded_ && leads(); }
@@ -89,7 +91,7 @@ class CoordinatorShard {
   [[nodiscard]] virtual Instant next_deadline() const = 0;
   // The shard's fiber is about to exit. Only this one may wait.
   virtual void on_exit() {}
-  // Whether it has more than `coordinator_slice` entries.
+  // Whether it has more entries than one slice.
   [[nodiscard]] virtual bool is_large() const { return false; }
 
   struct Written {
@@ -137,6 +139,7 @@ class CoordinatorShard {
   CoordinatorPosition committed_ = 0;
   std::multimap<CoordinatorPosition, std::move_only_function<void()>> held_;
   protocol::RecordBatchBuilder builder_;
+  std::size_t slice_size_ = coordinator_slice;
   std::shared_ptr<runtime::Mutex> turns_ = std::make_shared<runtime::Mutex>(world_);
 };
 

@@ -11,7 +11,7 @@ namespace squall::broker {
 namespace {
 
 constexpr std::uint64_t load_bytes = std::uint64_t{1} << 20;
-constexpr std::size_t load_slice_records = 4 * coordinator_slice;
+constexpr std::size_t load_records_per_entry = 4;  // of a slice
 
 }  // namespace
 
@@ -40,7 +40,8 @@ bool CoordinatorShard::replay_log(Offset end) {
   // No CRC covers a base offset. A corrupt one must not make the load skip batches, so it fails until the batch is repaired.
   Offset lowest_base{0};  // the log start may lie inside the first batch
   log::FileRange replayed;
-  std::size_t slice_left = std::cmp_greater(end - next, load_slice_records) ? 0 : load_slice_records;
+  const std::size_t slice_records = load_records_per_entry * slice_size_;
+  std::size_t slice_left = std::cmp_greater(end - next, slice_records) ? 0 : slice_records;
   while (next < end) {
     if (!leads()) return false;
     const auto read = partition_->log().read(next, {.max_bytes = load_bytes, .upper_bound = end, .min_one_message = true});
@@ -71,7 +72,7 @@ void CoordinatorShard::replay_batch(const protocol::RecordBatchView& batch, std:
   for (protocol::RecordView record; records->next(record); --slice_left) {
     if (slice_left == 0) {
       wait_for_turn();
-      slice_left = load_slice_records;
+      slice_left = load_records_per_entry * slice_size_;
     }
     replay(batch, record);
   }

@@ -78,6 +78,7 @@ GroupService::GroupService(runtime::World& world, const BrokerConfig& config, co
                                                           group_config_, Random{random_.next()}, observer_);
                 shard->set_pause_grace(config_.boolean("squall.pause.grace.enable"));
                 shard->share_turns(turns);
+                shard->set_slice_size(static_cast<std::size_t>(config_.integer("squall.coordinator.slice.size")));
                 return shard;
               }} {}
 

@@ -6,6 +6,7 @@
 #include "broker/groups/core/copied_offsets.h"
 #include "broker/partition/topic_lookup.h"
 #include "core/base/assert.h"
+#include "core/base/reached.h"
 #include "core/protocol/framing.h"
 #include "core/runtime/events.h"
 #include "core/runtime/pacer.h"
@@ -30,8 +31,8 @@ std::string_view requested_group(const GroupRequest& request) {
 }
 
 // The lowest possible id after a slice, unless that was the last one.
-std::optional<std::string> start_after(const GroupIds& slice) {
-  return slice.size() < coordinator_slice ? std::nullopt : std::optional{*slice.rbegin() + '\0'};
+std::optional<std::string> start_after(const GroupIds& slice, std::size_t full_size) {
+  return slice.size() < full_size ? std::nullopt : std::optional{*slice.rbegin() + '\0'};
 }
 
 }  // namespace
@@ -124,11 +125,12 @@ void GroupShard::finish_deletions_of(const GroupMoment& at, std::string_view gro
 void GroupShard::continue_deletion(const GroupMoment& at) {
   if (deletions_.empty() || topics_.may_be_stale()) return;
   Deletion& deletion = deletions_.front();
-  GroupIds ids = coordinator_->groups_from(deletion.next, coordinator_slice);
-  const auto next = start_after(ids);
+  GroupIds ids = coordinator_->groups_from(deletion.next, slice_size());
+  const auto next = start_after(ids, slice_size());
   std::erase_if(ids, [&](const std::string& id) { return deletion.done.contains(id); });
   delete_offsets(at, deletion, ids);
   if (next) {
+    reached<"groups: a topic's offsets are deleted in several slices">();
     deletion.next = *next;
   } else {
     deletions_.pop_front();
@@ -136,11 +138,12 @@ void GroupShard::continue_deletion(const GroupMoment& at) {
 }
 
 void GroupShard::tick_in_slices(const GroupMoment& at) {
-  if (const GroupIds due = coordinator_->due_groups(at.now, coordinator_slice); !due.empty())
+  if (const GroupIds due = coordinator_->due_groups(at.now, slice_size()); !due.empty())
     carry_out(GroupStep::Tick{&due, false}, at, coordinator_->tick(at, due, false));
   if (!retention_from_ && coordinator_->next_retention_check() > at.now) return;
-  const GroupIds ids = coordinator_->groups_from(retention_from_.value_or(""), coordinator_slice);
-  retention_from_ = start_after(ids);
+  const GroupIds ids = coordinator_->groups_from(retention_from_.value_or(""), slice_size());
+  retention_from_ = start_after(ids, slice_size());
+  if (retention_from_) reached<"groups: a retention check takes several slices">();
   carry_out(GroupStep::Tick{&ids, true}, at, coordinator_->tick(at, ids, true));
 }
 

@@ -61,7 +61,7 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   void on_exit() override;
   void run_timers(bool resumed) override;
   [[nodiscard]] Instant next_deadline() const override;
-  [[nodiscard]] bool is_large() const override { return coordinator_->size() > coordinator_slice; }
+  [[nodiscard]] bool is_large() const override { return coordinator_->size() > slice_size(); }
 
   [[nodiscard]] GroupMoment moment() const;
   void carry_out(const GroupStep::Input& input, const GroupMoment& at, GroupEffects effects);

@@ -22,7 +22,8 @@ TransactionConfig transaction_config(const BrokerConfig& config) {
           .id_expiration = config.milliseconds("transactional.id.expiration.ms"),
           .expiration_check_interval = config.milliseconds("transaction.remove.expired.transaction.cleanup.interval.ms"),
           .hold_max = config.boolean("squall.transaction.hold.enable") ? TransactionConfig{}.hold_max : Duration{},
-          .initial_epoch = ProducerEpoch{static_cast<std::int16_t>(config.integer("squall.transaction.initial.epoch"))}};
+          .initial_epoch = ProducerEpoch{static_cast<std::int16_t>(config.integer("squall.transaction.initial.epoch"))},
+          .slice_size = static_cast<std::size_t>(config.integer("squall.coordinator.slice.size"))};
 }
 
 protocol::CreateTopicsRequest::CreatableTopic describe_state_topic(const BrokerConfig& config, std::int64_t replicas) {
@@ -108,6 +109,7 @@ TransactionService::TransactionService(runtime::World& world, const BrokerConfig
                 auto shard =
                     std::make_shared<TransactionShard>(world, partition, compressor, config_, applied, markers_, metrics_);
                 shard->share_turns(turns);
+                shard->set_slice_size(config_.slice_size);
                 return shard;
               }} {}
 

@@ -43,7 +43,7 @@ class TransactionShard final : public RequestShard<TransactionResponse>, private
   void end_load() override;
   void destroy_state_machine() override;
   void on_exit() override;
-  [[nodiscard]] bool is_large() const override { return coordinator_->size() > coordinator_slice; }
+  [[nodiscard]] bool is_large() const override { return coordinator_->size() > slice_size(); }
   void run_timers(bool resumed) override;
   [[nodiscard]] Instant next_deadline() const override { return coordinator_->next_deadline(); }
 

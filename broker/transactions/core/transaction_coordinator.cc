@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/coordinator/slice.h"
 #include "core/base/assert.h"
 #include "core/base/reached.h"
 
@@ -281,7 +280,7 @@ void TransactionCoordinator::abort_timed_out(const TransactionMoment& at, Transa
     reached<"transactions: a transaction times out">();
     Step step{.at = at, .effects = effects, .id = id, .entry = &entry};
     abort_and_fence(step, Cause::timed_out);
-    if (++aborted < coordinator_slice) continue;
+    if (++aborted < config_.slice_size) continue;
     next_timeout_check_ = at.now;
     return;
   }
@@ -290,7 +289,8 @@ void TransactionCoordinator::abort_timed_out(const TransactionMoment& at, Transa
 void TransactionCoordinator::expire_ids(const TransactionMoment& at, TransactionEffects& effects) {
   std::size_t visited = 0;
   for (auto entry = entries_.lower_bound(std::exchange(expire_from_, {})); entry != entries_.end(); ++visited) {
-    if (visited == coordinator_slice) {
+    if (visited == config_.slice_size) {
+      reached<"transactions: an expiry check takes several slices">();
       expire_from_ = entry->first;
       next_expiration_check_ = at.now;
       return;

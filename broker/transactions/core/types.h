@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "broker/coordinator/slice.h"
 #include "broker/transactions/core/transaction.h"
 #include "core/base/time.h"
 #include "core/protocol/error_code.h"
@@ -24,6 +25,7 @@ struct TransactionConfig {
   Duration hold_max = std::chrono::milliseconds{100};
   ProducerEpoch initial_epoch{0};  // of a new transactional id
   std::size_t batch_bytes_max = std::size_t{1} << 20;
+  std::size_t slice_size = coordinator_slice;
 };
 
 struct TransactionMoment {

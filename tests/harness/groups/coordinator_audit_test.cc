@@ -510,6 +510,29 @@ TEST_F(Audited, ARebalanceMustFailWaitingSyncs) {
   expect_violation("group_requests_answered", "does not respond to the SyncGroup");
 }
 
+TEST_F(Audited, SlicesOfARetentionCheckMustVisitEveryGroup) {
+  protocol::OffsetCommitRequest request = commit_request("", -1);
+  for (const char* const group : {"a", "b"}) {
+    request.group_id = group;
+    send(request);
+  }
+  const auto check = [&](const broker::GroupIds& slice) {
+    observe(GroupStep::Tick{&slice, true}, coordinator->tick(at, slice, true));
+  };
+  for (const char* const group : {"a", "b", "a"}) check({group});
+  EXPECT_THAT(violations, IsEmpty());
+  check({"a"});
+  EXPECT_THAT(violations, Contains(HasSubstr("skips 1 of the groups")));
+}
+
+TEST_F(Audited, SliceMustNotChangeOtherGroups) {
+  send(commit_request("", -1));
+  at.wall_ms += 2 * to_ms(config.offsets_retention);
+  const broker::GroupIds shown{"other"};
+  observe(GroupStep::Tick{&shown, true}, coordinator->tick(at, {"billing"}, true));
+  EXPECT_THAT(violations, Contains(HasSubstr("is changed by a slice of other groups")));
+}
+
 }  // namespace
 }  // namespace coordinator_audit_test
 }  // namespace squall::scenarios

@@ -245,18 +245,23 @@ void CoordinatorAudit::stepped(const broker::GroupStep& step) {
   for (auto& [id, group] : groups_) {
     if (is_load && !group.log.is_consumer_group()) classic_before.emplace_back(&group, group.log.classic);
   }
-  for (const broker::GroupRecord& record : step.effects.records) apply(record.key, record.value, step.effects.transaction);
+  const auto* const tick = std::get_if<broker::GroupStep::Tick>(&step.input);
+  const broker::GroupIds* slice = tick == nullptr ? nullptr : tick->groups;
+  if (const auto* const deleted = std::get_if<broker::GroupStep::TopicsDeleted>(&step.input)) slice = deleted->groups;
+  for (const broker::GroupRecord& record : step.effects.records) {
+    const auto* const entry = apply(record.key, record.value, step.effects.transaction);
+    if (slice != nullptr && entry != nullptr)
+      view(step, *entry).expect(checks_.matches_log, slice->contains(entry->first), "is changed by a slice of other groups");
+  }
   // Tombstones of stale records do not change or delete the group.
   for (const auto& [group, before] : classic_before) {
     if (group->log.classic == before) group->change.membership = group->change.group_tombstone = false;
   }
-  const auto* const tick = std::get_if<broker::GroupStep::Tick>(&step.input);
-  const broker::GroupIds* slice = tick == nullptr ? nullptr : tick->groups;
-  if (const auto* const deleted = std::get_if<broker::GroupStep::TopicsDeleted>(&step.input)) slice = deleted->groups;
   const bool is_retention_due = retention_check_ <= step.at.now;
   const bool checks_retention = tick != nullptr && (slice == nullptr ? is_retention_due : tick->checks_retention);
   if (is_load || (checks_retention && is_retention_due))
     retention_check_ = step.at.now + config_.offsets_retention_check_interval;
+  if (checks_retention && slice != nullptr) audit_retention_slice(*slice);
   for (auto& entry : groups_) {
     if (slice != nullptr && !slice->contains(entry.first)) continue;
     const AuditStep audited = view(step, entry);
@@ -267,6 +272,20 @@ void CoordinatorAudit::stepped(const broker::GroupStep& step) {
     entry.second.change = {};
   }
   note_responses(step);
+}
+
+// Slices visit the groups in order, so one that goes back starts the next check.
+void CoordinatorAudit::audit_retention_slice(const broker::GroupIds& slice) {
+  if (!slice.empty()) {
+    if (!retention_reached_ || *slice.begin() <= *retention_reached_) {
+      host_.expect(checks_.offsets, retention_left_.empty(), "partial_retention_check",
+                   "a retention check skips {} of the groups with offsets", retention_left_.size());
+      for (const auto& [id, group] : groups_) retention_left_.insert(id);
+    }
+    retention_reached_ = *slice.rbegin();
+  }
+  std::erase_if(retention_left_,
+                [&](const std::string& id) { return slice.contains(id) || groups_.at(id).log.offsets.empty(); });
 }
 
 void CoordinatorAudit::audit_request(const broker::GroupStep& step, const broker::GroupStep::Request& request) {

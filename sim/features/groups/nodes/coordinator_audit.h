@@ -69,6 +69,7 @@ class CoordinatorAudit {
   [[nodiscard]] AuditStep view(const broker::GroupStep& step, const Groups::value_type& group) const;
   void audit_request(const broker::GroupStep& step, const broker::GroupStep::Request& request);
   void audit_marker(const broker::GroupStep& step, const broker::GroupStep::Marker& input);
+  void audit_retention_slice(const broker::GroupIds& slice);
   void audit_group(const AuditStep& step, Group& group);
   void note_responses(const broker::GroupStep& step);
 
@@ -80,6 +81,8 @@ class CoordinatorAudit {
   std::int64_t end_offset_ = 0;
   std::int64_t committed_end_ = 0;  // as far as responses have shown
   Instant retention_check_ = end_of_time;
+  std::optional<std::string> retention_reached_;            // the last group of the latest slice of a retention check
+  broker::GroupIds retention_left_;                         // the groups with offsets that this check has yet to visit
   std::map<broker::GroupRequestId, const Group*> waiting_;  // requests without a decided response
   std::map<broker::GroupRequestId, std::int64_t> required_;
 };

@@ -228,6 +228,18 @@ run = {{ duration = "15s" }}
 """)
         self.assertIn("out/1: the record at offset 0 equals that at offset 0 of out/0", json.dumps(self.report(1, "run", "s.toml")))
 
+    def test_a_promise_is_not_shown_as_checked_for_equal_records(self):
+        (self.folder / "app.py").write_text("""import itertools, os, time
+from confluent_kafka import Producer
+producer = Producer({"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"], "enable.idempotence": True})
+for value in itertools.cycle("ab"):
+    producer.produce("out", value)
+    producer.flush()
+    time.sleep(0.5)
+""")
+        report = self.search(0, "--promise at-most-once --faults disconnects --runs 1", "")
+        self.assertIn("whether equal records are duplicates", json.dumps(report["not_checked"]))
+
     def test_bugs_around_transactions_fail_and_their_fixed_twin_passes(self):
         (self.folder / "app.py").write_text(TRANSACTOR)
         for options, bug, check in [

@@ -338,6 +338,12 @@ void FaultSearch::count_pass(JsonView run, const Planned& planned, std::span<con
     if (finding["level"].string() != "info") warnings.insert(reports::text_of(finding, "name"));
   }
   for (const std::string& name : warnings) ++report_.warnings[name];
+  constexpr std::string_view ambiguous =
+      "whether equal records are duplicates or intended: add --results, or make each one unique";
+  if (reports::integer_of(run["impact"], "records_ambiguous") > 0 &&
+      std::ranges::count(planned.scenario.expect.impact.forbid_findings, "records_resent") > 0 &&
+      std::ranges::count(report_.setup.not_checked, ambiguous) == 0)
+    report_.setup.not_checked.emplace_back(ambiguous);
   for (const scenarios::ProgramFacts& program : facts_) {
     if (program.partitions_read.empty() || has_completed(*baseline_.result.applications, program.name) ||
         !exited_by_itself(run, program.name, false))

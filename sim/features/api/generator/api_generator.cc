@@ -82,8 +82,14 @@ void add_api_clients(Draft& draft, const Choices& choices) {
   // The offsets topic has 50 partitions by default, which would be expensive.
   if (draft.calm && !draft.config.has("offsets.topic.num.partitions"))
     draft.config.number("offsets.topic.num.partitions", 1).number("group.initial.rebalance.delay.ms", 0);
-  if (draft.config.has("offsets.topic.num.partitions"))
+  if (draft.config.has("offsets.topic.num.partitions")) {
     operations.insert(operations.end(), draft.focus == Focus::groups ? 3 : 1, "test-groups");
+    // These tests create several groups, and delete their topics.
+    if (choices.percent("small slices", 50)) {
+      draft.config.number("squall.coordinator.slice.size", 1);
+      draft.config.millis("offsets.retention.check.interval.ms", draft.timer(choices, "expiry check", 10, 200));
+    }
+  }
   Table clients;
   clients.word("admin", draft.topics.front().name).words("operations", operations).word("name", "API clients");
   clients.word("rate", draft.rate(draft.calm ? 3 : 2)).number("topics", 2).time("stop", draft.duration);

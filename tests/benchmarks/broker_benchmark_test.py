@@ -155,12 +155,12 @@ class Arithmetic(unittest.TestCase):
                    result("squall", "fixed-rate", p99_ms=2), result("kafka", "fixed-rate")]
         goals = report.evaluate_goals({"results": results, "ratios": report.kafka_ratios(results), "acl_cost": {}})
         self.assertEqual([(goal["value"], goal["goal"], goal["met"], bool(goal["note"])) for goal in goals],
-                         [(4, "≥ 1.5", None, True), (2, "≤ 1", False, False), (4, "≥ 3", True, True), (0.2, "≤ 0.15", False, True),
+                         [(4, "≥ 1.5", None, True), (2, "≤ 1", False, False), (4, "≥ 3", None, True), (0.2, "≤ 0.15", False, True),
                           (0.2, "≤ 0.25", True, False)])
 
     def test_a_load_must_lead_kafka_or_come_close_to_its_bare_loop(self):
         for load, nodes, lead, megabytes, is_met in (("produce", 1, 1.5, 50, True), ("produce", 1, 1.4, 90, True), ("produce", 1, 1.4, 89, False),
-                                                     ("produce", 3, 1.4, 90, False), ("lz4", 1, 1.4, 90, False)):
+                                                     ("produce", 3, 1.4, 90, False), ("lz4", 1, 1.4, 90, False), ("produce", 1, 0.9, 90, False)):
             one = {"broker": "squall", "nodes": nodes, "load": load, "records_per_second": lead, "megabytes_per_second": megabytes,
                    "kafka_reached_warm_up_cap": False}
             run = {"results": [one], "bare_loops": {"produce": {"megabytes_per_second": 100}}}

@@ -63,18 +63,16 @@ def goal(title, nodes, value, direction, bound, note=""):
 
 
 def goals_against_kafka(nodes, ratios):
-    def note(load):
-        return "Kafka was still warming up" if ratios[load]["kafka_reached_warm_up_cap"] else ""
     for title, load, key, direction, *bounds in KAFKA_GOALS:
         if load in ratios:
-            yield goal(f"{title}, ÷ Kafka", nodes, ratios[load][key], direction, {1: bounds[0], 3: bounds[1]}.get(nodes), note(load))
+            yield goal_against_warm_kafka(title, ratios[load], key, direction, {1: bounds[0], 3: bounds[1]}.get(nodes))
 
 
-def goal_against_warm_kafka(title: str, ratio: dict, key: str, direction: str, bound: float) -> dict:
+def goal_against_warm_kafka(title: str, ratio: dict, key: str, direction: str, bound: float | None) -> dict:
     """A lead over a Kafka that was still warming up is not judged."""
     result = goal(f"{title}, ÷ Kafka", ratio["nodes"], ratio[key], direction, bound)
     if ratio["kafka_reached_warm_up_cap"]:
-        result |= {"met": None if result["met"] else False, "note": "Kafka was still warming up; raise --warm-up"}
+        result |= {"met": False if result["met"] is False else None, "note": "Kafka was still warming up; raise --warm-up"}
     return result
 
 
@@ -85,7 +83,7 @@ def goal_of_load(run: dict, ratio: dict) -> dict:
         return goal_against_warm_kafka(f"p99 of {load} at equal load", ratio, "p99_ms", AT_MOST, 1)
     lead = goal_against_warm_kafka(f"Throughput of {load}", ratio, "records_per_second", AT_LEAST, LEAD_MIN)
     bare = run.get("bare_loops", {}).get(BARE_LOOPS.get(load))
-    if lead["met"] or not bare or ratio["nodes"] != 1:
+    if lead["met"] or not bare or ratio["nodes"] != 1 or ratio["records_per_second"] < 1:
         return lead
     share = index_results(run["results"])["squall", 1, load]["megabytes_per_second"] / bare["megabytes_per_second"]
     return lead if share < BARE_SHARE_MIN else goal(f"Throughput of {load}, ÷ the bare loop", 1, share, AT_LEAST, BARE_SHARE_MIN)

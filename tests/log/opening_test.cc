@@ -97,6 +97,24 @@ TEST_F(OpeningTest, RecoverySyncsAnEpochThatWasOverwrittenBeforeACrash) {
   with_log([&](Log&) { EXPECT_EQ(durable_text(path(epoch_checkpoint_name)), "0\n2\n0 0\n4 1\n"); });
 }
 
+TEST_F(OpeningTest, ShutdownSyncsAnEpochThatRecoveryCouldNotWrite) {
+  with_log([](Log& log) {
+    ASSERT_TRUE(append(log, {}, AppendOrigin::client, 0) && log.assign_epoch_start(LeaderEpoch{2}, Offset{1}));
+  });
+  const auto overwrite = [&](LogManager&) {
+    const auto file = world_->open(path(epoch_checkpoint_name), runtime::OpenMode::read_write).value();
+    ASSERT_TRUE(runtime::pwrite_all(*file, as_bytes("0\n2\n0 0\n4 1\n"), 0));
+  };
+  boot(overwrite, End::crash);
+  const auto expect_unsynced = [&](LogManager&) { EXPECT_EQ(durable_text(path(epoch_checkpoint_name)), "0\n2\n0 0\n2 1\n"); };
+  boot(expect_unsynced, End::clean, 1, [](tests::DiskWorld& world) {
+    world.fault = [](std::string_view call, const std::string& file) {
+      return call == "pwritev" && file.ends_with(epoch_checkpoint_name) ? Fault{runtime::IoError::no_space} : Fault{};
+    };
+  });
+  EXPECT_EQ(durable_text(path(epoch_checkpoint_name)), "0\n2\n0 0\n4 1\n");
+}
+
 TEST_F(OpeningTest, IdleShutdownReplacesFilesThatWereCorruptedMeanwhile) {
   with_log(abort_transaction);
   for (const std::string& file :

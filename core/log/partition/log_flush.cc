@@ -233,6 +233,9 @@ std::expected<void, LogError> close_cleanly(LogState& log) {
   if (log.lacks_files) return {};
   if (auto flushed = log.flush_until(log.log_end); !flushed) return flushed;
   SQUALL_ASSERT(log.recovery_point == log.log_end, "a cleanly closed log is fully flushed");
+  if (log.epochs_dirty) {
+    if (auto written = log.write_epochs(); !written) return written;
+  }
   if (is_as_last_closed(log)) return log.commit(edit::Correction{});
   log.active().seal();
   for (const auto& segment : log.segments) {

@@ -44,6 +44,12 @@ class DiskTest(HostedTest):
 
 
 class Disks(DiskTest):
+    def test_the_sync_of_a_new_file_commits_earlier_truncations(self):
+        target = self.wrapped("[ -e started ] || (cd data/data1; printf ab | tee early > late; sync early late; truncate -s 1 early\n"
+                              'touch new; sync new; sleep 1; truncate -s 1 late; echo CUT) &\nsleep 0.1; touch started; exec $broker "$@"')
+        self.run_on(target, one_broker(f'on.log = "CUT", {DROP_ALL}'), "--keep", "kept")
+        self.assertEqual([next(self.folder.rglob(name)).read_text() for name in ("early", "late")], ["a", "ab"])
+
     def test_power_cut_loses_only_unsynced_records_and_repeats(self):
         result = self.run_on("squall-sim", one_broker(f'at = "1s", {DROP_ALL}'), "--verify")
         self.assertEqual(lossy_partitions(result), {"lazy/0"})

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 #include "sim/targets/server_programs.h"
@@ -100,6 +101,7 @@ void ServerDisks::write_back_mapped_files() {
 sim::FaultId ServerDisks::power_cut(const sim::PowerCut& fates, Random& random) {
   if (!machine_.powered()) return 0;
   write_back_mapped_files();
+  truncations_.clear();
   std::vector<std::pair<sim::InodeRef, DiskMirror::Pages>> unsynced;
   for (const auto& disk : machine_.disks()) {
     disk->names().for_each_file([&](const std::string& path, const sim::Inode& inode) {
@@ -182,7 +184,7 @@ bool ServerDisks::finish_at_once(const Operation& operation) {
   }
 }
 
-runtime::Result<void> ServerDisks::run(Operation& operation) const {
+runtime::Result<void> ServerDisks::run(Operation& operation) {
   sim::NodeWorld& world = operation.world;
   switch (operation.call.kind) {
     case FileCallKind::open: return open_with_flags(world, operation.path, operation.call.flags);
@@ -212,7 +214,18 @@ runtime::Result<void> ServerDisks::run_on_file(Operation& operation) {
     const auto allocated = file.preallocate(call.size);
     if (!allocated || (call.flags & FALLOC_FL_KEEP_SIZE) != 0 || call.size <= operation.inode->image.size()) return allocated;
   }
-  return file.truncate(call.size);
+  const bool shrinks = call.size < operation.inode->image.size();
+  const auto resized = file.truncate(call.size);
+  if (resized && shrinks)
+    truncations_[operation.disk.mount()][operation.path] = {operation.inode->id, operation.inode->image.mark()};
+  return resized;
+}
+
+void ServerDisks::commit_truncations(sim::Disk& disk) {
+  for (const auto& [path, truncation] : std::exchange(truncations_[disk.mount()], {})) {
+    const auto [id, mark] = truncation;
+    if (const sim::InodeRef inode = disk.names().find(path); inode && inode->id == id) inode->image.commit(mark);
+  }
 }
 
 // The simulator shortens some writes at random. Linux does so only on a full disk, and programs rely on that.
@@ -247,7 +260,10 @@ runtime::Result<void> ServerDisks::sync(Operation& operation) {
   // Another thread has renamed the directory meanwhile.
   if (!synced && synced.error() == runtime::IoError::not_found) names.sync(operation.inode, mark);
   // On ext4 and XFS, the sync of a new file commits the journal with its directory entry. Programs are written for those.
-  if (synced && !names.is_durable(operation.path)) names.commit(mark);
+  if (synced && !names.is_durable(operation.path)) {
+    names.commit(mark);
+    commit_truncations(operation.disk);
+  }
   return synced;
 }
 

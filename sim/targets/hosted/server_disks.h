@@ -44,13 +44,14 @@ class ServerDisks final : public supervisor::Storage {
   };
 
   void write_back_mapped_files();
+  void commit_truncations(sim::Disk& disk);
   void set_result(supervisor::StorageCall& call, const runtime::Result<void>& result) const;
   [[nodiscard]] bool finish_at_once(const Operation& operation);
   // These may wait.
-  [[nodiscard]] runtime::Result<void> run(Operation& operation) const;
-  [[nodiscard]] static runtime::Result<void> run_on_file(Operation& operation);
+  [[nodiscard]] runtime::Result<void> run(Operation& operation);
+  [[nodiscard]] runtime::Result<void> run_on_file(Operation& operation);
   [[nodiscard]] static runtime::Result<void> write(const Operation& operation, ByteBuffer& bytes, std::uint64_t at);
-  [[nodiscard]] static runtime::Result<void> sync(Operation& operation);
+  [[nodiscard]] runtime::Result<void> sync(Operation& operation);
 
   [[nodiscard]] std::string machine_path(const std::string& path) const;
   void copy_files(const std::function<void()>& copy) const;
@@ -65,6 +66,8 @@ class ServerDisks final : public supervisor::Storage {
   // By the mount and inode of each file mapped since the last start: the last time at which it had no unsynced page.
   std::map<std::pair<std::string, std::uint64_t>, Instant> mapped_;
   Instant mapped_scanned_at_{};
+  // By mount and path: the inode and mark of each truncation since the last journal commit.
+  std::map<std::string, std::map<std::string, std::pair<std::uint64_t, std::uint64_t>>> truncations_;
 };
 
 }  // namespace squall::scenarios

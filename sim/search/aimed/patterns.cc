@@ -24,6 +24,7 @@ bool writes(const ProgramFacts& program) { return !program.partitions_written.em
 bool uses_partitions(const ProgramFacts& program) { return !program.partitions_read.empty() || writes(program); }
 bool commits(const ProgramFacts& program) { return program.count_of("OffsetCommit") + program.count_of("EndTxn") > 0; }
 bool transacts(const ProgramFacts& program) { return program.count_of("EndTxn") > 0; }
+bool is_only_idempotent(const ProgramFacts& program) { return program.count_of("InitProducerId") > 0 && !transacts(program); }
 bool handles_aborts(const ProgramFacts& program) { return transacts(program) && !program.is_streams; }
 bool has_group(const ProgramFacts& program) { return !program.groups.empty(); }
 bool is_member(const ProgramFacts& program) { return program.session_timeout > 0s; }
@@ -262,6 +263,16 @@ void write_outage(Episode& episode) {
   episode.wait(time + 5s);
 }
 
+// A producer that gives up a stored batch must not reuse its sequence numbers, or the broker drops the next as a duplicate.
+void outage_after_append(Episode& episode) {
+  const bool is_odd = episode.turn % 2 == 1;
+  const Duration time = is_odd ? 130s : 40s;
+  const std::string_view error = is_odd ? "NOT_LEADER_OR_FOLLOWER" : "NOT_ENOUGH_REPLICAS_AFTER_APPEND";
+  episode.begin("kafka_error", error_fault(episode, "Produce", error, "applied").time("for", time));
+  episode.begin("kafka_error", rejected_writes(episode, time));
+  episode.wait(time + 5s);
+}
+
 // ---- brokers, the network and services ----
 
 void fault_for(Episode& episode, std::string_view action, Table parameters, Duration low, Duration high) {
@@ -470,6 +481,7 @@ constexpr auto patterns = std::to_array<AimedPattern>({
     {"rolling-crash", "broker", other, 1, can_fail_over, rolling_crash, extra},
     {id_expiry_pattern, "pause", isolated, 0, all<restarts, transacts, lasts>, expired_transactional_id, extra},
     {"request-timeouts", "request", other, 2, all<uses_partitions, lasts>, request_timeouts, extra, 2},
+    {"outage-after-append", "outage", other, 1, all<restarts, writes, is_only_idempotent>, outage_after_append, extra},
 });
 
 }  // namespace

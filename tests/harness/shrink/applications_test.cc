@@ -77,7 +77,7 @@ TEST(AimedFaults, EveryPatternIsValidAndDestroysNoData) {
   short_job.observed = 0s;
   ProgramFacts service = busy_pipeline();
   service.http_responses = service.stub_requests = service.requests["ShareFetch"] = 200;
-  service.requests["OffsetFetch"] = service.requests["Heartbeat"] = 1;
+  service.requests["OffsetFetch"] = service.requests["Heartbeat"] = service.requests["InitProducerId"] = 1;
   service.requests.erase("EndTxn");
   service.uses_registry = service.uses_librdkafka = true;
   std::set<std::string_view> used;

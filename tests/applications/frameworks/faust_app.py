@@ -30,5 +30,6 @@ def exit_if_stuck():
     os._exit(1)
 
 
-threading.Thread(target=exit_if_stuck, daemon=True).start()
+if "NO_WATCHDOG" not in os.environ:
+    threading.Thread(target=exit_if_stuck, daemon=True).start()
 app.main()

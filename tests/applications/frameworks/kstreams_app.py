@@ -22,6 +22,8 @@ async def relay(order: ConsumerRecord, stream: Stream, send: Send):
 
 async def main():
     await engine.start()
+    if "NO_WATCHDOG" in os.environ:
+        await asyncio.Event().wait()
     await asyncio.gather(*engine.streams_to_tasks.values())  # the engine ignores an error at the start of a stream
 
 

@@ -24,6 +24,7 @@ SIDES = ["affected", "fixed"]
 # The source and id of the inputs and of the results, by the last word of the mode.
 OUTCOMES = {"producer": [("output", r"regex:^sent (\S+)"), ("topic:out", "value")],
             "consumer": [("topic:in", "json:id"), ("output", r"regex:^got (\S+)")],
+            "relay": [("topic:orders", "json:id"), ("topic:receipts", "json:id")],
             "transactional": [("topic:in", "json:id"), ("topic:out", "json:id")]}
 CLUSTER = """[cluster]
 brokers = 3
@@ -51,6 +52,7 @@ def evidence(report):
     lines = [f"check {found['check']}: {found['what']}" for found in report["findings"]]
     lines += [f"finding {found['name']}: {found['summary']}" for found in report["application"]["findings"]]
     lines += [f"error {error['name']} {error['count']}" for error in report["impact"]["errors"]]
+    lines += [f"difference {one['name']}" for one in report["known_differences"]]
     events = [(line["at_s"], f"output {line['text']}") for line in programs["output"]]
     events += [(sent["at_s"], f"request {sent['api']} {sent['error'] or 'NONE'} {sent['detail']}") for sent in programs["requests"]]
     events += [(start["ended_s"], f"exit {start['end']} code {start.get('code')} signal {start.get('signal')}")
@@ -74,12 +76,13 @@ def run(bug, side, scenario, folder):
 
 def program(bug, side):
     command, variables = install.program(HERE / "programs" / bug["program"], *bug["packages"].format(bug[side]).split())
-    return [*command, bug["mode"], bug.get("settings", "{}")], variables
+    return command + bug.get("arguments", [bug["mode"], bug.get("settings", "{}")]), variables | bug.get("variables", {})
 
 
 def confirm(bug, side, folder, _limits):
     outcome = OUTCOMES[bug["mode"].split("-")[-1]]
     text = f"title = 'A published bug'\n{bug['scenario']}\n{CLUSTER}[[application]]\nname = 'app'\ncommand = []\n"
+    text += f"state_topics = {bug.get('state_topics', [])}\n"
     text += f"restart = '{bug.get('restart', 'always')}'\n[[outcome]]\npromise = {bug.get('promise', ['at-least-once'])}\n"
     rest = f"[expect]\nforbid_findings = {bug.get('forbid', [])}\n"
     for key, (source, field) in zip(["inputs", "results"], outcome, strict=True):
@@ -87,8 +90,8 @@ def confirm(bug, side, folder, _limits):
         text += f"{key} = {{ {kind} = '{topic or 'app'}', id = '{field}' }}\n"
         if topic:
             rest += f"[[topic]]\nname = '{topic}'\npartitions = 3\nreplication = 3\n"
-        if topic == "in":
-            rest += "[[workload]]\nfeed = 'in'\nrate = '10/s'\n"
+        if topic and key == "inputs":
+            rest += f"[[workload]]\nfeed = '{topic}'\nrate = '10/s'\n"
     return [run(bug, side, text + rest, folder)]
 
 

@@ -27,6 +27,7 @@
 #include "sim/targets/node_inspector.h"
 #include "sim/verdict/impact/explain.h"
 #include "sim/verdict/impact/meter.h"
+#include "sim/verdict/interim_anomaly.h"
 
 namespace squall::scenarios {
 namespace {
@@ -222,6 +223,9 @@ class ScenarioRun {
       std::ranges::copy(one.run.hooks.unmet_requirements(), std::back_inserter(result.gates));
     std::ranges::move(unmet_waiver_requirements(scenario_.expect, result), std::back_inserter(result.gates));
     std::ranges::move(unmet_probe_requirements(scenario_.expect), std::back_inserter(result.gates));
+    // A search reads only the first one.
+    std::ranges::stable_partition(result.gates,
+                                  [](const std::string& gate) { return gate.starts_with(interim_anomaly_prefix); });
     return result.gates.empty() ? Verdict::held : Verdict::did_nothing;
   }
 

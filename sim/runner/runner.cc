@@ -9,6 +9,7 @@
 #include <string>
 
 #include "core/base/reached.h"
+#include "core/base/sort.h"
 #include "sim/engine/capabilities.h"
 #include "sim/engine/engine_checks.h"
 #include "sim/engine/faults/struck.h"
@@ -224,8 +225,7 @@ class ScenarioRun {
     std::ranges::move(unmet_waiver_requirements(scenario_.expect, result), std::back_inserter(result.gates));
     std::ranges::move(unmet_probe_requirements(scenario_.expect), std::back_inserter(result.gates));
     // A search reads only the first one.
-    std::ranges::stable_partition(result.gates,
-                                  [](const std::string& gate) { return gate.starts_with(interim_anomaly_prefix); });
+    stable_sort_by(result.gates, [](const std::string& gate) { return !gate.starts_with(interim_anomaly_prefix); });
     return result.gates.empty() ? Verdict::held : Verdict::did_nothing;
   }
 

@@ -33,7 +33,7 @@ class Quick(ExitTest):
             write = f"dd of=$(echo {FIRST_SEGMENT}) bs=1 seek=12 conv=notrunc"  # the leader epoch, which has no checksum
             target = self.broker(f"(until [ -s {FIRST_SEGMENT} ]; do sleep 1; done; printf '\\200' | {write}) &\n"
                                  f"(sleep {repair_at}; printf '\\0' | {write}) &")
-            return self.run_on(target, episodes(PAUSE, PAUSE, base=base + "expect = { faults_min = 0, read_min = 999999 }\n"), code=1)
+            return self.run_on(target, episodes(PAUSE, PAUSE, base=base + "expect = { faults_min = 0, acked_min = 999999 }\n"), code=1)
 
         lasting = run(9999)
         self.assertEqual((codes(lasting), counts(lasting)), (["content_differs"], (0, 0)))

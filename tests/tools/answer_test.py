@@ -100,6 +100,14 @@ class Quick(CommandCase):
             run = { duration = "11s" }""")
         self.assertRegex(self.lines("s.toml")["wait"], "until the fault ended$")
 
+    def test_the_wait_for_a_retransmission_is_not_part_of_the_fault(self):
+        self.write("s.toml", """title = "t"
+            topic = [{ name = "t" }]
+            workload = [{ produce = "t", rate = "20/s", request_timeout = "60s" }]
+            fault = [{ at = "1s", partition = { from = "client-1", to = "all.servers", for = "14s" } }]
+            run = { duration = "32s" }""")
+        self.assertRegex(self.lines("s.toml")["wait"], r": 14s until the fault ended, then 11\.\ds more, after the fault had ended$")
+
     def test_a_single_node_waits_for_no_election(self):
         self.assertNotIn("controller.quorum", self.squall("run", "broker/disk_full", "--seed", "1").stdout)
 

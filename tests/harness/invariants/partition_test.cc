@@ -1,4 +1,5 @@
 #include "sim/features/replication/nodes/partition_monitor.h"
+#include "sim/targets/sim/observers/partition_facts.h"
 #include "tests/harness/invariants/fixture.h"
 
 namespace squall::scenarios {
@@ -225,6 +226,20 @@ TEST_F(PartitionInvariants, RecoveryKeepsFlushedRecords) {
   monitor.flushed(one, Offset{1});
   monitor.loaded(one, {});
   expect_violation("durability_claims_true", "recovered it only up to 0");
+}
+
+TEST_F(PartitionInvariants, RecoveryMayRemoveOnlyUncommittedRecordsOfADamagedFollower) {
+  const auto lose_flushed_record = [this](const RepairFacts& replica) {
+    monitor.flushed(one, kept_by_repair(replica, Offset{1}));
+    monitor.loaded(one, {});
+  };
+  lose_flushed_record({.is_damaged = true});
+  expect_none();
+  for (const RepairFacts& replica : {RepairFacts{.is_damaged = true, .high_watermark = Offset{1}},
+                                     RepairFacts{.is_leader = true, .is_damaged = true}, RepairFacts{}}) {
+    lose_flushed_record(replica);
+    expect_violation("durability_claims_true", "recovered it only up to 0");
+  }
 }
 
 }  // namespace

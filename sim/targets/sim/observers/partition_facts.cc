@@ -20,9 +20,15 @@ LeaderView leader_view_of(NodeId node, const broker::Partition& partition) {
               std::min(static_cast<std::size_t>(partition.min_in_sync()), partition.core().registration().replicas.size())};
 }
 
+Offset kept_by_repair(const RepairFacts& replica, Offset flushed) {
+  return replica.is_damaged && !replica.is_leader ? std::min(flushed, replica.high_watermark) : flushed;
+}
+
 Offset kept_by_repair(const broker::Partition& partition, Offset flushed) {
-  const bool may_be_refilled = partition.core().leader() == nullptr && log::damage_of(partition.log());
-  return may_be_refilled ? std::min(flushed, partition.high_watermark()) : flushed;
+  const RepairFacts replica{.is_leader = partition.core().leader() != nullptr,
+                            .is_damaged = log::damage_of(partition.log()).has_value(),
+                            .high_watermark = partition.high_watermark()};
+  return kept_by_repair(replica, flushed);
 }
 
 }  // namespace squall::scenarios

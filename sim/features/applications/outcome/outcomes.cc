@@ -117,15 +117,18 @@ class Outcomes::State {
     for (const OutcomeSpec& spec : specs_) note_listed_inputs(spec);
     if (infers_ || (has_check_ && !history_.offsets.empty()) || std::ranges::any_of(sources_, is_command_source))
       await_silence();
-    const Instant limit = now() + results_wait_limit;
+    const Instant begun = now();
+    const Instant limit = begun + results_wait_limit;
     std::int64_t least = INT64_MAX;
-    for (Instant progressed = now(); !specs_.empty() && now() < progressed + results_idle_limit;) {
+    for (Instant progressed = begun; !specs_.empty();) {
       const std::int64_t missing = count_missing();
       if (missing < least) progressed = now();
       least = std::min(least, missing);
-      if (missing == 0) break;
+      if (missing == 0 || now() >= progressed + results_idle_limit) break;
       is_still_working_ = now() >= limit;
-      if (is_still_working_ || !let_programs_run(results_idle_limit / 3)) break;
+      // Each count matches all records again, so a long wait counts less often.
+      const Duration pause = std::max(results_idle_limit / 3, (now() - begun) / 4);
+      if (is_still_working_ || !let_programs_run(std::min(pause, limit - now()))) break;
     }
     history_.stopping_at = now();
   }

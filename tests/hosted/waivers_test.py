@@ -130,14 +130,19 @@ class OnSquall(HostedTest):
 
 
 class OnKafka(HostedTest):
+    def assert_a_late_request_takes_effect(self, text):
+        """The request must arrive while a later transaction is open, which not every seed brings about."""
+        results = (self.run_on(KAFKA, text, "--seed", str(seed)) for seed in range(1, 6))
+        self.assertTrue(any(anomalies(result).get("late_transaction_request") for result in results))
+
     def test_a_late_end_txn_may_end_the_next_transaction(self):
-        self.assertGreater(anomalies(self.run_on(KAFKA, LATE_END))["late_transaction_request"], 0)
+        self.assert_a_late_request_takes_effect(LATE_END)
 
     def test_a_group_may_expire(self):
         self.assertIn("group_deleted", anomalies(self.run_on(KAFKA, EXPIRY)))
 
     def test_a_late_marker_may_end_the_next_transaction(self):
-        self.assertGreater(anomalies(self.run_on(KAFKA, LATE_MARKERS))["late_transaction_request"], 0)
+        self.assert_a_late_request_takes_effect(LATE_MARKERS)
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@
 #include <deque>
 
 #include "broker/node/transaction_version.h"
+#include "core/protocol/api.h"
 #include "core/protocol/internal_topics.h"
 #include "core/protocol/messages/add_offsets_to_txn.h"
 #include "core/protocol/messages/end_txn.h"

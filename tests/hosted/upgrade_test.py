@@ -145,7 +145,8 @@ class EarlierRelease(UpgradeTest):
             return os.environ["OLD_BROKER"]
         for command in (["git", "-C", str(ROOT), "archive", "--output", str(self.folder / "old.tar"), "da94dfc6"],
                         ["tar", "-xf", "old.tar"],
-                        ["meson", "setup", "build", "--buildtype=plain", "-Dtests=disabled", "-Dwerror=false"],
+                        # That release compiles only as a unity build.
+                        ["meson", "setup", "build", "--buildtype=plain", "--unity=on", "-Dunity_size=64", "-Dtests=disabled", "-Dwerror=false"],
                         ["ninja", "-C", "build", "tools/squall-broker"]):
             subprocess.run(command, cwd=self.folder, check=True, timeout=7200)
         return str(self.folder / "build/tools/squall-broker")

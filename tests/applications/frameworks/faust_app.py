@@ -30,6 +30,13 @@ def exit_if_stuck():
     os._exit(1)
 
 
+async def stop_fetching():
+    """After a recovery, Faust seeks while it fetches, and can skip records. It resumes fetching by itself after the seek."""
+    app.consumer.stop_flow()
+
+
 if "NO_WATCHDOG" not in os.environ:
     threading.Thread(target=exit_if_stuck, daemon=True).start()
+if "FETCH_WHILE_SEEKING" not in os.environ:
+    counts.on_recover(stop_fetching)
 app.main()

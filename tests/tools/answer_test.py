@@ -3,6 +3,7 @@
 
 import json
 import os
+import subprocess
 import sys
 import unittest
 
@@ -147,6 +148,14 @@ class Long(CommandCase):
         run = self.squall("sweep", "s.toml", "--seeds", "1..10000000", "--budget", "20s", "--jobs", "1", env={})
         self.assertRegex(run.stderr, r"\d+ runs.*\n")
         self.assertNotRegex(run.stderr, "[\r\x1b]")
+
+    def test_progress_has_no_estimate_before_a_run_has_ended(self):
+        self.write("s.toml", QUIET.replace('"2s"', '"20h"'))
+        command = ["timeout", "100", self.program, "sweep", "s.toml", "--seeds", "1..2", "--jobs", "1"]
+        with subprocess.Popen(command, cwd=self.folder, env={}, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as sweep:
+            line = sweep.stderr.readline()
+            sweep.terminate()
+        self.assertEqual(line, "0 of 2 runs, 0 failed\n")
 
 
 if __name__ == "__main__":

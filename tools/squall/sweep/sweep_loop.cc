@@ -330,17 +330,20 @@ class Sweep {
   void progress() {
     if (!shows_progress_ || !is_status_due()) return;
     const std::optional<std::uint64_t> total = source_.total();
-    double more = total ? static_cast<double>(left()) / std::max(runs_a_second(), 0.001) : HUGE_VAL;
+    // There is no rate until a new run has ended.
+    const double rate = runs_a_second();
+    double more = total && rate > 0 ? static_cast<double>(left()) / rate : HUGE_VAL;
     if (settings_.budget) more = std::min(more, (*settings_.budget - elapsed()).count());
     if (settings_.cpu_budget) {
       more = std::min(more, (*settings_.cpu_budget - children_.cpu_time()).count() / static_cast<double>(settings_.jobs));
     }
-    show_status(fmt::format("{}{} runs, {} failed, {:.1f} runs/s{}, {:.0f} s left", results_.ended(),
-                            total ? fmt::format(" of {}", *total) : "", results_.failed(), runs_a_second(),
-                            results_.virtual_s() > 0
-                                ? fmt::format(", {:.0f} x real time", results_.virtual_s() / std::max(elapsed().count(), 0.001))
-                                : "",
-                            std::max(more, 0.0)));
+    std::string text =
+        fmt::format("{}{} runs, {} failed", results_.ended(), total ? fmt::format(" of {}", *total) : "", results_.failed());
+    if (rate > 0) text += fmt::format(", {:.{}f} runs/s", rate, rate < 1 ? 3 : 1);
+    if (results_.virtual_s() > 0)
+      text += fmt::format(", {:.0f} x real time", results_.virtual_s() / std::max(elapsed().count(), 0.001));
+    if (std::isfinite(more)) text += fmt::format(", {:.0f} s left", std::max(more, 0.0));
+    show_status(text);
   }
 
   // What was found is told whatever else went wrong.

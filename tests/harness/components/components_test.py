@@ -73,7 +73,9 @@ class ComponentsTest(unittest.TestCase):
     def test_replication_passes_on_the_seeds_of_this_test_run(self):
         count = 3000 if os.environ.get("SQUALL_TEST_FULL") else 100
         first = count * int(os.environ.get("SQUALL_TEST_SEED", "1"))
-        self.squall(0, "fuzz", "--focus", "component:replicas", "--seeds", f"{first}..{first + count - 1}")
+        # Under sanitizers, one command for all seeds would exceed its time limit.
+        for start in range(first, first + count, 100):
+            self.squall(0, "fuzz", "--focus", "component:replicas", "--seeds", f"{start}..{start + 99}")
 
     def test_a_log_survives_a_stop_at_every_disk_call_of_a_cleaning_pass_and_another_in_its_recovery(self):
         history = ["append records=3", "append_in_transaction key=1 records=2", "append_in_transaction producer=2 codec=snappy",

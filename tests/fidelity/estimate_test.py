@@ -5,6 +5,7 @@ Usage: estimate_test.py SQUALL [CASE...]. CPU time is printed, but not judged.
 
 import json
 import os
+import pathlib
 import subprocess
 import sys
 import tempfile
@@ -62,14 +63,17 @@ def measure(squall, path):
 
 
 def main(squall, *names):
-    wrong = []
+    wrong, judged = [], ["events", "memory_bytes"]
+    if b"__asan_init" in pathlib.Path(squall).read_bytes():
+        print("REDUCED: memory is not judged, because AddressSanitizer adds its own")
+        judged.remove("memory_bytes")
     for name in names or CASES:
         with tempfile.NamedTemporaryFile("w", suffix=".toml") as file:
             print(CASES[name], file=file, flush=True)
             estimate = json.loads(subprocess.check_output([squall, "run", file.name, "--estimate", "--json"]))
             ratios = {key: estimate[key] / value for key, value in measure(squall, file.name).items()}
         print(f"{name:16} estimate / run:", *(f"{key} {ratio:.2f}" for key, ratio in ratios.items()), flush=True)
-        wrong += [f"{name}: {key}" for key in ("events", "memory_bytes") if not 0.5 <= ratios[key] <= 2]
+        wrong += [f"{name}: {key}" for key in judged if not 0.5 <= ratios[key] <= 2]
     return f"not within a factor of two: {wrong}" if wrong else 0
 
 

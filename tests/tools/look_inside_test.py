@@ -60,7 +60,9 @@ class Quick(Case):
     def test_a_crash_prints_the_stack(self):
         self.write("s.toml", QUIET.replace('"2s"', '"24h"'))
         command = [self.program, "run", "s.toml"]
-        with subprocess.Popen(command, cwd=self.folder, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as run:
+        # AddressSanitizer would report the signal itself.
+        environment = os.environ | {"ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":handle_segv=0"}
+        with subprocess.Popen(command, cwd=self.folder, env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as run:
             self.assertIn("estimate", run.stderr.readline())
             run.send_signal(signal.SIGSEGV)
             self.assertRegex(run.stderr.read(), r"(?s)squall crashed.*squall::")

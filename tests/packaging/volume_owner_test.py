@@ -4,7 +4,6 @@ Each case installs the wrappers on an overlay of this system, in its own mount n
 """
 
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -23,34 +22,58 @@ for name in squall squall-broker squall-cluster; do
 done
 "$2" >/dev/null
 volume() { mkdir -p "$1" && mount -t tmpfs -o "$2" none "$1"; }
+data() { install -d -o "$2" "$1" && install -o "$2" /dev/null "$1/meta.properties"; }
 key() { install -o 999 -g 999 -m "$2" /dev/null "$1/key.pem" && mount -o remount,ro "$1"; }
 """
 
 
-def start(mounts, *options, program="/usr/bin/squall-broker"):
+def start(mounts, *options, program="/usr/bin/squall-broker", argument="'a b'"):
     with tempfile.TemporaryDirectory() as work:
-        command = f"setpriv --reuid 1000 --regid 0 --clear-groups {' '.join(options)} env TMPDIR=/scratch {program} 'a b'"
+        command = f"setpriv --reuid 1000 --regid 0 --clear-groups {' '.join(options)} env TMPDIR=/scratch {program} {argument}"
         return subprocess.run(["unshare", "--mount", "sh", "-ec", f"{SYSTEM}\n{mounts}\n{command}", "-", work, INSTALL],
                               capture_output=True, text=True, cwd="/", check=False)
 
 
 class VolumeOwner(unittest.TestCase):
-    def test_only_a_mount_that_needs_the_former_user_selects_it(self):
-        for mounts, user in (("", 1000),
-                             ("volume /var/lib/squall uid=999,gid=0,mode=775", 1000),
-                             ("volume /var/lib/squall uid=998,gid=999,mode=750", 1000),
-                             ("volume /var/keys uid=999,gid=999,mode=755; key /var/keys 644", 1000),
-                             ("volume /var/lib/squall uid=999,gid=999,mode=750", 999),
-                             ("volume /var/lib/squall mode=777; install -d -o 999 -g 999 /var/lib/squall/data", 999),
-                             ("volume '/var/data 1' uid=999,gid=999,mode=755", 999),
-                             ("volume /var/keys mode=755; key /var/keys 600", 999)):
+    def test_other_mounts_keep_the_user(self):
+        for mounts in ("",
+                       "volume /var/lib/squall uid=999,gid=0,mode=775",
+                       "volume /var/lib/squall uid=998,gid=999,mode=750",
+                       "volume /var/lib/keys uid=999,gid=999,mode=755; key /var/lib/keys 644",
+                       "volume /var/lib/keys mode=755; ln -s absent /var/lib/keys/link; chown -h 999 /var/lib/keys/link",
+                       "volume /var/lib/other uid=999,gid=999,mode=755; volume /var/lib/data uid=1000; data /var/lib/data/logs 1000"):
             with self.subTest(mounts):
                 run = start(mounts)
-                self.assertEqual((run.stdout, run.stderr), (f"{user} /usr/libexec/squall-broker a b /scratch\n", ""))
+                self.assertEqual((run.stdout, run.stderr), ("1000 /usr/libexec/squall-broker a b /scratch\n", ""))
+
+    def test_a_mount_that_needs_the_former_user_selects_it(self):
+        for mounts, path in (("volume /var/lib/squall uid=999,gid=999,mode=750", "/var/lib/squall"),
+                             ("volume /var/lib/data mode=755; data /var/lib/data/logs 999", "/var/lib/data/logs"),
+                             ("volume '/var/lib/data 1' uid=999,gid=999,mode=755", "/var/lib/data 1"),
+                             ("volume /var/lib/data uid=999,mode=755; volume /var/lib/scenarios uid=1000,mode=755", "/var/lib/data"),
+                             ("volume /var/lib/keys mode=755; key /var/lib/keys 600", "/var/lib/keys/key.pem")):
+            with self.subTest(mounts):
+                run = start(mounts)
+                self.assertEqual(run.stdout, "999 /usr/libexec/squall-broker a b /scratch\n")
+                self.assertEqual(run.stderr, f"squall-broker: running as user 999, the owner of {path}\n")
+
+    def test_the_program_keeps_its_name_and_variables(self):
+        shell = "cp /bin/bash /usr/libexec/squall-broker; ln -s /usr/bin/squall-broker /var/kafka"
+        command = "KAFKA_SCRAM-SHA-512=x /var/kafka -c 'echo $UID $0; printenv KAFKA_SCRAM-SHA-512'"
+        for owner in (1000, 999):
+            run = start(f"{shell}; volume /var/lib/data uid={owner},mode=755", program=command, argument="")
+            self.assertEqual(run.stdout, f"{owner} squall-broker\nx\n", run.stderr)
+
+    def test_the_starting_user_can_stop_the_program(self):
+        mounts = "cp /bin/bash /usr/libexec/squall-broker; volume /var/lib/data uid=999,mode=755"
+        for signal in ("TERM", "INT", "HUP"):
+            script = f"""-c 'trap "echo stopped; exit 7" {signal}; cat; for n in {{1..200}}; do sleep 0.1; done' <<END\nread\nEND"""
+            run = start(mounts, program=f"timeout --foreground --preserve-status -s {signal} 3 squall-broker", argument=script)
+            self.assertEqual((run.returncode, run.stdout), (7, "read\nstopped\n"), run.stderr)
 
     def test_each_program_is_wrapped(self):
         for name in ("squall", "squall-cluster"):
-            self.assertIn(f"999 /usr/libexec/{name} ", start("volume /var/data uid=999,gid=999,mode=750", program=f"/usr/bin/{name}").stdout)
+            self.assertIn(f"999 /usr/libexec/{name} ", start("volume /var/lib/data uid=999,gid=999,mode=750", program=f"/usr/bin/{name}").stdout)
 
     def test_a_container_that_may_not_change_its_user_gets_the_remedy(self):
         run = start("volume /var/lib/squall uid=999,gid=999,mode=750", "--no-new-privs")
@@ -63,5 +86,5 @@ if __name__ == "__main__":
         probe = subprocess.run(["unshare", "--mount", "sh", "-ec", SYSTEM, "-", folder, "true"], capture_output=True, text=True, check=False)
     if probe.returncode:
         print(f"LEFT OUT: this test needs root and overlay mounts: {probe.stderr.strip()}")
-        sys.exit(77)
-    unittest.main()
+    else:
+        unittest.main()

@@ -47,11 +47,15 @@ if "drops" in MODES:
     kept_open.executescript("pragma journal_mode = wal; drop table if exists paid")
 consumer.subscribe(["in"])
 left = 15 if "short" in MODES else sys.maxsize
+queued = []
 while left > 0:
-    message = consumer.poll(1)
-    if message is not None and not message.error():
+    message = consumer.poll(12 if queued else 1)
+    if message is None and queued:
+        if "stalls" not in MODES or len(queued) > 15:
+            store(queued.pop(0))
+    elif message is not None and not message.error():
         left -= 1
-        for step in (commit, store) if "early" in MODES else (store, commit):
+        for step in (commit, store) if "early" in MODES else (queued.append if "slow" in MODES else store, commit):
             step(message)
             time.sleep(0.005)
 consumer.close()

@@ -112,6 +112,11 @@ class Long(Case):
     def test_a_program_may_end_before_later_inputs(self):
         self.assertEqual(self.passes(run("short"))["missing"], 45)
 
+    def test_a_slow_program_is_awaited_for_ten_minutes(self):
+        self.assertEqual(self.passes(run("slow", feed="count = 40"))["missing"], 0)
+        self.assertIn("results still arrived 10 minutes after the last input", " ".join(run("slow", feed="count = 70")["gates"]))
+        self.fails(run("slow stalls", feed="count = 40"), "outcome_at_least_once", "15 inputs without a result")
+
     def test_a_wrong_declaration_is_not_a_pass(self):
         for results, text in (('{ file = "none" }', "the file none does not exist"), ('{ command = ["false"] }', "code 1"),
                               (FILE.replace("csv:1", "csv:2"), 'id = "csv:1" in `results`')):

@@ -146,7 +146,7 @@ class Long(CommandCase):
     def test_a_long_command_shows_progress_in_a_log(self):
         self.write("s.toml", QUIET)
         run = self.squall("sweep", "s.toml", "--seeds", "1..10000000", "--budget", "20s", "--jobs", "1", env={})
-        self.assertRegex(run.stderr, r"\d+ runs.*\n")
+        self.assertRegex(run.stderr, r"\d+ runs, 0 failed, (0\.\d{3}|[1-9]\d*\.\d) runs/s, .*\d s left\n")
         self.assertNotRegex(run.stderr, "[\r\x1b]")
 
     def test_progress_has_no_estimate_before_a_run_has_ended(self):

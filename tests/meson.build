@@ -8,7 +8,7 @@ preload_settings = {'cpp_args': ['-U_FORTIFY_SOURCE'] + cpp.get_supported_argume
   'override_options': ['b_sanitize=none', 'optimization=0']}
 test_environment = {'SQUALL': squall.full_path(), 'SQUALL_BUILD': meson.project_build_root(), 'SQUALL_SOURCE_DIR': meson.project_source_root(),
   'SQUALL_SCENARIOS': meson.project_source_root() / 'scenarios', 'PYTHONDONTWRITEBYTECODE': '1', 'AWS_EC2_METADATA_DISABLED': 'true',
-  'SQUALL_NO_PROGRESS': '1'}
+  'SQUALL_NO_PROGRESS': '1', 'SQUALL_TEST_ASAN': get_option('b_sanitize').contains('address') ? '1' : ''}
 
 # The programs of the suite `unit`, and those that the suites `clients` and `long` start.
 unit_programs = []

@@ -5,7 +5,6 @@ Usage: estimate_test.py SQUALL [CASE...]. CPU time is printed, but not judged.
 
 import json
 import os
-import pathlib
 import subprocess
 import sys
 import tempfile
@@ -64,8 +63,8 @@ def measure(squall, path):
 
 def main(squall, *names):
     wrong, judged = [], ["events", "memory_bytes"]
-    if b"__asan_init" in pathlib.Path(squall).read_bytes():
-        print("REDUCED: memory is not judged, because AddressSanitizer adds its own")
+    if os.environ.get("SQUALL_TEST_ASAN"):
+        print("LEFT OUT: the estimates of memory, because AddressSanitizer adds its own")
         judged.remove("memory_bytes")
     for name in names or CASES:
         with tempfile.NamedTemporaryFile("w", suffix=".toml") as file:

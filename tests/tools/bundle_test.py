@@ -21,7 +21,8 @@ RAW_CONTROL = "[\x00-\x09\x0b-\x1f\x7f-\x9f\u202e]|\nFAKE"
 
 def limit_resources():
     resource.setrlimit(resource.RLIMIT_CPU, (10, 10))
-    resource.setrlimit(resource.RLIMIT_AS, (1 << 30, 1 << 30))
+    if not os.environ.get("SQUALL_TEST_ASAN"):  # AddressSanitizer reserves terabytes of address space
+        resource.setrlimit(resource.RLIMIT_AS, (1 << 30, 1 << 30))
 
 
 class BundleTest(CommandCase):

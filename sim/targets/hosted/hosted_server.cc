@@ -7,6 +7,7 @@
 
 #include "core/base/text.h"
 #include "core/runtime/deadline.h"
+#include "core/runtime/stack_change.h"
 #include "sim/scenario/language/fault_episodes.h"
 #include "sim/targets/hosted/server_tls.h"
 #include "sim/world/simulation.h"
@@ -74,7 +75,12 @@ std::optional<supervisor::ExitStatus> HostedServer::run_command(NodeProgram& pro
   const auto exit =
       program.run({.command = adapt_java_command(cluster_.java, *launcher_, command),
                    .directory = layout_.directory,
-                   .variables = {{"TZ", "UTC"}},
+                   .variables = {{"TZ", "UTC"},
+#if defined(SQUALL_ASAN)
+                                 // The leak check needs ptrace, so it would fail each exit of this build's broker.
+                                 {"LSAN_OPTIONS", "detect_leaks=0"}
+#endif
+                   },
                    .seed = machine_.simulation().fork_random(fmt::format("{} command {}", layout_.name, ++commands_)).next(),
                    .storage = storage});
   if (exit) return supervisor::ExitStatus{exit->code, exit->signal};

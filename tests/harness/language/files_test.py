@@ -24,7 +24,8 @@ def numbered(template, count):
 
 
 def cap_resources():
-    resource.setrlimit(resource.RLIMIT_AS, (1 << 30, 1 << 30))
+    if not os.environ.get("SQUALL_TEST_ASAN"):  # AddressSanitizer reserves terabytes of address space
+        resource.setrlimit(resource.RLIMIT_AS, (1 << 30, 1 << 30))
     resource.setrlimit(resource.RLIMIT_CPU, (10, 10))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/base/assert.h"
+#include "core/protocol/api.h"
 #include "core/protocol/messages/add_offsets_to_txn.h"
 #include "core/protocol/messages/add_partitions_to_txn.h"
 #include "core/protocol/messages/alter_configs.h"

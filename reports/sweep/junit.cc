@@ -51,7 +51,7 @@ std::string seed_text(const RunKey& key) {
 }  // namespace
 
 std::string junit_report(std::span<const RunRow> runs, const std::function<std::string(const RunRow&)>& how_to_replay,
-                         const DescribeCase& describe) {
+                         const DescribeCase& describe, std::span<const std::string> not_run) {
   const auto details = [&](const std::vector<const RunRow*>& of) { return describe ? details_xml(describe(of)) : ""; };
   std::string cases;
   std::size_t count = 0;
@@ -85,10 +85,18 @@ std::string junit_report(std::span<const RunRow> runs, const std::function<std::
     cases += broken;
     seconds += scenario_seconds;
   }
+  for (const std::string& scenario : not_run) {
+    cases += fmt::format(
+        "  <testcase classname=\"scenarios\" name=\"{}\">\n"
+        "    <skipped message=\"the sweep stopped before this scenario had a run\"/>\n  </testcase>\n",
+        xml_escaped(scenario));
+  }
+  const std::string skipped = not_run.empty() ? "" : fmt::format(" skipped=\"{}\"", not_run.size());
   return fmt::format(
-      "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"squall\" tests=\"{}\" failures=\"{}\" time=\"{:.3f}\">\n{}"
+      "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"squall\" tests=\"{}\" failures=\"{}\"{} "
+      "time=\"{:.3f}\">\n{}"
       "</testsuite>\n",
-      count + failures, failures, seconds, cases);
+      count + failures + not_run.size(), failures, skipped, seconds, cases);
 }
 
 }  // namespace squall::reports

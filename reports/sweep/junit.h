@@ -24,8 +24,9 @@ struct JunitDetails {
 using DescribeCase = std::function<JunitDetails(std::span<const RunRow* const>)>;
 
 // `runs` are in order: by scenario, then by seed. `how_to_replay` gives the text that stands below what was found in a run.
+// Each scenario of `not_run` becomes a skipped test case.
 [[nodiscard]] std::string junit_report(std::span<const RunRow> runs,
                                        const std::function<std::string(const RunRow&)>& how_to_replay,
-                                       const DescribeCase& describe = {});
+                                       const DescribeCase& describe = {}, std::span<const std::string> not_run = {});
 
 }  // namespace squall::reports

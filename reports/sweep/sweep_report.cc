@@ -156,18 +156,16 @@ std::string sweep_effort_line(const SweepOutcome& outcome, const SweepFindings& 
   return text + '\n';
 }
 
-// Empty if every scenario had a run.
-std::string scenarios_without_run_line(const SweepFindings& findings) {
-  std::int64_t all = 0;
-  std::int64_t without_run = 0;
-  for (const JsonView one : findings.by_scenario.elements()) {
-    ++all;
-    if (integer_of(one, "runs") == 0) ++without_run;
-  }
-  return without_run == 0 ? "" : fmt::format("the sweep stopped early: {} of {} scenarios had no run\n", without_run, all);
-}
-
 }  // namespace
+
+std::vector<std::string> scenarios_without_run(const SweepOutcome& outcome, const SweepFindings& findings) {
+  std::vector<std::string> names;
+  if (outcome.generated || outcome.left == 0) return names;
+  for (const JsonView one : findings.by_scenario.elements()) {
+    if (integer_of(one, "runs") == 0) names.emplace_back(one["scenario"].string().value_or(""));
+  }
+  return names;
+}
 
 std::int64_t Reached::share() const {
   const auto count = static_cast<std::int64_t>(points);
@@ -252,7 +250,10 @@ std::string sweep_text(const SweepOutcome& outcome, const SweepFindings& finding
     text += fmt::format("{} of {} kinds of faults never had an effect: {}\n", outcome.faults.never.size(), outcome.faults.kinds,
                         fmt::join(outcome.faults.never, ", "));
   }
-  if (!outcome.generated && outcome.left > 0 && !outcome.runs.empty()) text += scenarios_without_run_line(findings);
+  if (const std::size_t omitted = scenarios_without_run(outcome, findings).size(); omitted > 0 && !outcome.runs.empty()) {
+    text += fmt::format("the sweep stopped early: {} of {} scenarios had no run\n", omitted,
+                        findings.by_scenario.elements().size());
+  }
   if (outcome.runs.empty()) {
     const bool had_none = outcome.left == 0 && !outcome.interrupted && !outcome.aborted && outcome.inconclusive == 0;
     text += fmt::format("inconclusive: no runs{}\n", had_none ? "; the sweep has more shards than runs" : "");

@@ -117,5 +117,7 @@ struct SweepTextOptions {
                                      SweepTextOptions options);
 [[nodiscard]] std::string sweep_json(const SweepOutcome& outcome, const SweepFindings& findings, Reader& reader);
 [[nodiscard]] std::string sweep_junit(const SweepOutcome& outcome, const SweepFindings& findings, Reader& reader);
+// The scenarios that a sweep, which stopped early, did not reach.
+[[nodiscard]] std::vector<std::string> scenarios_without_run(const SweepOutcome& outcome, const SweepFindings& findings);
 
 }  // namespace squall::reports

@@ -215,6 +215,13 @@ class SweepTest(command_case.CommandCase):
         self.assertEqual(run.returncode, 0, run.stdout)
         self.assertIn("not run", run.stdout)
 
+    def test_junit_lists_a_scenario_without_a_run_as_skipped(self):
+        run = self.sweep("bad", "good", "--jobs", "1", "--failures", "1", "--junit", "out.xml")
+        self.assertIn("2 of 3 scenarios had no run", run.stdout)
+        suite = xml.etree.ElementTree.parse(self.folder / "out.xml").getroot()
+        self.assertEqual([suite.get(key) for key in ("tests", "failures", "skipped")], ["3", "1", "2"])
+        self.assertEqual([case.get("name")[:4] for case in suite.findall("testcase[skipped]")], ["good", "good"])
+
     def test_a_sweep_without_a_run_fails_for_who_reads_junit_too(self):
         run = self.sweep("good", "--budget", "1ns", "--junit", "none.xml")
         self.assertEqual(run.returncode, 1)

@@ -235,7 +235,7 @@ class ImpactPrinter {
     for (const Loss& loss : losses) {
       const std::string offsets =
           loss.first_offset < 0 ? "" : fmt::format(" offsets {}-{}", loss.first_offset, loss.last_offset);
-      lost.push_back(fmt::format("{}{}: {}, written {}-{}; {}", loss.partition, offsets, loss.records,
+      lost.push_back(fmt::format("{}{}: {}, acknowledged {}-{}; {}", loss.partition, offsets, loss.records,
                                  show_moment(loss.first_acked), show_moment(loss.last_acked), describe(loss.cause)));
     }
     if (detail_ != Detail::harm_only || impact_.records_lost > 0) row("lost", lost);

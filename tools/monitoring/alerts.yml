@@ -110,7 +110,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} became a leader from outside the ISR."
-          description: Acknowledged records may be lost. Disable unclean.leader.election.enable unless that is acceptable.
+          description: >-
+            Acknowledged records may be lost. Disable unclean.leader.election.enable unless that is acceptable.
+            If it is disabled, all in-sync replicas had crashed; look for the events loss-possible and records-lost.
       - alert: SquallControllerFlapping
         expr: sum(increase(squall_controller_elections_total[10m])) > 5
         labels: {severity: warning}

@@ -143,12 +143,20 @@ class WaitSplitter {
       const Duration session = setting("zookeeper.session.timeout.ms");
       return {"zookeeper.session.timeout.ms", session, session * 2 / 3, session + std::chrono::seconds{2}};
     }
+    return kraft_session();
+  }
+
+  [[nodiscard]] WaitTimer kraft_session() const {
     const Duration session = setting("broker.session.timeout.ms");
     return {"broker.session.timeout.ms", session, session - setting("broker.heartbeat.interval.ms"), session * 9 / 8};
   }
 
-  [[nodiscard]] WaitTimer controller_timer() const {
-    if (in_zookeeper_mode(plan_)) return broker_session();
+  // A migration begins with ZooKeeper's timers, and ends with those of KRaft.
+  [[nodiscard]] WaitTimer if_migrating(const WaitTimer& timer) const { return plan_.migration ? timer : WaitTimer{}; }
+
+  [[nodiscard]] WaitTimer controller_timer() const { return in_zookeeper_mode(plan_) ? broker_session() : quorum_timer(); }
+
+  [[nodiscard]] WaitTimer quorum_timer() const {
     const Duration fetch = setting("controller.quorum.fetch.timeout.ms");
     return {"controller.quorum.fetch.timeout.ms", fetch, fetch / 2,
             2 * (fetch + setting("controller.quorum.election.timeout.ms"))};
@@ -181,7 +189,7 @@ class WaitSplitter {
       // Partitions keep working without a controller, unless they also need a new leader.
       const bool has_elections = in_zookeeper_mode(plan_) || plan_.first_voters().size() > 1;
       if (has_elections && (!outage_.workload.empty() || is_elected_after(step.at)))
-        add_if_matched(step.at, "until a new controller was elected", {controller_timer()});
+        add_if_matched(step.at, "until a new controller was elected", {controller_timer(), if_migrating(quorum_timer())});
     } else if (is_partition && (step.kind == "election" || step.kind == "isr")) {
       add_leader_change(step);
     } else if (step.kind == "transaction" && step.text.contains("times out") && is_read()) {
@@ -276,12 +284,16 @@ class WaitSplitter {
         const bool has_session =
             std::ranges::any_of(suspects_, [this](const InjectedFault* fault) { return may_end_session(*fault); });
         add_if_matched(step.at, "until a follower left the ISR",
-                       {has_session ? broker_session() : WaitTimer{}, {"replica.lag.time.max.ms", lag, lag, lag * 3 / 2}});
+                       {has_session ? broker_session() : WaitTimer{},
+                        has_session ? if_migrating(kraft_session()) : WaitTimer{},
+                        {"replica.lag.time.max.ms", lag, lag, lag * 3 / 2}});
       }
       return;
     }
     const bool has_one_replica = plan_.replication_of(topic_) == 1;
-    if (!has_one_replica && add_if_matched(step.at, "until a new leader was elected", {broker_session()})) return;
+    if (!has_one_replica &&
+        add_if_matched(step.at, "until a new leader was elected", {broker_session(), if_migrating(kraft_session())}))
+      return;
     const InjectedFault* const ended = fault_ended_before(step.at, broker_session().latest + long_wait_min);
     if (ended == nullptr || since_fault(step.at) < broker_session().earliest) return;
     const std::string until = "until a replica that could lead was back";

@@ -109,6 +109,16 @@ class Quick(CommandCase):
             run = { duration = "32s" }""")
         self.assertRegex(self.lines("s.toml")["wait"], r": 14s until the fault ended, then 11\.\ds more, after the fault had ended$")
 
+    def test_a_migrated_cluster_waits_for_the_session_of_kraft(self):
+        self.write("s.toml", """title = "t"
+            cluster = { ensemble = 3, brokers = 3, controllers = 3 }
+            topic = [{ name = "t", replication = 3 }]
+            workload = [{ produce = "t", rate = "20/s", request_timeout = "2s" }]
+            migration = { at = "1s" }
+            fault = [{ at = "15s", crash = { node = "leader(t/0)", for = "15s" } }]
+            run = { duration = "32s" }""")
+        self.assertIn("until a new leader was elected (broker.session.timeout.ms = 9s)", self.lines("s.toml")["wait"])
+
     def test_a_single_node_waits_for_no_election(self):
         self.assertNotIn("controller.quorum", self.squall("run", "broker/disk_full", "--seed", "1").stdout)
 

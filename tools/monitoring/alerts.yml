@@ -112,7 +112,8 @@ groups:
           summary: "{{ $labels.instance }} became a leader from outside the ISR."
           description: >-
             Acknowledged records may be lost. Disable unclean.leader.election.enable unless that is acceptable.
-            If it is disabled, all in-sync replicas had crashed; look for the events loss-possible and records-lost.
+            If it is disabled, an operator forced the election, or all in-sync replicas had crashed.
+            Look for the events loss-possible and records-lost.
       - alert: SquallControllerFlapping
         expr: sum(increase(squall_controller_elections_total[10m])) > 5
         labels: {severity: warning}

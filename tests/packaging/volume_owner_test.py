@@ -48,6 +48,7 @@ class VolumeOwner(unittest.TestCase):
 
     def test_a_mount_that_needs_the_former_user_selects_it(self):
         for mounts, path in (("volume /var/lib/squall uid=999,gid=999,mode=750", "/var/lib/squall"),
+                             ("volume /var/lib/squall mode=777; data /var/lib/squall/data 999", "/var/lib/squall/data"),
                              ("volume /var/lib/data mode=755; data /var/lib/data/logs 999", "/var/lib/data/logs"),
                              ("volume '/var/lib/data 1' uid=999,gid=999,mode=755", "/var/lib/data 1"),
                              ("volume /var/lib/data uid=999,mode=755; volume /var/lib/scenarios uid=1000,mode=755", "/var/lib/data"),

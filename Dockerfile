@@ -11,7 +11,8 @@ COPY --from=build /packages /packages
 RUN /packages/install
 ENV SQUALL_KAFKA_ENV=true
 ENV SQUALL_DATA_DIR=/var/lib/kafka/data
-USER 1000:0
+# Naming group 0 here would drop the membership of group 999.
+USER 1000
 WORKDIR /var/lib/squall
 # A volume on /var/lib/kafka/data would hide the data of a mount on /var/lib/kafka, which works with earlier releases.
 VOLUME /var/lib/squall

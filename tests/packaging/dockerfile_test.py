@@ -23,6 +23,8 @@ class OneImage(unittest.TestCase):
             instruction, _, value = line.partition(" ")
             if instruction in KEYS:
                 settings += [f"{KEYS[instruction]}={one}" for one in (json.loads(value) if value.startswith("[") else [value])]
+        group = re.search(rf"^useradd --uid {image.USER_ID} --gid (\d+) --groups 999 ", INSTALL, re.M)[1]
+        settings = [f"{one}:{group}" if one.startswith("user=") else one for one in settings]
         only_in_archive = ("env=PATH=", "volume=/var/lib/kafka/data")  # that volume would hide a mount of the Dockerfile's users
         self.assertCountEqual(settings, [setting for setting in image.SETTINGS if not setting.startswith(only_in_archive)])
 

@@ -3,6 +3,8 @@
 Each case installs the wrappers on an overlay of this system, in its own mount namespace. That needs root.
 """
 
+import os
+import pty
 import subprocess
 import tempfile
 import unittest
@@ -25,13 +27,14 @@ volume() { mkdir -p "$1" && mount -t tmpfs -o "$2" none "$1"; }
 data() { install -d -o "$2" "$1" && install -o "$2" /dev/null "$1/meta.properties"; }
 key() { install -o 999 -g 999 -m "$2" /dev/null "$1/key.pem" && mount -o remount,ro "$1"; }
 """
+SHELL_ON_OLD_VOLUME = "cp /bin/bash /usr/libexec/squall-broker; volume /var/lib/data uid=999,mode=755"
 
 
-def start(mounts, *options, program="/usr/bin/squall-broker", argument="'a b'"):
+def start(mounts, *options, program="/usr/bin/squall-broker", argument="'a b'", stdin=None):
     with tempfile.TemporaryDirectory() as work:
-        command = f"setpriv --reuid 1000 --regid 0 --clear-groups {' '.join(options)} env TMPDIR=/scratch {program} {argument}"
+        command = f"setpriv --reuid 1000 --regid 0 --groups 999 {' '.join(options)} env TMPDIR=/scratch {program} {argument}"
         return subprocess.run(["unshare", "--mount", "sh", "-ec", f"{SYSTEM}\n{mounts}\n{command}", "-", work, INSTALL],
-                              capture_output=True, text=True, cwd="/", check=False)
+                              stdin=stdin, capture_output=True, text=True, cwd="/", check=False)
 
 
 class VolumeOwner(unittest.TestCase):
@@ -40,8 +43,10 @@ class VolumeOwner(unittest.TestCase):
                        "volume /var/lib/squall uid=999,gid=0,mode=775",
                        "volume /var/lib/squall uid=998,gid=999,mode=750",
                        "volume /var/lib/keys uid=999,gid=999,mode=755; key /var/lib/keys 644",
+                       "volume /var/lib/keys mode=755; key /var/lib/keys 640",
                        "volume /var/lib/keys mode=755; ln -s absent /var/lib/keys/link; chown -h 999 /var/lib/keys/link",
-                       "volume /var/lib/other uid=999,gid=999,mode=755; volume /var/lib/data uid=1000; data /var/lib/data/logs 1000"):
+                       "volume /var/lib/other uid=999,gid=999,mode=755; volume /var/lib/data uid=1000; data /var/lib/data/logs 1000",
+                       "volume /var/lib/project uid=1000; install -d -o 999 /var/lib/project/redis; install -d -o 999 -m 700 /var/lib/project/db"):
             with self.subTest(mounts):
                 run = start(mounts)
                 self.assertEqual((run.stdout, run.stderr), ("1000 /usr/libexec/squall-broker a b /scratch\n", ""))
@@ -50,6 +55,11 @@ class VolumeOwner(unittest.TestCase):
         for mounts, path in (("volume /var/lib/squall uid=999,gid=999,mode=750", "/var/lib/squall"),
                              ("volume /var/lib/squall mode=777; data /var/lib/squall/data 999", "/var/lib/squall/data"),
                              ("volume /var/lib/data mode=755; data /var/lib/data/logs 999", "/var/lib/data/logs"),
+                             ("volume /var/lib/data mode=755; install -d -o 999 /var/lib/data/logs", "/var/lib/data/logs"),
+                             ("volume /var/lib/project uid=1000; data /var/lib/project/logs 999; chmod 700 /var/lib/project/logs",
+                              "/var/lib/project/logs"),
+                             ("volume /var/lib/squall uid=999,mode=750; volume /var/lib/project uid=1000; data /var/lib/project/logs 1000",
+                              "/var/lib/squall"),
                              ("volume '/var/lib/data 1' uid=999,gid=999,mode=755", "/var/lib/data 1"),
                              ("volume /var/lib/data uid=999,mode=755; volume /var/lib/scenarios uid=1000,mode=755", "/var/lib/data"),
                              ("volume /var/lib/keys mode=755; key /var/lib/keys 600", "/var/lib/keys/key.pem")):
@@ -60,17 +70,29 @@ class VolumeOwner(unittest.TestCase):
 
     def test_the_program_keeps_its_name_and_variables(self):
         shell = "cp /bin/bash /usr/libexec/squall-broker; ln -s /usr/bin/squall-broker /var/kafka"
-        command = "KAFKA_SCRAM-SHA-512=x /var/kafka -c 'echo $UID $0; printenv KAFKA_SCRAM-SHA-512'"
+        command = "KAFKA_SCRAM-SHA-512=x UID=999 name=y PATH=/opt /var/kafka -c 'echo $EUID $0 $name $PATH; /usr/bin/printenv KAFKA_SCRAM-SHA-512'"
         for owner in (1000, 999):
             run = start(f"{shell}; volume /var/lib/data uid={owner},mode=755", program=command, argument="")
-            self.assertEqual(run.stdout, f"{owner} squall-broker\nx\n", run.stderr)
+            self.assertEqual(run.stdout, f"{owner} squall-broker y /opt\nx\n", run.stderr)
 
     def test_the_starting_user_can_stop_the_program(self):
-        mounts = "cp /bin/bash /usr/libexec/squall-broker; volume /var/lib/data uid=999,mode=755"
         for signal in ("TERM", "INT", "HUP"):
             script = f"""-c 'trap "echo stopped; exit 7" {signal}; cat; for n in {{1..200}}; do sleep 0.1; done' <<END\nread\nEND"""
-            run = start(mounts, program=f"timeout --foreground --preserve-status -s {signal} 3 squall-broker", argument=script)
+            run = start(SHELL_ON_OLD_VOLUME, program=f"timeout --foreground --preserve-status -s {signal} 3 squall-broker", argument=script)
             self.assertEqual((run.returncode, run.stdout), (7, "read\nstopped\n"), run.stderr)
+
+    def test_a_terminal_does_not_hide_an_interrupt(self):
+        terminal, stdin = pty.openpty()
+        self.addCleanup(os.close, terminal)
+        self.addCleanup(os.close, stdin)
+        script = """-c 'trap "exit 7" INT; for n in {1..200}; do sleep 0.1; done'"""
+        run = start(SHELL_ON_OLD_VOLUME, program="timeout --foreground --preserve-status -s INT 3 squall-broker", argument=script, stdin=stdin)
+        self.assertEqual(run.returncode, 7, run.stderr)
+
+    def test_the_program_does_not_outlive_a_kill(self):
+        script = "-c 'echo started; for n in {1..100}; do sleep 0.1; done; echo alive'"
+        run = start(SHELL_ON_OLD_VOLUME, program="timeout --foreground -s KILL 3 squall-broker", argument=script)
+        self.assertEqual(run.stdout, "started\n", run.stderr)
 
     def test_each_program_is_wrapped(self):
         for name in ("squall", "squall-cluster"):

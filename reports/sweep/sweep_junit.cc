@@ -63,7 +63,7 @@ std::string sweep_junit(const SweepOutcome& outcome, const SweepFindings& findin
     }
     return details;
   };
-  return junit_report(cases, replay, describe, scenarios_without_run(outcome, findings));
+  return junit_report(cases, replay, describe, findings.without_run);
 }
 
 }  // namespace squall::reports

@@ -158,15 +158,6 @@ std::string sweep_effort_line(const SweepOutcome& outcome, const SweepFindings& 
 
 }  // namespace
 
-std::vector<std::string> scenarios_without_run(const SweepOutcome& outcome, const SweepFindings& findings) {
-  std::vector<std::string> names;
-  if (outcome.generated || outcome.left == 0) return names;
-  for (const JsonView one : findings.by_scenario.elements()) {
-    if (integer_of(one, "runs") == 0) names.emplace_back(one["scenario"].string().value_or(""));
-  }
-  return names;
-}
-
 std::int64_t Reached::share() const {
   const auto count = static_cast<std::int64_t>(points);
   return count == 0 ? scenarios::probability_certain
@@ -250,7 +241,7 @@ std::string sweep_text(const SweepOutcome& outcome, const SweepFindings& finding
     text += fmt::format("{} of {} kinds of faults never had an effect: {}\n", outcome.faults.never.size(), outcome.faults.kinds,
                         fmt::join(outcome.faults.never, ", "));
   }
-  if (const std::size_t omitted = scenarios_without_run(outcome, findings).size(); omitted > 0 && !outcome.runs.empty()) {
+  if (const std::size_t omitted = findings.without_run.size(); omitted > 0 && !outcome.runs.empty()) {
     text += fmt::format("the sweep stopped early: {} of {} scenarios had no run\n", omitted,
                         findings.by_scenario.elements().size());
   }

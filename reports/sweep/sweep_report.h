@@ -94,8 +94,9 @@ struct SweepFindings {
   std::string real_target{};                            // its label; empty: the simulator
   std::string target_option{};                          // the value of --target
   SweptPrograms programs{};
-  Json differences{};             // null without --against
-  std::string server_programs{};  // their labels; empty if no scenario has any
+  Json differences{};                      // null without --against
+  std::string server_programs{};           // their labels; empty if no scenario has any
+  std::vector<std::string> without_run{};  // the scenarios of this shard that the sweep did not reach before it stopped
 
   // The values of --vary as an object; missing if the run is not of a variant.
   [[nodiscard]] JsonView variant_of(const RunRow& run) const;
@@ -117,7 +118,5 @@ struct SweepTextOptions {
                                      SweepTextOptions options);
 [[nodiscard]] std::string sweep_json(const SweepOutcome& outcome, const SweepFindings& findings, Reader& reader);
 [[nodiscard]] std::string sweep_junit(const SweepOutcome& outcome, const SweepFindings& findings, Reader& reader);
-// The scenarios that a sweep, which stopped early, did not reach.
-[[nodiscard]] std::vector<std::string> scenarios_without_run(const SweepOutcome& outcome, const SweepFindings& findings);
 
 }  // namespace squall::reports

@@ -222,6 +222,11 @@ class SweepTest(command_case.CommandCase):
         self.assertEqual([suite.get(key) for key in ("tests", "failures", "skipped")], ["3", "1", "2"])
         self.assertEqual([case.get("name")[:4] for case in suite.findall("testcase[skipped]")], ["good", "good"])
 
+    def test_a_shard_does_not_skip_the_scenarios_of_other_shards(self):
+        run = self.sweep("bad", "good", "--seeds", "1..1", "--shard", "1/2", "--jobs", "1", "--failures", "1", "--junit", "out.xml")
+        self.assertIn("1 of 3 scenarios had no run", run.stdout)
+        self.assertEqual(xml.etree.ElementTree.parse(self.folder / "out.xml").getroot().get("skipped"), "1")
+
     def test_a_sweep_without_a_run_fails_for_who_reads_junit_too(self):
         run = self.sweep("good", "--budget", "1ns", "--junit", "none.xml")
         self.assertEqual(run.returncode, 1)

@@ -39,9 +39,14 @@ void FindingsCollector::collect() {
   findings_.server_programs = settings_.server_programs;
   findings_.programs = results_.programs();
   std::map<std::int64_t, std::string> worst_bundles;
+  const SweepJobs jobs{settings_.scenarios, settings_.shard};
+  std::size_t index = 0;
   for (const SweepScenario& one : settings_.scenarios) {
     const auto own = std::ranges::equal_range(results_.runs(), one.scenario.name, {},
                                               [](const reports::RunRow& run) { return run.key.scenario; });
+    std::uint64_t round = 0;
+    if (own.empty() && !settings_.generated && jobs.next_of(index, round)) findings_.without_run.push_back(one.scenario.name);
+    ++index;
     Json summary = Json::object({{"scenario", one.scenario.name}});
     if (one.variant) summary.add({{"base", one.variant->base}, {"variant", Json::parse(one.variant->settings).value()}});
     const Json impact = summarize({own.begin(), own.end()});

@@ -120,6 +120,20 @@ bool recovery_overflows_cache(const RunFacts& run) {
          });
 }
 
+// Whether an ISR changed after a failover whose old controller may have left its connections open.
+bool altered_isr_after_failover(const RunFacts& run) {
+  using enum FaultKind;
+  const auto fault = std::ranges::find(run.result.timeline, EntryKind::fault, &TimelineEntry::kind);
+  const auto is_failover = [&](const Journal::Entry& one) {
+    return one.subject == "cluster" && one.step.kind == "election" && fault != run.result.timeline.end() &&
+           one.step.at > fault->at;
+  };
+  const auto& journal = run.result.journal;
+  return run.hit("regression: a voter stands because its leader is silent") && run.had(power_cut, pause, partition, clog) &&
+         std::any_of(std::ranges::find_if(journal, is_failover), journal.end(),
+                     [](const Journal::Entry& one) { return one.step.kind == "isr"; });
+}
+
 struct Row {
   KnownDifference difference;
   Part part;
@@ -152,6 +166,11 @@ constexpr Row rows[] = {
        return run.hit("regression: a voter stands because its leader is silent") && run.result.faults_that_hit > 0 &&
               !run.result.impact.outages.empty();
      }},
+    {{"silent-old-controller", "Kafka",
+      "An ISR changed after the active controller had fallen silent. Kafka first sends the change to the old controller, and "
+      "waits 10 to 60 s for it, so an outage may be too short, also under emulation. Check it with --target kafka-sim:PATH."},
+     Part::broker,
+     altered_isr_after_failover},
     {{"resignation-on-disk-error", "Kafka",
       "A server stopped after a disk error, in a quorum of several voters. As the active controller, Squall resigns first and "
       "Kafka just exits, so the failover is too short by up to controller.quorum.fetch.timeout.ms. Set cluster.emulate = "

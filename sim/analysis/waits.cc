@@ -138,25 +138,26 @@ class WaitSplitter {
     return last;
   }
 
+  // A migration changes the timers when the quorum takes over, and a rollback changes them again.
+  [[nodiscard]] bool has_zookeeper_controller() const {
+    for (const TimelineEntry& entry : result_.timeline | std::views::reverse) {
+      const bool is_change = entry.code == EntryCode::quorum_takes_over || entry.code == EntryCode::zookeeper_takes_over;
+      if (is_change && entry.at <= outage_.begin) return entry.code == EntryCode::zookeeper_takes_over;
+    }
+    return in_zookeeper_mode(plan_);
+  }
+
   [[nodiscard]] WaitTimer broker_session() const {
-    if (in_zookeeper_mode(plan_)) {
+    if (has_zookeeper_controller()) {
       const Duration session = setting("zookeeper.session.timeout.ms");
       return {"zookeeper.session.timeout.ms", session, session * 2 / 3, session + std::chrono::seconds{2}};
     }
-    return kraft_session();
-  }
-
-  [[nodiscard]] WaitTimer kraft_session() const {
     const Duration session = setting("broker.session.timeout.ms");
     return {"broker.session.timeout.ms", session, session - setting("broker.heartbeat.interval.ms"), session * 9 / 8};
   }
 
-  // A migration begins with ZooKeeper's timers, and ends with those of KRaft.
-  [[nodiscard]] WaitTimer if_migrating(const WaitTimer& timer) const { return plan_.migration ? timer : WaitTimer{}; }
-
-  [[nodiscard]] WaitTimer controller_timer() const { return in_zookeeper_mode(plan_) ? broker_session() : quorum_timer(); }
-
-  [[nodiscard]] WaitTimer quorum_timer() const {
+  [[nodiscard]] WaitTimer controller_timer() const {
+    if (has_zookeeper_controller()) return broker_session();
     const Duration fetch = setting("controller.quorum.fetch.timeout.ms");
     return {"controller.quorum.fetch.timeout.ms", fetch, fetch / 2,
             2 * (fetch + setting("controller.quorum.election.timeout.ms"))};
@@ -189,7 +190,7 @@ class WaitSplitter {
       // Partitions keep working without a controller, unless they also need a new leader.
       const bool has_elections = in_zookeeper_mode(plan_) || plan_.first_voters().size() > 1;
       if (has_elections && (!outage_.workload.empty() || is_elected_after(step.at)))
-        add_if_matched(step.at, "until a new controller was elected", {controller_timer(), if_migrating(quorum_timer())});
+        add_if_matched(step.at, "until a new controller was elected", {controller_timer()});
     } else if (is_partition && (step.kind == "election" || step.kind == "isr")) {
       add_leader_change(step);
     } else if (step.kind == "transaction" && step.text.contains("times out") && is_read()) {
@@ -284,16 +285,12 @@ class WaitSplitter {
         const bool has_session =
             std::ranges::any_of(suspects_, [this](const InjectedFault* fault) { return may_end_session(*fault); });
         add_if_matched(step.at, "until a follower left the ISR",
-                       {has_session ? broker_session() : WaitTimer{},
-                        has_session ? if_migrating(kraft_session()) : WaitTimer{},
-                        {"replica.lag.time.max.ms", lag, lag, lag * 3 / 2}});
+                       {has_session ? broker_session() : WaitTimer{}, {"replica.lag.time.max.ms", lag, lag, lag * 3 / 2}});
       }
       return;
     }
     const bool has_one_replica = plan_.replication_of(topic_) == 1;
-    if (!has_one_replica &&
-        add_if_matched(step.at, "until a new leader was elected", {broker_session(), if_migrating(kraft_session())}))
-      return;
+    if (!has_one_replica && add_if_matched(step.at, "until a new leader was elected", {broker_session()})) return;
     const InjectedFault* const ended = fault_ended_before(step.at, broker_session().latest + long_wait_min);
     if (ended == nullptr || since_fault(step.at) < broker_session().earliest) return;
     const std::string until = "until a replica that could lead was back";
@@ -350,6 +347,9 @@ class WaitSplitter {
     const std::string text = fault.text();
     const bool has_controller_nodes =
         std::ranges::none_of(plan_.servers, [](const ServerPlan& one) { return one.is_broker && one.is_controller; });
+    // A new controller starts every session again.
+    const bool ends_process = kind_of(fault) != "pause" && stops_process(fault);
+    if (has_controller_nodes && ends_process && !text.contains("broker-")) return false;
     return !has_controller_nodes || !text.contains(" and ") || text.contains("controller-") || text.contains("zookeeper-") ||
            text.contains("more");
   }
@@ -424,6 +424,12 @@ class WaitSplitter {
     };
     if (lacked_replicas() && has_event_near_end(backoff + wait_slack, is_expansion)) return until_enough_replicas();
     if (const InjectedFault* fault = fault_ended_before(outage_.end, wait_slack)) return until_fault_ended(*fault);
+    const auto is_shrink = [this](const Journal::Entry& one) {
+      return one.subject == log_name_ && one.step.kind == "isr" && !is_isr_expansion(one.step);
+    };
+    // No timer explains a change of the ISR that was slow to reach the controller.
+    if (!is_read() && !has_new_leader_ && has_event_near_end(wait_slack, is_shrink))
+      return {outage_.end, "until a follower left the ISR"};
     if (workload_ != nullptr && request_timer().matches(outage_.length()))
       return wait_part(outage_.end, "until a request timed out", request_timer());
     const auto is_rebalance = [](const Journal::Entry& one) { return one.step.kind == "rebalance"; };

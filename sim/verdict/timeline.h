@@ -30,7 +30,9 @@ enum class EntryCode : std::uint8_t {
   fatal_error,
   start_failed,
   request_affected,
-  server_log
+  server_log,
+  quorum_takes_over,
+  zookeeper_takes_over
 };
 
 struct TimelineEntry {

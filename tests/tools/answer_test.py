@@ -109,15 +109,30 @@ class Quick(CommandCase):
             run = { duration = "32s" }""")
         self.assertRegex(self.lines("s.toml")["wait"], r": 14s until the fault ended, then 11\.\ds more, after the fault had ended$")
 
-    def test_a_migrated_cluster_waits_for_the_session_of_kraft(self):
+    def test_a_migration_waits_for_the_timers_of_the_controller_that_leads(self):
+        kraft, zookeeper = "broker.session.timeout.ms = 9s", "zookeeper.session.timeout.ms = 10s"
+        for times, setting in ('at = "1s"', kraft), ('at = "41s"', zookeeper), ('at = "1s", back_at = "8s"', zookeeper):
+            self.write("s.toml", f"""title = "t"
+                cluster = {{ ensemble = 3, brokers = 3, controllers = 3, config.zookeeper.session.timeout.ms = 10000 }}
+                topic = [{{ name = "t", replication = 3 }}]
+                workload = [{{ produce = "t", rate = "20/s", request_timeout = "2s" }}]
+                migration = {{ {times} }}
+                fault = [{{ at = "25s", crash = {{ node = "leader(t/0)", for = "15s" }} }}]
+                run = {{ duration = "42s" }}""")
+            self.assertIn(f"was elected ({setting})", self.squall("run", "s.toml").stdout)
+
+    def test_a_controller_failover_ends_no_broker_session(self):
         self.write("s.toml", """title = "t"
-            cluster = { ensemble = 3, brokers = 3, controllers = 3 }
-            topic = [{ name = "t", replication = 3 }]
-            workload = [{ produce = "t", rate = "20/s", request_timeout = "2s" }]
-            migration = { at = "1s" }
-            fault = [{ at = "15s", crash = { node = "leader(t/0)", for = "15s" } }]
-            run = { duration = "32s" }""")
-        self.assertIn("until a new leader was elected (broker.session.timeout.ms = 9s)", self.lines("s.toml")["wait"])
+            cluster = { brokers = 3, controllers = 3, config.replica.lag.time.max.ms = 2000 }
+            topic = [{ name = "t", replication = 3, config.replica.assignment = "1:2:3" }]
+            workload = [{ produce = "t", rate = "20/s" }]
+            fault = [{ at = "2s", power_cut = { node = "controller.active", for = "15s" } },
+                     { at = "9s", partition = { from = "broker.1", to = "broker.2", for = "5s" } }]
+            run = { duration = "18s" }""")
+        self.assertIn("until a follower left the ISR (replica.lag.time.max.ms = 2s)", self.lines("s.toml")["wait"])
+        self.assertIn("silent-old-controller", self.squall("run", "s.toml").stdout)
+        self.write("s.toml", (self.folder / "s.toml").read_text().replace("controller.active", "controller.standby"))
+        self.assertNotIn("silent-old-controller", self.squall("run", "s.toml").stdout)
 
     def test_a_single_node_waits_for_no_election(self):
         self.assertNotIn("controller.quorum", self.squall("run", "broker/disk_full", "--seed", "1").stdout)

@@ -53,7 +53,7 @@ bool MigrationOperator::move() {
     if (server.plan->is_controller) start_server(cluster_, server);
   }
   if (!restart_all_in(MetadataMode::migrating, false)) return false;
-  begin("the quorum takes over");
+  begin("the quorum takes over", EntryCode::quorum_takes_over);
   if (!wait_until([this] { return mirrored_; })) return false;
   if (!restart_all_in(MetadataMode::quorum, false)) return false;
   if (plan_.back_at) return wait_until([] { return false; });
@@ -72,7 +72,7 @@ void MigrationOperator::go_back() {
     resume_mirroring();
     stop_controllers();
   }
-  begin("/controller and /migration are deleted");
+  begin("/controller and /migration are deleted", EntryCode::zookeeper_takes_over);
   remove_znodes(clients_, cluster_.control_world(), {"/controller", "/migration"});
   cluster_.znodes_decide = true;
   static_cast<void>(restart_all_in(MetadataMode::znodes, false));
@@ -103,9 +103,9 @@ void MigrationOperator::stop_controllers() {
   }));
 }
 
-void MigrationOperator::begin(std::string step) {
+void MigrationOperator::begin(std::string step, EntryCode code) {
   step_ = std::move(step);
-  cluster_.timeline.add(cluster_.now(), EntryKind::phase, step_);
+  cluster_.timeline.add(cluster_.now(), EntryKind::phase, step_).code = code;
 }
 
 bool MigrationOperator::wait_until(const std::function<bool()>& holds) {

@@ -30,7 +30,7 @@ class MigrationOperator {
   [[nodiscard]] bool move();  // false: he turns back
   void go_back();
 
-  void begin(std::string step);
+  void begin(std::string step, EntryCode code = EntryCode::other);
   // May wait. False: it is time to turn back.
   [[nodiscard]] bool wait_until(const std::function<bool()>& holds);
   // Until it serves, and is in sync wherever it is a replica.

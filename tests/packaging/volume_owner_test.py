@@ -41,6 +41,7 @@ class VolumeOwner(unittest.TestCase):
     def test_other_mounts_keep_the_user(self):
         for mounts in ("",
                        "volume /var/lib/squall uid=999,gid=0,mode=775",
+                       "volume /var/lib/squall uid=999,gid=0,mode=775,ro",
                        "volume /var/lib/squall uid=998,gid=999,mode=750",
                        "volume /var/lib/keys uid=999,gid=999,mode=755; key /var/lib/keys 644",
                        "volume /var/lib/keys mode=755; key /var/lib/keys 640",

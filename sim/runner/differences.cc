@@ -11,8 +11,8 @@
 #include "core/runtime/events.h"
 #include "sim/features/applications/result/applications_result.h"
 #include "sim/programs/gaps.h"
+#include "sim/runner/difference_conditions.h"
 #include "sim/runner/runner.h"
-#include "sim/scenario/language/hardware_keys.h"
 #include "sim/scenario/plan/plan.h"
 
 namespace squall::scenarios {
@@ -25,114 +25,6 @@ enum class Part : std::uint8_t {
   programs,  // only server programs in virtual time
   clients,   // every target
 };
-
-struct RunFacts {
-  const Scenario& scenario;
-  const Plan& plan;
-  const RunResult& result;
-
-  // Whether a fault of one of these kinds had an effect.
-  template <class... Kinds>
-  [[nodiscard]] bool had(Kinds... kinds) const {
-    return std::ranges::any_of(result.faults, [&](const FaultEntry& one) { return (is_effective(one, kinds) || ...); });
-  }
-  // The duration of the longest such fault.
-  [[nodiscard]] Duration longest(FaultKind kind) const {
-    Duration longest{};
-    for (const TimelineEntry& entry : result.timeline) {
-      if (entry.fault > 0 && entry.fault <= result.faults.size() && is_effective(result.faults[entry.fault - 1], kind))
-        longest = std::max(longest, entry.lasts);
-    }
-    return longest;
-  }
-  [[nodiscard]] bool hit(std::string_view probe) const {
-    return std::ranges::any_of(probes, [&](const ReachedPoint* one) { return one->times() > 0 && one->name() == probe; });
-  }
-  [[nodiscard]] bool saw(runtime::EventName event) const {
-    return std::ranges::any_of(result.event_counts, [&](const auto& one) { return one.first == runtime::to_string(event); });
-  }
-  // Whether a client received the error with this Kafka name.
-  [[nodiscard]] bool got(std::string_view error) const {
-    return std::ranges::count(result.impact.errors, error, &ClientErrorCount::name) > 0;
-  }
-  [[nodiscard]] bool uses(ClientProfile profile) const {
-    return std::ranges::any_of(plan.workloads, [&](const WorkloadPlan& one) { return one.client.profile == profile; });
-  }
-
-  static bool is_effective(const FaultEntry& fault, FaultKind kind) {
-    return fault.effects > 0 && fault.kind == fault_info(kind).name;
-  }
-  const std::vector<ReachedPoint*>& probes = all_probes();
-};
-
-// Whether clients were waiting for a server when a fault ended and the server started again.
-bool waited_for_start(const RunFacts& run) {
-  using enum FaultKind;
-  return std::ranges::any_of(run.result.timeline, [&](const TimelineEntry& entry) {
-    if (entry.fault == 0 || entry.fault > run.result.faults.size()) return false;
-    const FaultEntry& fault = run.result.faults[entry.fault - 1];
-    Instant start = entry.at + entry.lasts;
-    for (const ServerStart& one : run.result.impact.cluster.starts) {
-      const bool is_same = one.node == fault.target && entry.at <= one.begin && one.begin < start + std::chrono::seconds{1};
-      if (is_same) start += one.log_loading.value_or(Duration{});
-    }
-    const auto is_kind = [&](FaultKind kind) { return RunFacts::is_effective(fault, kind); };
-    const auto ends_with_start = [&](const Outage& one) {
-      return one.begin < start && start <= one.end && one.end < start + std::chrono::seconds{2};
-    };
-    return std::ranges::any_of(std::array{crash, restart, power_cut, wipe}, is_kind) &&
-           std::ranges::count(run.plan.servers, fault.target, &ServerPlan::name) > 0 &&
-           std::ranges::any_of(run.result.impact.outages, ends_with_start);
-  });
-}
-
-std::int64_t network_peak(const RunFacts& run, std::int64_t ResourcePeaks::* figure) {
-  const ClusterImpact& impact = run.result.impact.cluster;
-  return impact.resources.empty() ? 0 : impact.highest(figure).*figure;
-}
-
-// Whether the round trip was long, and the traffic could fill a socket buffer.
-bool may_fill_window(const RunFacts& run) {
-  const auto& hardware = run.scenario.cluster.hardware_settings;
-  return network_peak(run, &ResourcePeaks::network_bytes_per_second) > 100'000 &&
-         (run.had(FaultKind::latency) ||
-          std::ranges::count(hardware, "network.latency", &ConfigEntries::value_type::first) > 0);
-}
-
-// Requests queue at a device that is busy for half of the time.
-bool is_loaded(const RunFacts& run, std::int64_t ResourcePeaks::* busy_share) {
-  return network_peak(run, busy_share) > 500'000;
-}
-
-// Whether a server may have recovered more data at a time than its page cache holds.
-bool recovery_overflows_cache(const RunFacts& run) {
-  const auto& starts = run.result.impact.cluster.starts;
-  if (starts.empty()) return false;
-  const Plan& plan = run.plan;
-  const auto number = [](const std::optional<std::string>& text) { return parse_quantity(text.value_or(""), Unit::count); };
-  const std::int64_t cache =
-      plan.page_cache.value_or(static_cast<std::int64_t>(configured_profile(run.scenario.cluster).page_cache_bytes));
-  const std::int64_t threads = plan.disks * number(plan.broker_value("num.recovery.threads.per.data.dir")).value_or(2);
-  return std::ranges::any_of(starts, [&](const ServerStart& one) { return one.disk_bytes > cache; }) &&
-         std::ranges::any_of(plan.topics, [&](const TopicPlan& topic) {
-           const auto segment = number(plan.topic_value(topic.name, "segment.bytes", "log.segment.bytes"));
-           return segment.value_or(1 << 30) > cache / threads / plan.scale;
-         });
-}
-
-// Whether an ISR changed after a failover whose old controller may have left its connections open.
-bool altered_isr_after_failover(const RunFacts& run) {
-  using enum FaultKind;
-  const auto fault = std::ranges::find(run.result.timeline, EntryKind::fault, &TimelineEntry::kind);
-  const auto is_failover = [&](const Journal::Entry& one) {
-    return one.subject == "cluster" && one.step.kind == "election" && fault != run.result.timeline.end() &&
-           one.step.at > fault->at;
-  };
-  const auto& journal = run.result.journal;
-  return run.hit("regression: a voter stands because its leader is silent") && run.had(power_cut, pause, partition, clog) &&
-         std::any_of(std::ranges::find_if(journal, is_failover), journal.end(),
-                     [](const Journal::Entry& one) { return one.step.kind == "isr"; });
-}
 
 struct Row {
   KnownDifference difference;
@@ -167,10 +59,11 @@ constexpr Row rows[] = {
               !run.result.impact.outages.empty();
      }},
     {{"silent-old-controller", "Kafka",
-      "An ISR changed after the active controller had fallen silent. Kafka first sends the change to the old controller, and "
-      "waits 10 to 60 s for it, so an outage may be too short, also under emulation. Check it with --target kafka-sim:PATH."},
+      "An ISR changed in an outage, after the active controller had fallen silent. Kafka first sends the change to the old "
+      "controller, and "
+      "waits 10 to 60 s for it, so the outage may be too short, also under emulation. Check it with --target kafka-sim:PATH."},
      Part::broker,
-     altered_isr_after_failover},
+     changed_isr_after_silent_failover},
     {{"resignation-on-disk-error", "Kafka",
       "A server stopped after a disk error, in a quorum of several voters. As the active controller, Squall resigns first and "
       "Kafka just exits, so the failover is too short by up to controller.quorum.fetch.timeout.ms. Set cluster.emulate = "

@@ -29,6 +29,7 @@ struct WaitTimer {
   Duration value;
   Duration earliest;
   Duration latest;
+  bool is_broker_session = false;
 
   [[nodiscard]] bool matches(Duration elapsed) const {
     return value > Duration{} && elapsed >= earliest - std::min(wait_slack, value / 8) && elapsed <= latest + wait_slack;
@@ -111,6 +112,7 @@ class WaitSplitter {
   }
 
   [[nodiscard]] bool is_read() const { return outage_.kind == OutageKind::read; }
+  [[nodiscard]] bool needs_followers() const { return !is_read() && (workload_ == nullptr || workload_->acks == "all"); }
   [[nodiscard]] Instant cursor() const { return parts_.empty() ? outage_.begin : parts_.back().end; }
   [[nodiscard]] Duration setting(std::string_view key) const { return server_time_setting(plan_, key); }
   [[nodiscard]] Duration since_fault(Instant at) const { return at - (fault_ != nullptr ? fault_->at : outage_.begin); }
@@ -142,7 +144,7 @@ class WaitSplitter {
   [[nodiscard]] bool has_zookeeper_controller() const {
     for (const TimelineEntry& entry : result_.timeline | std::views::reverse) {
       const bool is_change = entry.code == EntryCode::quorum_takes_over || entry.code == EntryCode::zookeeper_takes_over;
-      if (is_change && entry.at <= outage_.begin) return entry.code == EntryCode::zookeeper_takes_over;
+      if (is_change && entry.at <= event_at_) return entry.code == EntryCode::zookeeper_takes_over;
     }
     return in_zookeeper_mode(plan_);
   }
@@ -150,10 +152,10 @@ class WaitSplitter {
   [[nodiscard]] WaitTimer broker_session() const {
     if (has_zookeeper_controller()) {
       const Duration session = setting("zookeeper.session.timeout.ms");
-      return {"zookeeper.session.timeout.ms", session, session * 2 / 3, session + std::chrono::seconds{2}};
+      return {"zookeeper.session.timeout.ms", session, session * 2 / 3, session + std::chrono::seconds{2}, true};
     }
     const Duration session = setting("broker.session.timeout.ms");
-    return {"broker.session.timeout.ms", session, session - setting("broker.heartbeat.interval.ms"), session * 9 / 8};
+    return {"broker.session.timeout.ms", session, session - setting("broker.heartbeat.interval.ms"), session * 9 / 8, true};
   }
 
   [[nodiscard]] WaitTimer controller_timer() const {
@@ -168,19 +170,25 @@ class WaitSplitter {
             group.session_timeout - group.heartbeat_interval, group.session_timeout};
   }
 
-  // Adds a part if one of the timers has run since the fault, or since the previous part.
+  // Adds a part if one of the timers has run since the previous part or the nearest fault, or else since another fault.
   bool add_if_matched(Instant at, std::string_view until, std::initializer_list<WaitTimer> timers) {
-    for (const WaitTimer& timer : timers) {
-      const auto ran_since = [&](const InjectedFault* fault) { return timer.matches(at - fault->at); };
-      if (std::ranges::none_of(suspects_, ran_since) && !timer.matches(at - cursor())) continue;
-      parts_.push_back(wait_part(std::min(at, outage_.end), std::string{until}, timer));
-      return true;
+    for (const bool is_any_fault : {false, true}) {
+      for (const WaitTimer& timer : timers) {
+        const auto ran_since = [&](const InjectedFault* fault) {
+          return (is_any_fault || fault == fault_) && timer.matches(at - fault->at) &&
+                 (!timer.is_broker_session || may_end_session(*fault));
+        };
+        if (std::ranges::none_of(suspects_, ran_since) && !timer.matches(at - cursor())) continue;
+        parts_.push_back(wait_part(std::min(at, outage_.end), std::string{until}, timer));
+        return true;
+      }
     }
     return false;
   }
 
   void add_event(const Journal::Entry& entry) {
     const ExplanationStep& step = entry.step;
+    event_at_ = step.at;
     const bool is_partition = entry.subject == log_name_ || (!outage_.workload.empty() && step.kind != "rebalance");
     // A change that is seen after the end may have ended the outage, but not if a leader had been elected already.
     if (has_new_leader_ && is_partition && step.at > outage_.end) return;
@@ -216,9 +224,7 @@ class WaitSplitter {
     std::from_chars(min_text.data(), min_text.data() + min_text.size(), min_isr);
     const Instant from = outage_.begin + wait_slack;
     const std::optional<IsrSize> first = isr_size_at(from);
-    if (is_read() || (workload_ != nullptr && workload_->acks != "all") || !first || first->in_sync == 0 ||
-        first->in_sync >= std::min(min_isr, first->replicas))
-      return;
+    if (!needs_followers() || !first || first->in_sync == 0 || first->in_sync >= std::min(min_isr, first->replicas)) return;
     const auto restored = std::ranges::find_if(result_.journal, [&](const Journal::Entry& one) {
       return one.subject == log_name_ && one.step.at > from && isr_size_of(one.step).value_or(IsrSize{}).in_sync >= min_isr;
     });
@@ -281,7 +287,7 @@ class WaitSplitter {
     const Duration lag = setting("replica.lag.time.max.ms");
     if (!is_election) {
       // Only a write waits for a follower, and it ends when the follower leaves the ISR.
-      if (!is_read() && outage_.end - step.at < long_wait_min && !is_isr_expansion(step)) {
+      if (needs_followers() && outage_.end - step.at < long_wait_min && !is_isr_expansion(step)) {
         const bool has_session =
             std::ranges::any_of(suspects_, [this](const InjectedFault* fault) { return may_end_session(*fault); });
         add_if_matched(step.at, "until a follower left the ISR",
@@ -347,9 +353,8 @@ class WaitSplitter {
     const std::string text = fault.text();
     const bool has_controller_nodes =
         std::ranges::none_of(plan_.servers, [](const ServerPlan& one) { return one.is_broker && one.is_controller; });
-    // A new controller starts every session again.
-    const bool ends_process = kind_of(fault) != "pause" && stops_process(fault);
-    if (has_controller_nodes && ends_process && !text.contains("broker-")) return false;
+    // The loss of a controller ends no session, because its successor starts each one again.
+    if (!text.contains("broker-") && !text.contains("more")) return false;
     return !has_controller_nodes || !text.contains(" and ") || text.contains("controller-") || text.contains("zookeeper-") ||
            text.contains("more");
   }
@@ -428,7 +433,7 @@ class WaitSplitter {
       return one.subject == log_name_ && one.step.kind == "isr" && !is_isr_expansion(one.step);
     };
     // No timer explains a change of the ISR that was slow to reach the controller.
-    if (!is_read() && !has_new_leader_ && has_event_near_end(wait_slack, is_shrink))
+    if (needs_followers() && !has_new_leader_ && has_event_near_end(wait_slack, is_shrink))
       return {outage_.end, "until a follower left the ISR"};
     if (workload_ != nullptr && request_timer().matches(outage_.length()))
       return wait_part(outage_.end, "until a request timed out", request_timer());
@@ -466,6 +471,7 @@ class WaitSplitter {
   std::vector<const InjectedFault*> suspects_;
   const InjectedFault* fault_ = nullptr;    // the suspect that began nearest to the outage
   const WorkloadPlan* workload_ = nullptr;  // null for real clients
+  Instant event_at_ = outage_.begin;        // of the journal entry that was read last
   bool has_new_leader_ = false;
   std::vector<WaitPart> parts_;
 };

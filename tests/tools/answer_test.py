@@ -121,18 +121,34 @@ class Quick(CommandCase):
                 run = {{ duration = "42s" }}""")
             self.assertIn(f"was elected ({setting})", self.squall("run", "s.toml").stdout)
 
-    def test_a_controller_failover_ends_no_broker_session(self):
+    def after_follower_crash(self, earlier_fault, acks="all", crash_at="9s"):
+        self.write("s.toml", f"""title = "t"
+            cluster = {{ brokers = 3, controllers = 3, config.replica.lag.time.max.ms = 2000 }}
+            topic = [{{ name = "t", replication = 3, config.replica.assignment = "1:2:3" }}]
+            workload = [{{ produce = "t", rate = "20/s", acks = "{acks}" }}]
+            fault = [{{ at = "2s", {earlier_fault} }}, {{ at = "{crash_at}", crash = {{ node = "broker.2", for = "5s" }} }}]
+            run = {{ duration = "{int(crash_at[:-1]) + 9}s" }}""")
+        return self.squall("run", "s.toml").stdout
+
+    def test_a_controller_failover_ends_no_session_and_only_a_silent_one_delays_kafka(self):
+        power_cut = 'power_cut = { node = "controller.active", for = "15s" }'
+        for fault, is_silent in ((power_cut, True), (power_cut.replace("power_cut", "crash"), False), (power_cut.replace("active", "standby"), False),
+                                 ('loss = { from = "controller.active", to = "all.servers", rate = "100%", for = "15s" }', True)):
+            text = self.after_follower_crash(fault)
+            self.assertIn("until a follower left the ISR (replica.lag.time.max.ms = 2s)", text)
+            self.assertEqual("silent-old-controller" in text, is_silent, fault)
+        for options in {"acks": "1"}, {"crash_at": "80s"}:
+            self.assertNotIn("silent-old-controller", self.after_follower_crash(power_cut, **options))
+
+    def test_acks_1_waits_for_no_follower(self):
         self.write("s.toml", """title = "t"
-            cluster = { brokers = 3, controllers = 3, config.replica.lag.time.max.ms = 2000 }
+            cluster = { brokers = 3, controllers = 3 }
             topic = [{ name = "t", replication = 3, config.replica.assignment = "1:2:3" }]
-            workload = [{ produce = "t", rate = "20/s" }]
-            fault = [{ at = "2s", power_cut = { node = "controller.active", for = "15s" } },
-                     { at = "9s", partition = { from = "broker.1", to = "broker.2", for = "5s" } }]
-            run = { duration = "18s" }""")
-        self.assertIn("until a follower left the ISR (replica.lag.time.max.ms = 2s)", self.lines("s.toml")["wait"])
-        self.assertIn("silent-old-controller", self.squall("run", "s.toml").stdout)
-        self.write("s.toml", (self.folder / "s.toml").read_text().replace("controller.active", "controller.standby"))
-        self.assertNotIn("silent-old-controller", self.squall("run", "s.toml").stdout)
+            workload = [{ produce = "t", rate = "20/s", acks = "1" }]
+            fault = [{ at = "2s", pause = { node = "broker.2", for = "20s" } },
+                     { at = "6.2s", partition = { from = "all.clients", to = "broker.1", for = "4s" } }]
+            run = { duration = "24s" }""")
+        self.assertIn("until a request timed out", self.lines("s.toml")["wait"])
 
     def test_a_single_node_waits_for_no_election(self):
         self.assertNotIn("controller.quorum", self.squall("run", "broker/disk_full", "--seed", "1").stdout)

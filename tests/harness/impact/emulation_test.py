@@ -45,6 +45,12 @@ class Emulation(unittest.TestCase):
         for result in own, run(hang, seconds=33, cluster="brokers = 3, config.squall.io.inline.writes.enable = true"):
             self.assertLess(result["impact"]["outage_s"], 25)
 
+    def test_wait_for_a_silent_controller_is_named_but_not_emulated(self):
+        scenario = pathlib.Path(__file__).resolve().parents[2] / "fidelity/silent_controller.toml"
+        result = json.loads(subprocess.check_output([SQUALL, "run", scenario, "--json"]))
+        self.assertAlmostEqual(result["impact"]["outage_s"], 2, delta=1)
+        self.assertIn("silent-old-controller", differences(result))
+
     def test_retries_to_one_disk_take_all_handlers(self):
         def healthy_outage(emulate, handlers, step=""):
             result = run('{ at = "2s", disk_hang = { for = "20s" } }' + step, emulate, f"brokers = 1, disks = 2, config.num.io.threads = {handlers}",

@@ -70,7 +70,7 @@ void NodeStorage::shutdown(std::int64_t broker_epoch) {
 }
 
 std::optional<std::string> NodeStorage::fatal_error_after(const std::string& dir) const {
-  constexpr std::string_view remedy = "check the disk and its free space, then restart the node";
+  constexpr std::string_view remedy = "check the disk, its free space and the limit on open files, then restart the node";
   auto dirs = logs_->dirs();
   if (std::ranges::none_of(dirs, &log::LogDirInfo::online)) {
     std::string why;

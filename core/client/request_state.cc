@@ -48,6 +48,8 @@ RequestState Producer::Core::request_state(const PartitionQueue& queue) const {
   } else if (queue.waiting.empty() || world_.now() < queue.not_before) {
     state.stage = backoff;
   }
+  const auto sender = senders_.find(state.node);
+  state.is_at_limit = !queue.waiting.empty() && sender != senders_.end() && sender->second->in_flight >= options_.in_flight_max;
   return state;
 }
 

@@ -27,6 +27,7 @@ struct RequestState {
   Stage stage = Stage::ready;
   NodeId node = no_node;  // that has the request, or will get it
   bool is_follower = false;
+  bool is_at_limit = false;     // a producer may send no further request to that node
   protocol::ErrorCode error{};  // of the last response
   std::uint32_t errors = 0;     // responses with an error, since the client started
 };

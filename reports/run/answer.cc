@@ -114,7 +114,7 @@ class HarmDescription {
     answer_.cause = cause_json(cause, result_);
     FateText why = kind == HarmKind::violation && result_.applications ? application_cause(cause) : FateText{};
     if (!why.cause.empty() && judges_applications(result_.findings.front().check))
-      answer_.cause = Json::object({{"kind", "application"}, {"measured", true}, {"faults", Json::array()}});
+      answer_.cause = Json::object({{"kind", "application"}, {"measured", !why.is_guess}, {"faults", Json::array()}});
     line("likely cause", why.cause.empty() ? cause_text(cause, plan_, result_) : std::move(why.cause));
     line("usual fix", std::move(why.fix));
     line("bottleneck", bottleneck_text(cause, result_, report));
@@ -136,8 +136,7 @@ class HarmDescription {
     const bool is_of_cluster = cause.is_measured() && (cause.bottleneck || std::ranges::any_of(cause.faults, is_on_server));
     if (limits_time && delay_ != nullptr && delay_->total >= harm / 2 && !is_of_cluster)
       return delay_text(*std::exchange(delay_, nullptr), result_.timeline);
-    const Json diagnosis = diagnosis_json(result_);
-    return {std::string{diagnosis["cause"].string().value_or("")}, std::string{diagnosis["fix"].string().value_or("")}};
+    return first_finding_cause(result_);
   }
 
   // The first inputs of a healthy system wait for its groups to form.

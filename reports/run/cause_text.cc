@@ -30,8 +30,8 @@ std::string listed_faults_text(const std::vector<RecordIndex>& faults, const Run
     const RecordedFault& fault = result.record.faults.at(index);
     const std::string_view kind = fault_info(fault.kind).name;
     // A default name says what the fault is.
-    std::string name =
-        fault.name.contains(kind) || fault.is_of_workload ? fault.name : fmt::format("{} ({})", fault.name, kind);
+    const bool has_default_name = fault.name.starts_with(std::string{kind} + '#') || fault.name.starts_with("swarm#");
+    std::string name = has_default_name || fault.is_of_workload ? fault.name : fmt::format("{} ({})", fault.name, kind);
     std::erase(names, name);
     names.push_back(std::move(name));
   }
@@ -94,6 +94,10 @@ std::string origin_text(const HarmCause& cause, const Plan& plan, const RunResul
           cause.skew->partition, cause.skew->percent, cause.skew->partitions, meanwhile);
     case stopped_client: return "a client of the workload was not running";
     case open_transaction: return "a producer left a transaction open" + meanwhile;
+    case small_requests:
+      return "the producer needs more requests than one connection completes at this round-trip time; larger batches need "
+             "fewer" +
+             meanwhile;
     case large_records:
       return fmt::format("records are larger than topic {} accepts (max.message.bytes = {}), or than the producer sends",
                          cause.topic, topic_setting(plan, cause.topic, "max.message.bytes"));
@@ -134,9 +138,9 @@ std::string bottleneck_text(const HarmCause& cause, const RunResult& result, con
 }
 
 Json cause_json(const HarmCause& cause, const RunResult& result) {
-  constexpr std::array names{"faults",         "overload",       "full-disk",        "fatal-error",   "long-poll",
-                             "consumer-work",  "stopped-client", "open-transaction", "large-records", "old-timestamps",
-                             "earlier-faults", "earlier-exit",   "no-fault"};
+  constexpr std::array names{"faults",         "overload",       "full-disk",        "fatal-error",    "long-poll",
+                             "consumer-work",  "stopped-client", "open-transaction", "small-requests", "large-records",
+                             "old-timestamps", "earlier-faults", "earlier-exit",     "no-fault"};
   static_assert(names.size() == std::to_underlying(HarmCause::Kind::no_fault) + 1U);
   return Json::object(
       {{"kind", names.at(std::to_underlying(cause.kind))},

@@ -24,6 +24,7 @@ struct FindingAdvice {
   std::string cause;
   std::string fix;
   Instant since{};  // earlier output is unrelated
+  bool is_guess = false;
 };
 
 const OutcomeProblem* outcome_problem_of(const Finding& finding, const RunResult& result) {
@@ -73,7 +74,7 @@ FindingAdvice advice_on(const Finding& finding, const RunResult& result, const A
   if (const OutcomeProblem* const problem = outcome_problem_of(finding, result)) {
     const Instant first_input = problem->inputs.empty() ? Instant{} : problem->inputs.front().at.value_or(Instant{});
     const FateText why = problem_text(*problem, result);
-    return {problem->what, why.cause, why.fix, first_input - std::chrono::seconds{10}};
+    return {problem->what, why.cause, why.fix, first_input - std::chrono::seconds{10}, why.is_guess};
   }
   if (programs.traffic) {
     for (const ApplicationFinding& one : programs.traffic->findings) {
@@ -180,6 +181,12 @@ FateText problem_text(const OutcomeProblem& problem, const RunResult& result) {
   const std::string cause = is_of_writer ? printable(found.source.application) + " never stored it in the next place"
                                          : fate_text(fate, result.timeline).cause;
   return {fmt::format("{}. {}", cause, evidence), std::string{usual_fix_of(found.kind)}};
+}
+
+FateText first_finding_cause(const RunResult& result) {
+  SQUALL_ASSERT(result.applications && !result.findings.empty(), "only a failed run with applications has a diagnosis");
+  FindingAdvice advice = advice_on(result.findings.front(), result, *result.applications);
+  return {std::move(advice.cause), std::move(advice.fix), advice.is_guess};
 }
 
 std::string finding_text(const Finding& finding, const RunResult& result) {

@@ -21,6 +21,8 @@ struct OutcomeProblem;
 
 // The input's fate, and the mistake in the service's traffic that explains it.
 [[nodiscard]] FateText problem_text(const OutcomeProblem& problem, const RunResult& result);
+// The same for the first finding of any kind.
+[[nodiscard]] FateText first_finding_cause(const RunResult& result);
 // Its `what`. For an outcome, the cause and the usual fix follow.
 [[nodiscard]] std::string finding_text(const Finding& finding, const RunResult& result);
 // Returns the slowest input of all outcomes, or null if no input has a measured delay.

@@ -99,6 +99,8 @@ class FateWording {
               "record the input first, as in an outbox; leave out other lines with `where`"};
     }
     FateText text = fate_.kind >= overtaken ? reordered() : fate_.kind >= aborted_copy ? repeated() : missing();
+    text.is_guess = text.is_guess || fate_.kind == aborted_copy || fate_.kind == redelivered || fate_.kind == overtaken ||
+                    fate_.kind == processed_concurrently;
     if (fate_.kind >= aborted_copy && fate_.kind < overtaken && !fate_.is_next_a_result) {
       text.cause = fmt::format("{} {} the first such input {} times to {}{}; {}",
                                service_names_text(fate_.next_writers.empty() ? fate_.services : fate_.next_writers),
@@ -132,6 +134,7 @@ class FateWording {
           writer, service_);
     }
     text.cause += fmt::format("; Squall cannot see how {} hands records to {}, so either may be at fault", service_, writer);
+    text.is_guess = true;
     return text;
   }
 
@@ -247,15 +250,16 @@ class FateWording {
         return {fmt::format("no replica{} fetched this far in the partition{}", fate_.services.empty() ? "" : " of " + service_,
                             fault_),
                 std::string{keep_consuming_fix} + "; subscribe to all partitions, including added ones"};
-      case ended_before_result:
-        return {step_text() + without_result(step_.at) +
-                    (!fate_.is_next_a_topic && fate_.is_next_a_result && fate_.place.offset == 0
-                         ? ", or else the restart removed the stored results"
-                         : ""),
-                fmt::format(
-                    "commit an offset only after its result is {}, and turn off auto-commit if work continues after the poll{}",
-                    fate_.is_next_a_result && !fate_.is_next_a_topic ? "written and flushed" : "acknowledged",
-                    step_.is_commit ? "" : "; set auto.offset.reset=earliest")};
+      case ended_before_result: {
+        const bool may_be_removed = !fate_.is_next_a_topic && fate_.is_next_a_result && fate_.place.offset == 0;
+        return {
+            step_text() + without_result(step_.at) + (may_be_removed ? ", or else the restart removed the stored results" : ""),
+            fmt::format(
+                "commit an offset only after its result is {}, and turn off auto-commit if work continues after the poll{}",
+                fate_.is_next_a_result && !fate_.is_next_a_topic ? "written and flushed" : "acknowledged",
+                step_.is_commit ? "" : "; set auto.offset.reset=earliest"),
+            may_be_removed};
+      }
       case stopped_processing:
         return {step_text() + ", but stopped processing: it has neither a result nor a commit" + fault_,
                 std::string{keep_consuming_fix}};
@@ -434,7 +438,7 @@ FateText delay_activity_text(const InputDelay& delay, const std::string& fault) 
 
 FateText fate_text(const InputFate& fate, std::span<const TimelineEntry> timeline) {
   const FateText text = FateWording{fate, timeline}.text();
-  return {printable(text.cause), printable(text.fix)};
+  return {printable(text.cause), printable(text.fix), text.is_guess};
 }
 
 FateText delay_text(const InputDelay& delay, std::span<const TimelineEntry> timeline) {

@@ -13,6 +13,7 @@ namespace squall::scenarios {
 struct FateText {
   std::string cause;
   std::string fix;
+  bool is_guess = false;  // the cause lists alternatives that the run did not tell apart
 };
 
 // The timeline supplies the nearest fault.

@@ -19,10 +19,10 @@ namespace {
 
 // The names in JSON, in the order of the enums.
 constexpr auto awaited_names = std::to_array<std::string_view>(
-    {"unknown",         "client",    "controller",      "ensemble",  "leader",      "only-replica",  "any-replica",
-     "in-sync-replica", "min-isr",   "election",        "follower",  "link",        "old-leader",    "metadata",
-     "connection",      "backoff",   "fetch-wait",      "error",     "server",      "silent-member", "busy-member",
-     "evicted-member",  "heartbeat", "first-rebalance", "rebalance", "application", "transaction"});
+    {"unknown",         "client",         "controller", "ensemble",        "leader",    "only-replica", "any-replica",
+     "in-sync-replica", "min-isr",        "election",   "follower",        "link",      "old-leader",   "metadata",
+     "connection",      "backoff",        "fetch-wait", "in-flight-limit", "error",     "server",       "silent-member",
+     "busy-member",     "evicted-member", "heartbeat",  "first-rebalance", "rebalance", "application",  "transaction"});
 constexpr auto obstacle_names = std::to_array<std::string_view>({"",
                                                                  "lost",
                                                                  "down",
@@ -207,6 +207,7 @@ std::string WaitReport::client_wait_text(const WaitPart& part) const {
       return with_ending("for metadata from " + peer, part.ended_by);
     case backoff: return "until the client retried";
     case fetch_wait: return "until the client's earlier fetch returned";
+    case in_flight_limit: return "for the client's earlier requests to " + peer;
     case error:
       if (wait.error == protocol::ErrorCode::none) return with_ending("with failing connections to " + peer, part.ended_by);
       return with_ending(fmt::format("with {} from {}", protocol::to_string(wait.error), peer), part.ended_by);

@@ -311,6 +311,7 @@ class CauseFinder {
     };
     if (std::ranges::any_of(parts, is_often_evicted)) return CauseKind::long_poll;
     if (longest == Awaited::transaction) return CauseKind::open_transaction;
+    if (longest == Awaited::in_flight_limit) return CauseKind::small_requests;
     if (longest == Awaited::application) {
       cause_.skew = lag_skew();
       return CauseKind::consumer_work;

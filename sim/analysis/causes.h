@@ -46,6 +46,7 @@ struct HarmCause {
     consumer_work,
     stopped_client,
     open_transaction,
+    small_requests,
     // The settings reject or delete the records at once.
     large_records,
     old_timestamps,

@@ -65,15 +65,15 @@ std::optional<WaitSetting> group_setting(const Plan& plan, const GroupPlan& grou
   return std::nullopt;
 }
 
-// The value is known if all transactional workloads agree on it.
+// The value is known if all transactional workloads agree on it, and no real client can have begun the transaction.
 WaitSetting transaction_setting(const Plan& plan) {
   std::set<Duration> timeouts;
   for (const WorkloadPlan& one : plan.workloads) {
     if (one.kind == WorkloadKind::transactions) timeouts.insert(one.transactions.timeout);
     if (one.table && one.table->is_transactional()) timeouts.insert(one.table->transaction_timeout);
   }
-  return timeouts.size() == 1 ? WaitSetting{"transaction.timeout.ms", *timeouts.begin()}
-                              : WaitSetting{"transaction.timeout.ms"};
+  return timeouts.size() == 1 && !plan.outside_clients ? WaitSetting{"transaction.timeout.ms", *timeouts.begin()}
+                                                       : WaitSetting{"transaction.timeout.ms"};
 }
 
 std::optional<WaitSetting> quota_setting(const WorkloadPlan& workload) {
@@ -109,6 +109,7 @@ std::optional<WaitSetting> setting_of(const Plan& plan, const WaitPart& part, st
       plan.topic_value(workload->topic, "flush.messages", "log.flush.interval.messages") == "1")
     return WaitSetting{"flush.messages", std::int64_t{1}};
   if (wait.awaited == fetch_wait) return WaitSetting{"fetch.max.wait.ms", workload->max_wait};
+  if (wait.awaited == in_flight_limit) return WaitSetting{"max.in.flight.requests.per.connection", workload->in_flight};
   if (wait.phase != RequestPhase::none) return request_setting(*workload, part);
   return workload->group ? group_setting(plan, *workload->group, part) : std::nullopt;
 }

@@ -64,9 +64,10 @@ Wait follow_request(const ClientRequest& request, const Obstacles& obstacles, co
     return {Awaited::old_leader, obstacle, server, responds ? answered : phase};
   }
   if (stuck) return {Awaited::connection, stuck, server, phase};
-  if (phase == reconnect_backoff || phase == retry_backoff)
+  if ((phase == reconnect_backoff || phase == retry_backoff) && !request.state.is_at_limit)
     return {.awaited = Awaited::backoff, .server = server, .phase = phase, .error = request.state.error};
   const Wait slow = partitions.slowness(request.partition, server);
+  if (!slow && request.state.is_at_limit) return {.awaited = Awaited::in_flight_limit, .server = server};
   return !slow && phase == connecting ? Wait{.awaited = Awaited::connection, .server = server, .phase = phase} : slow;
 }
 

@@ -70,8 +70,9 @@ enum class Awaited : std::uint8_t {
   metadata,
   connection,
   backoff,
-  fetch_wait,  // the broker holds the client's fetch of other partitions
-  error,       // the server keeps rejecting the request, or closing the connection
+  fetch_wait,       // the broker holds the client's fetch of other partitions
+  in_flight_limit,  // the client's earlier requests, which nothing delays
+  error,            // the server keeps rejecting the request, or closing the connection
   server,
   // Groups and transactions.
   silent_member,

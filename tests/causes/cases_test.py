@@ -98,6 +98,20 @@ class Waits(Case):
         [part, *_] = self.report("run", "raised_min_isr")["answer"]["wait_totals"]
         self.assertEqual((part["awaited"], part["value"], part["fault"]), ("min-isr", "2", "stop"))
 
+    def test_small_requests_wait_for_the_round_trip(self):
+        answer = self.report("run", "small_requests")["answer"]
+        self.assertEqual((answer["cause"]["kind"], answer["wait_totals"][0]["awaited"]), ("small-requests", "in-flight-limit"))
+        self.assertNotIn("retry", str(answer["lines"]))
+        self.assertIsNone(self.report("run", "small_requests", "--set", "produce.batch_size=16384")["answer"]["harm"])
+
+    def test_a_hot_partition_is_named(self):
+        self.assertRegex(dict(self.lines("hot_partition"))["likely cause"], r"^a hot partition: t/\d gets \d+% of the records of 6 partitions")
+
+    def test_a_wiped_disk_is_the_cause_of_its_loss(self):
+        scenario = {"title": "Wipe", "topic": [{"name": "t", "replication": 1}], "workload": [{"produce": "t", "rate": "20/s"}],
+                    "fault": [{"at": "3s", "wipe": {"node": "leader(t/0)"}}], "run": {"duration": "10s"}}
+        self.assertIn("no replica was left with the records", self.squall("run", self.written(scenario)))
+
     def test_settings_that_do_harm_are_named(self):
         producer = {"produce": "t", "client": "java", "rate": "20/s"}
         rejection = {"at": "2s", "request_error": {"to": "leader(t/0)", "error": "NOT_LEADER_OR_FOLLOWER", "count": 0, "for": "3s"}}
@@ -182,6 +196,16 @@ class Explain(Case):
     def test_a_reset_to_the_earliest_offset_is_no_remedy_for_a_slow_consumer(self):
         remedies = self.report("explain", "overtaken_consumer", "--jobs", 1, "--cpu-budget", "20s")["remedies"]
         self.assertRegex(remedies[0]["set"][0], "clients=")
+
+    def test_larger_batches_are_the_remedy_for_small_requests(self):
+        remedies = self.report("explain", "small_requests", "--jobs", 1, "--cpu-budget", "30s")["remedies"]
+        self.assertIn("produce.batch_size=", str([one["set"] for one in remedies[:3]]))
+
+    def test_the_remedies_of_a_bottleneck_come_first_and_the_cheapest_before_the_others(self):
+        for name, expected in {"reassignment": "reassign.throttle=", "backfill": "cluster.page_cache="}.items():
+            with self.subTest(name):
+                untried = self.report("explain", name, "--jobs", 1, "--cpu-budget", "1s")["not_tried"]
+                self.assertIn(expected, str(untried[:1 if name == "reassignment" else 5]))
 
     def test_a_buffer_only_postpones_an_overload(self):
         remedies = self.report("explain", "saturated_cpu", "--harm", "failed-sends", "--jobs", 1, "--cpu-budget", "60s")["remedies"]

@@ -58,6 +58,10 @@ def change_setting(scenario, wait, part):
     elif key == "flush.messages":
         for topic in topics:
             topic.get("config", {}).pop(key, None)
+    elif key == "max.in.flight.requests.per.connection":
+        for workload in scenario["workload"]:
+            if "produce" in workload:
+                workload["in_flight"] = 1 if int(part["value"]) > 1 else 5
     elif key == "replication.factor":
         for topic in topics:
             topic["replication"] += 1

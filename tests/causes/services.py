@@ -5,6 +5,7 @@ With a store, worker sends them to it over HTTP instead.
 
 import http.client
 import http.server
+import itertools
 import os
 import signal
 import socket
@@ -24,7 +25,7 @@ def front():
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_POST(self):
             errors = []
-            producer.produce("orders", self.rfile.read(int(self.headers["Content-Length"])), on_delivery=lambda error, _: errors.append(error))
+            producer.produce("orders", self.rfile.read(int(self.headers["Content-Length"])), key="k", on_delivery=lambda error, _: errors.append(error))
             producer.flush()
             self.send_response(503 if errors[0] else 201)
             self.end_headers()
@@ -50,7 +51,10 @@ def values_of(topic):
 
 def relay():
     producer = Producer({**BROKERS, "enable.idempotence": True})
-    for count, value in enumerate(values_of("orders")):
+    values = values_of("orders")
+    if FLAW == "swaps":
+        values = itertools.chain([next(values), next(values)][::-1], values)
+    for count, value in enumerate(values):
         if FLAW == "stalls" and count == 10:
             time.sleep(20)
         producer.produce("unread" if FLAW == "misroutes" and count % 5 == 2 else "paid", value)
@@ -74,6 +78,10 @@ def store():
                     done.write(body + b"\n")
             if is_chosen:
                 time.sleep({"slow": 2, "hangs": 20}.get(FLAW, 0))
+            if is_chosen and FLAW == "garbles":
+                self.wfile.write(b"HTTP/1.1 fine\r\n\r\n")
+                self.close_connection = True
+                return
             self.send_response(503 if is_chosen and FLAW == "rejects" else 200)
             self.send_header("Content-Length", "0")
             self.end_headers()
@@ -104,6 +112,8 @@ def call_store(value):
         except ConnectionError:
             time.sleep(backoff)
             backoff *= 4
+        except http.client.BadStatusLine:
+            return None
         finally:
             connection.close()
 

@@ -99,6 +99,16 @@ class Services(unittest.TestCase):
     def test_a_duplicate_names_the_first_topic_that_has_it_twice(self):
         self.assertRegex(self.diagnosis({"relay": "repeats"}, "exactly-once")["cause"], "^relay wrote the first such input 2 times to topic paid; ")
 
+    def test_a_cause_with_alternatives_is_not_called_measured(self):
+        self.assertTrue(self.report({"relay": "drops"})["answer"]["cause"]["measured"])
+        outcome = {"inputs": {"topic": "orders", "id": "json:id"}, "results": {"topic": "paid", "id": "json:id"}, "promise": ["ordered-per-key"]}
+        answer = self.report({"relay": "swaps"}, outcome=[outcome])["answer"]
+        self.assertIn("may have changed the order", str(answer["lines"]))
+        self.assertFalse(answer["cause"]["measured"])
+
+    def test_calls_that_cannot_be_followed_are_reported(self):
+        self.assertIn("invalid response", str(self.report({"store": "garbles"})["applications"]["notes"]))
+
     def test_a_record_in_the_wrong_topic_names_its_writer(self):
         self.assertRegex(self.diagnosis({"relay": "misroutes"})["cause"], "; relay wrote it to unread/0 offset 0 .*, which no service read$")
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/base/sort.h"
 #include "sim/scenario/language/hardware_keys.h"
 #include "sim/scenario/plan/page_cache.h"
 
@@ -71,6 +72,8 @@ MeasuredRemedies measured_remedies(const Scenario& scenario, const Plan& plan, J
   for (const JsonView part : parts) {
     if (const auto setting = part["setting"].string()) found.settings.emplace_back(*setting);
     if (part["awaited"].string() == "application") found.settings.insert(found.settings.end(), {"clients", "partitions"});
+    if (part["awaited"].string() == "in-flight-limit")
+      found.settings.insert(found.settings.end(), {"batch_size", "linger", "in_flight"});
     const std::vector<JsonView> users = part["users"].elements();
     if (!users.empty()) add_hardware_remedies(list, scenario, part["obstacle"].string().value_or(""), harm);
     if (part["obstacle"].string() == "tcp-window") {
@@ -91,6 +94,7 @@ MeasuredRemedies measured_remedies(const Scenario& scenario, const Plan& plan, J
     }
   }
   found.of_bottleneck = list.all();
+  stable_sort_by(found.of_bottleneck, [](const Remedy& one) { return one.cost; });
   return found;
 }
 

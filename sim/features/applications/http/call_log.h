@@ -24,6 +24,7 @@ class CallLog : public std::enable_shared_from_this<CallLog> {
                                                     ServiceCall peers);
   // One for each service. Empty past the limit or after an invalid response, because an absent call would then prove nothing.
   [[nodiscard]] RecordStreams streams() const { return is_incomplete_ ? RecordStreams{} : streams_; }
+  [[nodiscard]] bool is_incomplete() const { return is_incomplete_; }
 
  private:
   class Layer;

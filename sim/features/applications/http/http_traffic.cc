@@ -111,6 +111,10 @@ void HttpTraffic::write_stub_files(const std::string& directory) const {
 void HttpTraffic::add_to(ApplicationsResult& result) const {
   for (const HttpFeeder& feeder : feeders_) feeder.add_to(result);
   for (const HttpStub& stub : stubs_) stub.add_to(result);
+  if (calls_ && calls_->is_incomplete()) {
+    result.notes.emplace_back(
+        "the HTTP calls between services exceeded 64 MiB or had an invalid response, so causes and delays do not use them");
+  }
 }
 
 }  // namespace squall::scenarios

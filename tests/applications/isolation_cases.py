@@ -74,6 +74,7 @@ f = open('file'); open(f'/dev/fd/{f.fileno()}', 'a').write('+'); return os.readl
 f = open('file'); fcntl.flock(f, fcntl.LOCK_EX); fcntl.flock(open('file', 'a'), fcntl.LOCK_EX | fcntl.LOCK_NB)
 os.symlink(os.path.abspath('dir'), 'whole'); open('whole/b', 'w'); return os.path.realpath('whole/b'), os.readlink('whole')
 n = libc.inotify_init(); libc.inotify_add_watch(n, b'dir', 0x100); open('dir/b', 'w'); return os.read(n, 99)[16:17]
+n = libc.inotify_init(); libc.inotify_add_watch(n, b'dir', 0x3c6); open('dir/a', 'a').write('+'); os.unlink('dir/a'); return list(struct.iter_unpack('iII4x16s', os.read(n, 999)))
 [os.mknod(f'empty/{n:0200}') for n in range(200)]; return len([os.unlink(one) for one in os.scandir('empty')])
 d = sqlite3.connect('db'); d.executescript('pragma journal_mode=wal; create table t(x)'); d.close(); os.truncate('db', 16)
 return sh('./script a "b c"; cp script copy; PATH=.:$PATH copy d; ./file; ./dir; echo e > /dev/stdout')

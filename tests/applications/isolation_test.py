@@ -64,6 +64,51 @@ class Quick(Case):
         on_linux = subprocess.check_output(command, cwd=self.folder, text=True).splitlines()
         self.assertEqual(output(report), [line for line in on_linux if line])
 
+    def compare_script(self, script, prepare, before=(), **keys):
+        """Runs it in virtual time and on Linux, each in a new `work` beside a new `out`. Returns the report."""
+        results = []
+        for is_virtual in True, False:
+            self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(dir="/mnt" if keys else Path.home()))) / "work"
+            self.folder.mkdir()
+            subprocess.run(["sh", "-ec", "chmod 755 ..; mkdir ../out; " + prepare], cwd=self.folder, check=True)
+            command = [*PYTHON, "-c", "import errno, os\nfor line in os.environ['LINES_TO_RUN'].splitlines():\n"
+                       " try: print(line, eval(line))\n except OSError as error: print(line, errno.errorcode[error.errno])"]
+            if is_virtual:
+                report = self.run_scenario(application(command, **{"env.LINES_TO_RUN": script}, **keys), limits="docker")
+            lines = output(report) if is_virtual else subprocess.check_output(
+                [*before, *command], cwd=self.folder, env=os.environ | {"LINES_TO_RUN": script}, text=True).splitlines()
+            results.append((lines, isolation_cases.files(self.folder.parent / "out")))
+        self.assertEqual(*results)
+        return report
+
+    def test_renames_into_and_out_of_the_working_directory(self):
+        report = self.compare_script("""open('new', 'w').write('new'), os.rename('new', '../out/new'), os.path.exists('new')
+os.stat('old').st_ino == (os.replace('old', '../out/new'), os.stat('../out/new').st_ino)[1], os.path.exists('old')
+os.rename('tree', '../out/full')
+os.rename('tree/a', '../out/full')
+os.rename('tree', '../out/missing/tree')
+open('tree/b', 'w').close(), os.rename('tree', '../out/tree'), os.path.exists('tree')
+os.rename('../out/full', 'full'), os.listdir('full'), open('full/f').read(), os.mkdir('tree'), os.listdir('tree')""",
+                                     "echo old >old; mkdir -p tree/deep ../out/full; echo a >tree/a; ln -s a tree/deep/link; echo f >../out/full/f")
+        self.assertIn("out/new, which outlasts the run", problems(report))
+
+    @unittest.skipUnless(os.geteuid() == 0, "only root can run a program as another user")
+    def test_a_user_has_its_own_rights(self):
+        self.compare_script("""open('own/file').read(), os.listdir('own'), open('own/file', 'a').write('+'), os.mkdir('own/more')
+os.chmod('own/file', 0o400), os.access('own/file', os.W_OK), os.access('own/file', os.R_OK)
+open('own/file', 'a')
+os.rename('own/file', 'own/more/file'), os.unlink('own/more/file')
+open('../out/own/file').read(), open('../out/own/new', 'w').write('new')
+open('other/file').read()
+os.listdir('other')
+os.stat('other/file')
+open('public/file').read()
+open('public/file', 'a')
+open('public/new', 'w')
+os.unlink('public/file')
+os.chmod('public/file', 0o777)""", "for d in own ../out/own other public; do mkdir -m 700 $d; echo x >$d/file; done; chmod 755 public; "
+                            "chown -R nobody own ../out/own; chown -R daemon other public", ["runuser", "-u", "nobody", "--"], user="nobody")
+
     def test_a_program_reaches_no_process_and_no_socket_of_the_host(self):
         other = self.enterContext(subprocess.Popen(["cat"], stdin=subprocess.PIPE, start_new_session=True))
         listeners = []

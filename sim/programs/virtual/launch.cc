@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <fnmatch.h>
+#include <linux/capability.h>
 #include <linux/seccomp.h>
 #include <linux/securebits.h>
 #include <pwd.h>
@@ -124,11 +125,22 @@ void reset_inherited_state() {
   sigprocmask(SIG_SETMASK, &none, nullptr);
 }
 
+// The supervisor checks the file permissions of a `Launch::user` itself (isolation/permissions.cc).
+void keep_only_file_capabilities() {
+  prctl(PR_SET_SECUREBITS, SECBIT_NOROOT);
+  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+  std::array<__user_cap_data_struct, 2> sets{};
+  syscall(SYS_capget, &header, sets.data());
+  sets[0].inheritable = sets[0].permitted & (CAP_TO_MASK(CAP_DAC_OVERRIDE) | CAP_TO_MASK(CAP_FOWNER));
+  syscall(SYS_capset, &header, sets.data());
+  for (const int kept : {CAP_DAC_OVERRIDE, CAP_FOWNER}) prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, kept, 0, 0);
+}
+
 [[noreturn]] void become_program(PreparedLaunch& prepared, std::vector<sock_filter>& rules, pid_t parent,
                                  LaunchReport& report) {
   report.require(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent, "a parent-death signal");
   report.require(chdir(prepared.directory.c_str()) == 0, "entering the working directory");
-  if (prepared.drops_capabilities) prctl(PR_SET_SECUREBITS, SECBIT_NOROOT);
+  if (prepared.drops_capabilities) keep_only_file_capabilities();
   reset_inherited_state();
   int number = 0;
   for (runtime::UniqueFd& stream : prepared.standard_streams) stream.reset(fcntl(stream.get(), F_DUPFD, 3));

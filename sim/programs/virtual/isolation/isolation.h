@@ -22,6 +22,17 @@ namespace squall::supervisor {
 // A path from the kernel, as programs see it.
 [[nodiscard]] std::string shown_path(const SharedState& shared, const std::string& real);
 
+// Names a known difference if a program has the file open, because that descriptor will not follow a copy.
+void note_open_descriptors(const SharedState& shared, const FoundFile& file);
+
+// ---- moves.cc ----
+// For a rename or a link between a private file and one of the host, after both paths were found.
+[[nodiscard]] std::optional<CallState> move_across_store(Call& call);
+
+// ---- permissions.cc ----
+// The errno value with which Linux would deny this use of the file to a `Launch::user`, or 0.
+[[nodiscard]] int permission_error(const Call& call, const FoundFile& file, FileUse use);
+
 // ---- id_calls.cc ----
 // The machine's view of /proc and of temporary files.
 [[nodiscard]] FileUser file_user_of(const Machine& machine);

@@ -127,16 +127,6 @@ std::optional<CallState> follow_copy(Call& call) {
                                                                             : std::nullopt;
 }
 
-// pread, mmap and record locks are not traced, so they do not make a reader follow the copy.
-void note_readers_of_original(const SharedState& shared, const FoundFile& file) {
-  for (const Machine* const machine : shared.machines) {
-    for (const Process& process : machine->processes) {
-      if (std::ranges::any_of(process.descriptors, [&](const auto& one) { return one.second->identity == file.identity; }))
-        touch_gap<"virtual-time-copied-file">();
-    }
-  }
-}
-
 std::optional<CallState> translate_execution(Call& call) {
   constexpr std::size_t arguments_max = 100'000;
   const std::size_t index = call.number == SYS_execveat ? 1 : 0;
@@ -183,15 +173,19 @@ std::optional<CallState> translate_path(Call& call, const PathArgument& argument
     return fail(argument.use == FileUse::write || argument.use == FileUse::overwrite ? EISDIR : ENOTDIR);
   const bool is_setting = is_within(file->path, "/proc/sys") || is_within(file->path, "/sys");
   if (is_setting && !only_reads && call.number != SYS_inotify_add_watch) return fail(EROFS);
+  if (const int error = permission_error(call, *file, argument.use)) return fail(error);
   const FoundFile* const source = call.source_file.get();
   if (source != nullptr && source->error == 0 && file->parent != nullptr && !is_within(source->path, "/proc")) {
-    if (source->is_private() != file->is_private()) return fail(EXDEV);
     if (source->parent == nullptr) return fail(EBUSY);
+    if (const auto state = source->is_private() != file->is_private() ? move_across_store(call) : std::nullopt) return state;
     if (source->path == file->path && argument.use == FileUse::replace) return call.returns(0);
   }
   if (file->needs_copy() && !only_reads && call.is_any(SYS_open, SYS_openat, SYS_creat, SYS_truncate))
-    note_readers_of_original(call.machine.shared, *file);
+    note_open_descriptors(call.machine.shared, *file);
   if (const int error = call.machine.shared.files->prepare(*file, argument.use)) return fail(error);
+  // A watcher would take each later copy for a new file.
+  if (call.number == SYS_inotify_add_watch && !call.machine.shared.files->copy_entries(file_user(call).layer, *file))
+    touch_gap<"virtual-time-copied-file">();
   // The kernel rejects the removal of "." and "..".
   const std::string_view last = std::string_view{*text}.substr(text->rfind('/') + 1);
   const std::string real = file->real + (last == "." || last == ".." ? "/." : has_slash ? "/" : "");
@@ -286,6 +280,16 @@ CallState change_owner(Call& call) {
 }
 
 }  // namespace
+
+// pread, mmap and record locks are not traced, so they do not make a reader follow the copy.
+void note_open_descriptors(const SharedState& shared, const FoundFile& file) {
+  for (const Machine* const machine : shared.machines) {
+    for (const Process& process : machine->processes) {
+      if (std::ranges::any_of(process.descriptors, [&](const auto& one) { return one.second->identity == file.identity; }))
+        touch_gap<"virtual-time-copied-file">();
+    }
+  }
+}
 
 std::string shown_path(const SharedState& shared, const std::string& real) {
   std::string path = shared.files->shown_path(real);

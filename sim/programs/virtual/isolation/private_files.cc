@@ -369,6 +369,45 @@ int PrivateFiles::prepare(FoundFile& file, FileUse use) {
   return list({}, file).size() > 2 ? ENOTEMPTY : 0;
 }
 
+bool PrivateFiles::copy_entries(std::size_t layer, const FoundFile& directory) {
+  constexpr std::int64_t bytes_max = std::int64_t{64} << 20U;
+  if (directory.original == nullptr) return true;
+  const FileUser user{.layer = layer};
+  std::int64_t bytes = 0;
+  bool is_complete = true;
+  for (const auto& [name, type] : list(user, directory)) {
+    if (name == "." || name == "..") continue;
+    const FilePointer entry = find(user, directory.path + '/' + name, false);
+    if (entry->error != 0 || !entry->needs_copy()) continue;
+    const std::int64_t size = entry->status ? entry->status->st_size : 0;
+    if (bytes + size <= bytes_max && copy_up(*entry, true) == 0) {
+      bytes += size;
+    } else {
+      is_complete = false;
+    }
+  }
+  return is_complete;
+}
+
+int PrivateFiles::copy_tree(const FileUser& user, const FoundFile& file, const std::string& to,
+                            const std::function<void(const FoundFile&, const std::string&)>& on_entry) {
+  struct stat status{};
+  if (lstat(file.real.c_str(), &status) != 0) return errno;
+  FoundFile copied = file;
+  copied.stored = to;
+  if (const int error = copy_entry(copied, true)) return error;
+  for (const auto& [name, type] : file.type == S_IFDIR ? list(user, file) : DirectoryListing{}) {
+    if (name == "." || name == "..") continue;
+    if (const int error = copy_tree(user, *find(user, file.path + '/' + name, false), fmt::format("{}/{}", to, name), on_entry))
+      return error;
+  }
+  if (file.original != nullptr) file.original->pin.reset(open(file.real.c_str(), O_PATH | O_CLOEXEC));
+  copy_attributes(to, status);
+  on_entry(file, to);
+  if (file.type == S_IFDIR) directories_.clear();
+  return 0;
+}
+
 DirectoryListing PrivateFiles::list(const FileUser& user, const FoundFile& directory) {
   DirectoryListing listing;
   const auto all = [](const char*) { return true; };

@@ -110,6 +110,11 @@ class PrivateFiles {
   [[nodiscard]] FilePointer find(const FileUser& user, std::string path, bool follows, FileUse use = FileUse::look);
   // Copies what the use would change, and updates `file`. Returns 0 or an errno value.
   [[nodiscard]] int prepare(FoundFile& file, FileUse use);
+  // Copies the entries of a prepared directory, but not what is below them. Returns false if some were too large.
+  [[nodiscard]] bool copy_entries(std::size_t layer, const FoundFile& directory);
+  // Copies a file or a tree that is about to be removed, as programs see it, to a new real path. Returns 0 or an errno value.
+  [[nodiscard]] int copy_tree(const FileUser& user, const FoundFile& file, const std::string& to,
+                              const std::function<void(const FoundFile&, const std::string&)>& on_entry);
   [[nodiscard]] DirectoryListing list(const FileUser& user, const FoundFile& directory);
   // About temporary files that became common since the last call.
   [[nodiscard]] std::vector<Problem> take_problems() { return std::exchange(problems_, {}); }

@@ -36,8 +36,8 @@ inline constexpr auto emulation_gaps = std::to_array<EmulationGap>({
      "A thread kept running without a wait, so time was added to its system calls to end a busy-wait. If it was working, it "
      "was slower than on Linux. Check a missed deadline with --time real."},
     {"virtual-time-computation", GapEffect::any,
-     "A thread computed or spun for too long without a system call, and its program was killed. Linux would have preempted it. "
-     "Add a yield to the loop, or use --time real."},
+     "A thread computed for 10 s of CPU time without a system call, so it was preempted at a random instruction. Its process "
+     "then took time to compute, as on Linux. The run may not repeat exactly; check it with --verify."},
     {"virtual-time-system-call", GapEffect::any,
      "A program used a system call or a feature that virtual time lacks. The run's problems name it. If the program cannot do "
      "without it, use --time real."},
@@ -52,8 +52,9 @@ inline constexpr auto emulation_gaps = std::to_array<EmulationGap>({
      "A program set a timer on its CPU time, as a profiler does. Computing takes no virtual time, so the timer never fires. If "
      "the program relies on it, use --time real."},
     {"virtual-time-copied-file", GapEffect::any,
-     "A program changed or locked a file from before the run while it was open for reading. That reader's mappings, pread "
-     "calls and locks may still use the unchanged original. To avoid this, `touch` the file in `setup`."},
+     "Squall copied a file that was open or watched: one from before the run that changed, or one that moved between the run "
+     "and the host. Its descriptors, mappings and watchers may still use the original. To avoid this, `touch` the file in "
+     "`setup`, and keep it in the working directory."},
     {"virtual-time-closed-network", GapEffect::any,
      "A program tried to reach a host or a socket outside the run, which fails. The run's problems name it. Run that service "
      "as another [[application]], or use --time real."},

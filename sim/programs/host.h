@@ -20,6 +20,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/time.h"
+#include "sim/programs/thread_faults.h"
 
 namespace squall::supervisor {
 
@@ -124,6 +125,7 @@ struct Launch {
   // when another application looks for a file in it, or when a command that `shares_temporary_files` uses it.
   std::string application{};
   bool shares_temporary_files = false;
+  const ThreadFaults* thread_faults = nullptr;  // virtual time only; they may change, and outlive the command
 };
 
 // One command at a time, with all processes that it starts. It can be started again once it has ended.
@@ -189,7 +191,8 @@ struct HostOptions {
   std::vector<std::string> private_directories{};
   // Virtual time only: the host names that resolve, besides localhost.
   std::map<std::string, std::uint32_t> host_names{};
-  // The CPU time that a thread may use without a system call, in virtual time.
+  // Virtual time only: the CPU time without a system call after which a thread is preempted in any code, and the time for which
+  // it may be blocked in the kernel.
   Duration spin_limit = std::chrono::seconds{10};
   // Virtual time only: whether programs get the environment of this process.
   bool inherits_variables = true;

@@ -76,7 +76,7 @@ LanguageRuntime runtime_of(int process) {
                                                                                  : LanguageRuntime::native;
 }
 
-std::vector<ThreadStack> native_stacks(int process, bool is_traced) {
+std::vector<ThreadStack> native_stacks(int process, bool is_traced, int only_thread) {
   if (unwinder_library() == nullptr) return {{"native threads", {"not read: install libdw1 (elfutils)"}}};
   Dwfl_Callbacks callbacks{};
   callbacks.find_elf = SQUALL_LIBDW(dwfl_linux_proc_find_elf);
@@ -86,7 +86,7 @@ std::vector<ThreadStack> native_stacks(int process, bool is_traced) {
                            SQUALL_LIBDW(dwfl_report_end)(session.get(), nullptr, nullptr) == 0 &&
                            SQUALL_LIBDW(dwfl_linux_proc_attach)(session.get(), process, is_traced) == 0;
   std::vector<ThreadStack> stacks;
-  for (const int thread : thread_ids_of(process)) {
+  for (const int thread : only_thread != 0 ? std::vector{only_thread} : thread_ids_of(process)) {
     const std::string name = process_file_start(process, fmt::format("task/{}/comm", thread), 64);
     ThreadStack stack{"native thread " + name.substr(0, name.find('\n'))};
     std::vector<Dwarf_Addr> addresses;

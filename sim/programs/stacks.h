@@ -23,8 +23,8 @@ enum class LanguageRuntime : std::uint8_t { native, python, java, go, node };
 [[nodiscard]] std::vector<ThreadStack> parse_stack_dump(LanguageRuntime runtime, std::string_view text);
 
 // `is_traced`: the calling thread is the tracer, and all threads are stopped. A stack that cannot be read has the reason as its
-// only frame.
-[[nodiscard]] std::vector<ThreadStack> native_stacks(int process, bool is_traced);
+// only frame. If `only_thread` is not 0, the other threads are left out.
+[[nodiscard]] std::vector<ThreadStack> native_stacks(int process, bool is_traced, int only_thread = 0);
 // Parents come before their children.
 [[nodiscard]] std::vector<int> descendants_of(int process);
 

@@ -196,13 +196,21 @@ TEST_F(VirtualTime, AKillHitsDirectlyAfterTheOutput) {
   EXPECT_EQ(output_of("print(os.listdir('/run/squall'))"), "[]\n");
 }
 
-TEST_F(VirtualTime, NamesWhatItCannotDo) {
+TEST_F(VirtualTime, ALongComputationTakesTimeAndIsNotKilled) {
   VirtualRig strict{{.wall_start = {}, .spin_limit = 200ms}};
-  const auto& spins = strict.python("while True: pass");
-  const auto& queues = strict.python("import ctypes; print(ctypes.CDLL(None).msgget(0, 0))");
-  strict.run_for();
-  for (const auto& node : strict.nodes) ASSERT_EQ(node.problems.size(), 1U);
-  EXPECT_TRUE(spins.problems[0].kind == Problem::Kind::spinning_thread && spins.problems[0].is_fatal && !spins.exit);
+  const auto& node = strict.python(R"(
+import signal
+signal.signal(signal.SIGALRM, lambda *_: os._exit(7)); signal.setitimer(0, 0.25); rounds = 0
+while True: rounds += 1)");
+  strict.run_for(1s);
+  EXPECT_TRUE(node.problems.empty());
+  EXPECT_EQ(node.exit.value_or(Exit{}).code, 7);
+}
+
+TEST_F(VirtualTime, NamesWhatItCannotDo) {
+  const auto& queues = rig.python("import ctypes; print(ctypes.CDLL(None).msgget(0, 0))");
+  rig.run_for();
+  ASSERT_EQ(queues.problems.size(), 1U);
   EXPECT_THAT(queues.problems[0].what, HasSubstr("msgget"));
   EXPECT_EQ(queues.text, "-1\n");
 }

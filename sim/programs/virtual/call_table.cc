@@ -23,6 +23,7 @@
 #include "sim/programs/virtual/isolation/isolation.h"
 #include "sim/programs/virtual/signals.h"
 #include "sim/programs/virtual/storage_calls.h"
+#include "sim/programs/virtual/switch_points.h"
 #include "sim/programs/virtual/timers.h"
 
 namespace squall::supervisor {
@@ -75,6 +76,10 @@ CallState dispatch_call(Call& call) {
   if (call.number > last_known_call || call.is_any(SYS_openat2, SYS_io_uring_setup)) {
     touch_gap<"virtual-time-old-kernel">();
     return call.returns(-ENOSYS);
+  }
+  if (switch_point_of(call.thread)) {
+    call.set_timeout(Duration{1});
+    return call.pending.is_interrupted ? call.returns(0) : call.wait(WaitKind::time, 0);
   }
   for (const auto translate : {translate_ipc, translate_ids, translate_paths, translate_addresses}) {
     if (const std::optional<CallState> state = translate(call)) return *state;

@@ -1,15 +1,19 @@
 #include "sim/programs/virtual/machine.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <csignal>
+#include <ranges>
 #include <utility>
 
 #include "core/base/assert.h"
 #include "sim/programs/gaps.h"
+#include "sim/programs/stacks.h"
 #include "sim/programs/virtual/call_table.h"
 #include "sim/programs/virtual/isolation/isolation.h"
+#include "sim/programs/virtual/preemption.h"
 #include "sim/programs/virtual/signals.h"
 #include "sim/programs/virtual/timers.h"
 #include "sim/programs/virtual/watchdog.h"
@@ -149,7 +153,7 @@ void Machine::permit_fast_calls(const Thread& thread, bool is_draw_due) {
   const BusyLimits& limits = shared.options.busy_limits;
   calls.count = 0;
   calls.until = {};
-  if (!thread.process.is_patched || is_turn_over() || signals_changed || now < thread.segment_arrives ||
+  if (!thread.process.is_patched || delays_.is_active() || is_turn_over() || signals_changed || now < thread.segment_arrives ||
       thread.calls_without_wait + FastCalls::calls_max > limits.calls || thread.waits_since_idle > limits.waits ||
       !describe_for_stub(*this, thread, calls))
     return;
@@ -166,7 +170,9 @@ TraceStop Machine::resume(Thread& thread, bool& takes_time) {
   page.reads_left = takes_time ? clock_reads_per_call : clock_reads_left_;
   permit_fast_calls(thread, takes_time);
   ++resumptions_;
-  const TraceStop stop = thread.tracee.resume(std::exchange(thread.signal, 0));
+  const Duration cpu_max = shared.options.spin_limit;
+  const TraceStop stop = thread.delay.instructions > 0 ? run_instructions(thread, thread.delay.instructions, cpu_max)
+                                                       : run_until_preempted(thread, cpu_max);
   const auto logged = std::span{page.calls.log}.first(std::min(page.calls.count, FastCalls::calls_max));
   for (const FastCalls::Entry& entry : logged) {
     ++thread.calls_without_wait;
@@ -186,6 +192,7 @@ TraceStop Machine::resume(Thread& thread, bool& takes_time) {
 // Runs the thread to its next stop. Returns whether it keeps its turn.
 bool Machine::step(Thread& thread) {
   SQUALL_ASSERT(thread.wait == WaitKind::none, "a waiting thread does not run");
+  if (delays_.holds(thread, now)) return false;
   if (std::exchange(last_thread_, thread.tracee.id()) != thread.tracee.id()) thread.polling.note_event();
   const bool had_call = thread.call.has_value();
   bool takes_time = !had_call || run_pending_call(thread);
@@ -194,11 +201,17 @@ bool Machine::step(Thread& thread) {
   if (had_call && signals_changed && !thread.tracee.is_at_entry()) return true;
   const TraceStop stop = resume(thread, takes_time);
   switch (stop.kind) {
-    case TraceStop::Kind::call: thread.call.emplace(); break;
+    case TraceStop::Kind::call:
+      thread.call.emplace();
+      thread.computes_since.reset();
+      break;
     case TraceStop::Kind::signal: handle_signal_stop(thread, stop.value); break;
     case TraceStop::Kind::cloned: add_child(thread, stop.value); return false;
     case TraceStop::Kind::exiting: end_thread(thread); return false;
-    default: report_stuck(thread, stop.kind); return false;
+    case TraceStop::Kind::interrupted: return false;  // its delay begins
+    case TraceStop::Kind::computing:
+    case TraceStop::Kind::spinning: handle_preemption(thread, stop.kind); return false;
+    default: report_blocked(thread); return false;
   }
   if (const long next = thread.tracee.call_number(); now < thread.segment_arrives && thread.call && next != SYS_write &&
                                                      next != SYS_writev && next != SYS_sendto && next != SYS_sendmsg) {
@@ -226,14 +239,28 @@ void Machine::handle_signal_stop(Thread& thread, int number) {
   thread.signal = number;
 }
 
-void Machine::report_stuck(const Thread& thread, TraceStop::Kind kind) {
+void Machine::handle_preemption(Thread& thread, TraceStop::Kind kind) {
+  using namespace std::chrono_literals;
+  constexpr Duration endless_after = 10s;
+  constexpr std::size_t frames_max = 6;
+  const bool is_spinning = kind == TraceStop::Kind::spinning;
+  if (!is_spinning) touch_gap<"virtual-time-computation">();
+  const Duration time = now - thread.computes_since.emplace(thread.computes_since.value_or(now));
+  // A spinning thread notices a change at most an eighth of its wait late.
+  thread.wait = WaitKind::busy;
+  thread.wake_at = now + (is_spinning ? std::clamp<Duration>(time / 8, 20us, 20ms) : computation_slice);
+  if (time < endless_after || std::exchange(thread.is_reported_as_endless, true)) return;
+  const std::vector<ThreadStack> stacks = native_stacks(thread.process.id, true, thread.tracee.id());
+  const std::vector<std::string> frames = stacks.empty() ? std::vector<std::string>{} : stacks.front().frames;
+  report({Problem::Kind::spinning_thread,
+          fmt::format("its thread \"{}\" has {} for {} s without a system call, in {}", thread.tracee.name(),
+                      is_spinning ? "repeated the same instructions" : "computed", endless_after / 1s,
+                      fmt::join(frames | std::views::take(frames_max), ", called by ")),
+          "if that is not intended, look for a loop that cannot end"});
+}
+
+void Machine::report_blocked(const Thread& thread) {
   const double seconds = std::chrono::duration<double>{shared.options.spin_limit}.count();
-  if (kind == TraceStop::Kind::spinning) {
-    return report(
-        {Problem::Kind::spinning_thread,
-         fmt::format("its thread \"{}\" used {:g} s of CPU time without a system call", thread.tracee.name(), seconds),
-         "threads switch only at system calls, so add a sleep or a yield to its loop, or use --time real", true});
-  }
   // The file starts with the call's number.
   const long number = std::atol(read_whole_file(fmt::format("/proc/{}/syscall", thread.tracee.id())).c_str());
   report(
@@ -245,7 +272,6 @@ void Machine::report_stuck(const Thread& thread, TraceStop::Kind kind) {
 
 void Machine::report(Problem problem) {
   if (problem.kind == Problem::Kind::unsupported_call) touch_gap<"virtual-time-system-call">();
-  if (problem.kind == Problem::Kind::spinning_thread) touch_gap<"virtual-time-computation">();
   if (problem.kind == Problem::Kind::outside_connection) touch_gap<"virtual-time-closed-network">();
   turn.is_aborted = turn.is_aborted || problem.is_fatal;
   turn.problems.push_back(std::move(problem));

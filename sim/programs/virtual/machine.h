@@ -27,6 +27,7 @@
 #include "sim/programs/virtual/launch.h"
 #include "sim/programs/virtual/process.h"
 #include "sim/programs/virtual/sockets.h"
+#include "sim/programs/virtual/thread_delays.h"
 
 namespace squall::supervisor {
 
@@ -102,7 +103,7 @@ struct TurnResult {
 class Machine {
  public:
   Machine(SharedState& its_shared, const MachineName& its_name, SocketTable& its_table, LaunchedProcess first,
-          std::uint64_t seed, Instant start);
+          const Launch& launch, Instant start);
   ~Machine();  // kills all processes
   Machine(const Machine&) = delete;
   Machine& operator=(const Machine&) = delete;
@@ -165,7 +166,8 @@ class Machine {
   [[nodiscard]] TraceStop resume(Thread& thread, bool& takes_time);
   [[nodiscard]] bool run_pending_call(Thread& thread);
   void handle_signal_stop(Thread& thread, int number);
-  void report_stuck(const Thread& thread, TraceStop::Kind kind);
+  void handle_preemption(Thread& thread, TraceStop::Kind kind);
+  void report_blocked(const Thread& thread);
 
   // processes.cc: the life cycle
   Process& add_process(pid_t id);
@@ -182,6 +184,7 @@ class Machine {
   std::set<pid_t> stopping_;  // the processes that got it, and still run
   std::array<FileIdentity, 2> output_pipes_;
   std::uint64_t switch_one_in_;  // calls
+  ThreadDelays delays_;
   Thread* current_ = nullptr;
   pid_t last_thread_ = 0;  // that ran
   std::int64_t clock_reads_left_ = 0;

@@ -18,6 +18,7 @@
 #include "core/runtime/linux/unique_fd.h"
 #include "sim/programs/virtual/busy_wait.h"
 #include "sim/programs/virtual/isolation/private_files.h"
+#include "sim/programs/virtual/spin_loop.h"
 #include "sim/programs/virtual/tracee.h"
 
 namespace squall::supervisor {
@@ -66,6 +67,9 @@ struct Process {
   Word vdso = 0;
   std::map<Word, std::uint64_t> stops_by_site;
   bool is_patched = false;
+  // For preemption.h.
+  ProvenLoops proven_loops;
+  bool has_computed_long = false;
 };
 
 // A word in private memory is identified by its process and address, and one in shared memory by its file and offset.
@@ -86,7 +90,8 @@ enum class WaitKind : std::uint8_t {
   named_pipe,
   vfork,    // no signal ends this one
   storage,  // nor this one
-  busy,     // nor this one: a thread that never waits is slowed down
+  delayed,  // nor this one: see thread_delays.h
+  busy,     // a thread that never waits is slowed down
 };
 
 // A system call that has not returned. It is tried again whenever its wait ends.
@@ -105,6 +110,16 @@ struct PendingCall {
   std::uint64_t futex_order = 0;
   std::shared_ptr<PendingStorageCall> stored;
   std::vector<pollfd> polled;  // the argument of poll
+};
+
+// For thread_delays.h.
+struct ThreadDelay {
+  std::map<std::uint64_t, bool> is_chosen_by{};  // by fault
+  std::uint64_t fault = 0;
+  Duration left{};
+  std::size_t instructions = 0;  // that run first
+  bool is_held = false;
+  Duration seen_cpu_time{};
 };
 
 struct Thread {
@@ -126,7 +141,11 @@ struct Thread {
   BusyWaitDetector polling{};
   Instant segment_arrives{};  // see Call::note_segment
   std::uint32_t calls_without_wait = 0;
-  std::uint32_t waits_since_idle = 0;  // since all threads of the program last waited at once
+  std::uint32_t waits_since_idle = 0;       // since all threads of the program last waited at once
+  SpinLoop spin_loop{};                     // in which it is stopped
+  std::optional<Instant> computes_since{};  // it has been preempted, and has made no call since
+  bool is_reported_as_endless = false;
+  ThreadDelay delay{};
 
   void wake() {
     wait = WaitKind::none;

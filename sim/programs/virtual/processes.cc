@@ -61,17 +61,18 @@ FileIdentity SharedState::note_new_file(const std::string& real_path) {
 }
 
 Machine::Machine(SharedState& its_shared, const MachineName& its_name, SocketTable& its_table, LaunchedProcess first,
-                 std::uint64_t seed, Instant start)
+                 const Launch& launch, Instant start)
     : shared{its_shared},
       name{its_name},
       table{its_table},
       file_layer{first.file_layer},
       user{first.user},
       now{start},
-      schedule{Random{seed}.fork("schedule")},
-      entropy{Random{seed}.fork("entropy")},
+      schedule{Random{launch.seed}.fork("schedule")},
+      entropy{Random{launch.seed}.fork("entropy")},
       first_process_{first.tracee.id()},
-      switch_one_in_{std::uint64_t{4} << schedule.below(4)} {
+      switch_one_in_{std::uint64_t{4} << schedule.below(4)},
+      delays_{launch.thread_faults, Random{launch.seed}.fork("delays")} {
   for (const OutputStream stream : {OutputStream::out, OutputStream::error}) {
     UniqueFd& pipe = first.outputs[std::to_underlying(stream)];
     struct stat status{};
@@ -205,6 +206,8 @@ void Machine::execute(Thread& thread) {
   process.fault_action = {};
   process.stops_by_site.clear();
   process.is_patched = false;
+  process.proven_loops.clear();
+  process.has_computed_long = false;
   thread.exit_futex = 0;
   forget_descriptors(process, 0, INT_MAX);
   release_vfork_parent(thread);

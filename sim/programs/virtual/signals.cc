@@ -46,7 +46,9 @@ Thread* route_signals_of(Machine& machine, Process& process) {
     if (!unclaimed) unclaimed = thread->tracee.pending_signals(true);
     const SignalSet pending = *unclaimed | thread->tracee.pending_signals(false);
     all |= pending;
-    if (pending == 0 || thread->wait == WaitKind::vfork || thread->wait == WaitKind::storage) continue;
+    if (pending == 0 || thread->wait == WaitKind::vfork || thread->wait == WaitKind::storage ||
+        thread->wait == WaitKind::delayed)
+      continue;
     const SignalSet due = due_signals(*thread, pending) | (thread->call ? pending & thread->call->awaited_signals : 0);
     if (due == 0) continue;
     if (receiver == nullptr && (due & *unclaimed) != 0) receiver = thread.get();

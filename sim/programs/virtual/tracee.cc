@@ -1,5 +1,6 @@
 #include "sim/programs/virtual/tracee.h"
 
+#include <elf.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/mman.h>
@@ -30,7 +31,7 @@ constexpr useconds_t kernel_poll_us = 100;
 
 struct KernelState {
   char letter = 'Z';
-  Duration cpu_time{};
+  Duration user_time{};
 };
 
 KernelState kernel_state_of(pid_t id) {
@@ -38,9 +39,9 @@ KernelState kernel_state_of(pid_t id) {
   std::istringstream fields{text.substr(text.rfind(')') + 1)};
   KernelState state;
   fields >> state.letter;
-  std::array<std::int64_t, 12> numbers{};  // they end with the user and system time
+  std::array<std::int64_t, 11> numbers{};  // they end with the user time
   for (std::int64_t& number : numbers) fields >> number;
-  state.cpu_time = Duration{std::chrono::seconds{numbers[10] + numbers[11]}} / sysconf(_SC_CLK_TCK);
+  state.user_time = Duration{std::chrono::seconds{numbers.back()}} / sysconf(_SC_CLK_TCK);
   return state;
 }
 
@@ -64,7 +65,7 @@ bool Tracee::set_options() const {
   return !final_stop_ && ptrace(PTRACE_SETOPTIONS, id_, 0, options) == 0;
 }
 
-TraceStop Tracee::wait() {
+TraceStop Tracee::wait(Duration cpu_max) {
   using enum TraceStop::Kind;
   std::optional<Duration> cpu_before;
   Duration asleep{};
@@ -73,9 +74,10 @@ TraceStop Tracee::wait() {
     SQUALL_ASSERT(errno == EINTR, "only the supervisor reaps a traced thread");
     // The limits count CPU time and sleep, so a busy machine or a slow disk does not reach them.
     const KernelState state = kernel_state_of(id_);
-    if (!cpu_before) cpu_before = state.cpu_time;
+    if (!cpu_before) cpu_before = state.user_time;
     asleep = state.letter == 'S' ? asleep + Watchdog::interval : Duration{};
-    if (state.cpu_time - *cpu_before > spin_limit_) final_stop_ = {spinning};
+    if (state.letter == 'R' && state.user_time - *cpu_before >= cpu_max && !std::exchange(is_interrupting_, true))
+      syscall(SYS_tkill, id_, SIGSTOP);
     if (asleep > spin_limit_) final_stop_ = {blocked};
     if (state.letter == 'Z') final_stop_ = {exiting};
     if (final_stop_) return *final_stop_;
@@ -90,23 +92,56 @@ TraceStop Tracee::decode(int status) {
   if (exit_status_ || event == PTRACE_EVENT_EXIT) return *(final_stop_ = {exiting});
   if (event == PTRACE_EVENT_SECCOMP) return {TraceStop::Kind::call};
   if (event == PTRACE_EVENT_EXEC) return {executed};
+  if (event == 0 && WSTOPSIG(status) == SIGSTOP && std::exchange(is_interrupting_, false)) return {interrupted};
   if (event == 0) return WSTOPSIG(status) == call_stop_signal ? TraceStop{returned} : TraceStop{signal, WSTOPSIG(status)};
   unsigned long child = 0;
   if (ptrace(PTRACE_GETEVENTMSG, id_, 0, &child) != 0) return *(final_stop_ = {exiting});
   return {cloned, static_cast<int>(child)};
 }
 
-TraceStop Tracee::resume(int signal) {
+TraceStop Tracee::resume(int signal, Duration cpu_max) {
   SQUALL_ASSERT(!awaits_replaced_call(), "a call does not run with untranslated arguments");
   if (const long id = std::exchange(clone_result_, 0); id != 0 && run_to_call_stop())
     ptrace(PTRACE_POKEUSER, id_, offsetof(user_regs_struct, rax), id);
   replaced_.reset();
   if (final_stop_) return *final_stop_;
   ptrace(PTRACE_CONT, id_, 0, static_cast<long>(signal));
-  const TraceStop stop = wait();
+  const TraceStop stop = note_stop(wait(cpu_max));
+  if (!is_interrupting_ || stop.kind != TraceStop::Kind::call) return stop;
+  // The thread has reached a call before the interrupt, which must not affect that call. So it takes the interrupt first.
+  user_regs_struct before_call = registers_;
+  before_call.rax = std::exchange(before_call.orig_rax, ~Word{});
+  before_call.rip -= call_instruction_size;
+  set_registers(before_call);
+  ptrace(PTRACE_CONT, id_, 0, 0);
+  return note_stop(wait());
+}
+
+TraceStop Tracee::step() {
+  SQUALL_ASSERT(can_step(), "a step does not run a system call");
+  replaced_.reset();
+  TraceStop stop{TraceStop::Kind::interrupted};
+  // An interrupt that came too late stops the thread before the instruction.
+  while (stop.kind == TraceStop::Kind::interrupted) {
+    if (final_stop_) return *final_stop_;
+    ptrace(PTRACE_SINGLESTEP, id_, 0, 0);
+    stop = note_stop(wait());
+  }
+  return stop.kind == TraceStop::Kind::signal && stop.value == SIGTRAP ? TraceStop{TraceStop::Kind::interrupted} : stop;
+}
+
+TraceStop Tracee::note_stop(TraceStop stop) {
   is_at_entry_ = stop.kind == TraceStop::Kind::call;
+  has_result_ = false;
   if (!final_stop_) ptrace(PTRACE_GETREGS, id_, 0, &registers_);
   return stop;
+}
+
+std::string Tracee::vector_registers() const {
+  std::string bytes(std::size_t{16} << 10U, '\0');
+  iovec space{bytes.data(), bytes.size()};
+  if (ptrace(PTRACE_GETREGSET, id_, NT_X86_XSTATE, &space) != 0) ptrace(PTRACE_GETFPREGS, id_, 0, bytes.data());
+  return bytes;
 }
 
 bool Tracee::run_to_call_stop() {
@@ -213,6 +248,7 @@ bool Tracee::execute(pid_t process, std::span<const pid_t> other_threads) {
 
 void Tracee::set_result(std::int64_t value) {
   replaced_.reset();
+  has_result_ = true;
   user_regs_struct changed = registers_;
   changed.rax = static_cast<Word>(value);
   if (is_at_entry_) changed.orig_rax = ~Word{};
@@ -281,7 +317,7 @@ std::vector<siginfo_t> Tracee::queued_signals(bool of_process) const {
 SignalSet Tracee::pending_signals(bool of_process) const {
   SignalSet set = 0;
   for (const siginfo_t& one : queued_signals(of_process)) set |= signal_bit(one.si_signo);
-  return set;
+  return is_interrupting_ ? set & ~signal_bit(SIGSTOP) : set;
 }
 
 siginfo_t Tracee::signal_info() const {

@@ -31,14 +31,16 @@ using SignalSet = std::uint64_t;
 
 struct TraceStop {
   enum class Kind : std::uint8_t {
-    call,      // before a system call that the filter traces
-    returned,  // after a system call
-    signal,    // `value` is about to be delivered
-    cloned,    // `value` is the id of a new thread or process
-    executed,  // a new image is about to start
-    exiting,   // it can only be reaped
-    spinning,  // still running, at the limit
-    blocked,   // still waiting in the kernel, at the limit
+    call,         // before a system call that the filter traces
+    returned,     // after a system call
+    signal,       // `value` is about to be delivered
+    cloned,       // `value` is the id of a new thread or process
+    executed,     // a new image is about to start
+    exiting,      // it can only be reaped
+    interrupted,  // between two instructions
+    spinning,     // the same, in a loop that only another thread can end
+    computing,    // the same, after a long time in any other code
+    blocked,      // still waiting in the kernel, at the limit
   };
 
   Kind kind{};
@@ -57,8 +59,12 @@ class Tracee {
   // For the first process of a program; its threads and children inherit the options.
   [[nodiscard]] bool set_options() const;
 
-  // Runs to the next stop, and delivers `signal` if it is not 0.
-  [[nodiscard]] TraceStop resume(int signal);
+  // Runs to the next stop, and delivers `signal` if it is not 0. Interrupts it after at least `cpu_max` in its own code.
+  [[nodiscard]] TraceStop resume(int signal, Duration cpu_max = Duration::max());
+  // Whether no system call is still to run.
+  [[nodiscard]] bool can_step() const { return clone_result_ == 0 && (!is_at_entry_ || has_result_); }
+  // For single_steps.h.
+  [[nodiscard]] TraceStop step();
   // Makes a system call that does not block, in place of the one at which the thread is stopped, or after it.
   // Returns a negative errno value on failure. Call `set_result` before resuming.
   std::int64_t call(long number, const CallArguments& arguments);
@@ -94,6 +100,8 @@ class Tracee {
   // As at the last stop.
   [[nodiscard]] const user_regs_struct& registers() const { return registers_; }
   void set_registers(const user_regs_struct& registers);
+  // The floating-point and vector registers, in the kernel's format.
+  [[nodiscard]] std::string vector_registers() const;
   [[nodiscard]] long call_number() const { return static_cast<long>(registers_.orig_rax); }
   [[nodiscard]] CallArguments arguments() const;
 
@@ -140,7 +148,8 @@ class Tracee {
   }
 
  private:
-  [[nodiscard]] TraceStop wait();
+  [[nodiscard]] TraceStop wait(Duration cpu_max = Duration::max());
+  [[nodiscard]] TraceStop note_stop(TraceStop stop);
   [[nodiscard]] TraceStop decode(int status);
   [[nodiscard]] bool run_to_call_stop();
   void enter_call(long number, const CallArguments& arguments);
@@ -149,6 +158,8 @@ class Tracee {
   Duration spin_limit_;
   user_regs_struct registers_{};
   bool is_at_entry_ = false;
+  bool has_result_ = false;
+  bool is_interrupting_ = false;  // the supervisor's SIGSTOP is pending
   bool is_detached_ = false;
   std::optional<TraceStop> final_stop_;  // it has ended or is stuck
   std::optional<int> exit_status_;

@@ -46,7 +46,7 @@ class VirtualProgram final : public Program {
     if (!first) return std::unexpected(std::move(first.error()));
     // For applications, the report's time mode says so.
     if (launch.application.empty() && has_random_addresses()) touch_gap<"virtual-time-random-addresses">();
-    machine_ = std::make_unique<Machine>(shared_, name_, table_, std::move(*first), launch.seed, timer_->now());
+    machine_ = std::make_unique<Machine>(shared_, name_, table_, std::move(*first), launch, timer_->now());
     if (launch.storage != nullptr)
       machine_->storage = std::make_shared<StorageCalls>(*machine_, *launch.storage, [this] { schedule(machine_->now); });
     is_running_ = true;

@@ -1,4 +1,4 @@
-// Interrupts the supervisor's waits for a thread, so that it notices one that never stops.
+// Interrupts the supervisor's waits for a thread, so that it notices one that does not stop.
 #pragma once
 
 #include <ctime>
@@ -9,7 +9,7 @@ namespace squall::supervisor {
 
 class Watchdog {
  public:
-  static constexpr Duration interval = std::chrono::milliseconds{250};
+  static constexpr Duration interval = std::chrono::milliseconds{20};
 
   // Outside a scope, the calling thread gets at most one more signal, with SA_RESTART. A scope usually makes no system call.
   class Scope {

@@ -1,0 +1,70 @@
+#include "sim/programs/virtual/thread_delays.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "sim/programs/virtual/clock_page.h"
+#include "sim/programs/virtual/switch_points.h"
+
+namespace squall::supervisor {
+namespace {
+
+// A delayed thread looks this often whether its fault has ended.
+constexpr Duration delay_check_interval = std::chrono::milliseconds{10};
+// Each instruction before a delay costs a stop of up to 20 µs, so they are limited to 25,000 in a virtual second.
+constexpr std::uint64_t delay_instructions_max = 4'096;
+constexpr Duration time_per_instruction = std::chrono::microseconds{40};
+constexpr Duration instruction_burst = std::chrono::seconds{1};
+
+}  // namespace
+
+// About half of the threads are chosen at a time, so that the others get ahead of them. The first one always is.
+void ThreadDelays::plan_delay(Thread& thread, std::uint64_t key, const ThreadFault& fault, Instant now) {
+  constexpr std::uint64_t steps_per_choice = 64;
+  const auto [stream, is_first] = streams_.try_emplace(key, random_.fork(std::to_string(fault.seed)));
+  Random& random = stream->second;
+  ThreadDelay& delay = thread.delay;
+  const auto [choice, is_new] = delay.is_chosen_by.try_emplace(key);
+  if (is_new || random.chance(1, steps_per_choice)) choice->second = is_first || random.chance(1, 2);
+  // A switch point is a likelier place for a race than a system call.
+  const std::optional<std::string> place = switch_point_of(thread);
+  if ((!choice->second && !place) || !random.chance(fault.delays_per_million, 1'000'000)) return;
+  const Duration longest = fault.delay_max / (std::int64_t{1} << random.below(6));
+  delay.fault = key;
+  delay.left = random.between(longest / 2, longest);
+  if (!place && random.chance(1, 2) && instructions_paid_until_ <= now + instruction_burst) {
+    delay.instructions = 1 + random.below(delay_instructions_max);
+    instructions_paid_until_ =
+        std::max(instructions_paid_until_, now) + time_per_instruction * static_cast<std::int64_t>(delay.instructions);
+  }
+  if (fault.on_effect) fault.on_effect({thread.tracee.name(), place.value_or(""), delay.left});
+}
+
+bool ThreadDelays::holds(Thread& thread, Instant now) {
+  ThreadDelay& delay = thread.delay;
+  const Duration work = std::max(call_time, thread.cpu_time - std::exchange(delay.seen_cpu_time, thread.cpu_time));
+  const bool was_held = std::exchange(delay.is_held, false);
+  delay.instructions = 0;
+  if (!is_active() || !faults_->contains(delay.fault)) delay.left = {};
+  if (!is_active()) return false;
+  for (auto one = faults_->begin(); !was_held && delay.left == Duration{} && one != faults_->end(); ++one) {
+    const auto& [key, fault] = *one;
+    if (fault.delays_per_million > 0) plan_delay(thread, key, fault, now);
+  }
+  const auto slowest = std::ranges::max_element(*faults_, {}, [](const auto& one) { return one.second.slowdown_percent; });
+  if (!was_held && delay.left == Duration{} && slowest->second.slowdown_percent > 100) {
+    delay.fault = slowest->first;
+    delay.left = work * (slowest->second.slowdown_percent - 100) / 100;
+    if (slowest->second.on_effect) slowest->second.on_effect({});
+  }
+  if (delay.left == Duration{} || delay.instructions > 0) return false;
+  const Duration slice = std::min(delay.left, delay_check_interval);
+  delay.left -= slice;
+  delay.is_held = true;
+  thread.wait = WaitKind::delayed;
+  thread.wake_at = now + slice;
+  return true;
+}
+
+}  // namespace squall::supervisor

@@ -5,9 +5,11 @@
 
 #include <algorithm>
 #include <ranges>
+#include <span>
 #include <vector>
 
 #include "core/base/assert.h"
+#include "core/base/sort.h"
 #include "core/base/text.h"
 #include "sim/features/applications/outcome/outcome_report.h"
 #include "sim/features/applications/result/applications_result.h"
@@ -100,6 +102,27 @@ std::vector<std::string> last_output_lines(const ApplicationsResult& programs, b
     lines.insert(lines.begin(),
                  fmt::format("{} {}: {}", show_time(line.at), line.node,
                              without_middle(line.text, lines.size() < whole_lines ? whole_width_max : width_max)));
+  }
+  return lines;
+}
+
+// A delay at a switch point says more than one at a system call.
+std::vector<std::string> last_delay_lines(const ApplicationsResult& programs, Instant until) {
+  constexpr std::size_t lines_max = 4;
+  std::vector<std::pair<const RecordedDelay*, std::string_view>> delays;
+  for (const ReplicaResult& replica : programs.replicas) {
+    for (const RecordedDelay& one : replica.delays) {
+      if (one.at <= until) delays.emplace_back(&one, replica.node);
+    }
+  }
+  const auto has_no_place = [](const auto& one) { return one.first->thread.place.empty(); };
+  if (!std::ranges::all_of(delays, has_no_place)) std::erase_if(delays, has_no_place);
+  stable_sort_by(delays, [](const auto& one) { return one.first->at; });
+  std::vector<std::string> lines;
+  for (const auto& [delay, node] : std::span{delays}.last(std::min(delays.size(), lines_max))) {
+    const supervisor::DelayedThread& thread = delay->thread;
+    lines.push_back(fmt::format("{} {}: thread \"{}\" for {}{}{}", show_time(delay->at), node, printable(thread.name),
+                                show_rounded(thread.length), thread.place.empty() ? "" : " at ", printable(thread.place)));
   }
   return lines;
 }
@@ -273,6 +296,7 @@ Json diagnosis_json(const RunResult& result) {
                        {"cause", advice.cause},
                        {"fix", advice.fix},
                        {"faults", std::move(faults)},
+                       {"delays", Json::array(last_delay_lines(programs, finding.at))},
                        {"warnings", std::move(warnings)},
                        {"stacks", stacks_json(programs)},
                        {"virtual_time", virtual_time_doubt(result)},
@@ -284,9 +308,9 @@ std::string diagnosis_text(JsonView diagnosis) {
   const std::string faults = labelled_lines("faults", diagnosis["faults"]);
   return fmt::format("violation of {}\n", printable(member("check"))) + labelled_line("found", member("what")) +
          (faults.empty() && diagnosis["faults"].exists() ? labelled_line("faults", "none") : faults) +
-         labelled_lines("stderr", diagnosis["output"]) + labelled_lines("also seen", diagnosis["warnings"]) +
-         stacks_text(diagnosis["stacks"]) + labelled_line("likely cause", member("cause")) +
-         labelled_line("usual fix", member("fix")) +
+         labelled_lines("last delays", diagnosis["delays"]) + labelled_lines("stderr", diagnosis["output"]) +
+         labelled_lines("also seen", diagnosis["warnings"]) + stacks_text(diagnosis["stacks"]) +
+         labelled_line("likely cause", member("cause")) + labelled_line("usual fix", member("fix")) +
          virtual_time_text(member("virtual_time"),
                            diagnosis["real_time_command"].string().value_or("this command with --time real"));
 }

@@ -29,7 +29,8 @@ struct OutcomeProblem;
 [[nodiscard]] const InputDelay* slowest_input_of(const RunResult& result);
 
 // Explains the first finding.
-// Keys: origin ("application" or "cluster"), check, code, what, cause, fix, faults, warnings, output, stacks, virtual_time.
+// Keys: origin ("application" or "cluster"), check, code, what, cause, fix, faults, delays, warnings, output, stacks,
+// virtual_time.
 [[nodiscard]] Json diagnosis_json(const RunResult& result);
 [[nodiscard]] std::string diagnosis_text(JsonView diagnosis);
 [[nodiscard]] Json stacks_json(const ApplicationsResult& programs);

@@ -130,6 +130,10 @@ std::string server_programs_text(const RunResult& result, bool brief) {
   ignored.insert(ignored.end(), hosted.ignored_settings.begin(), hosted.ignored_settings.end());
   text += wrapped_target_row("ignored", ignored);
   if (!hosted.ignored_remedy.empty()) text += fmt::format("{:17}{}\n", "", hosted.ignored_remedy);
+  if (!hosted.thread_dumps.empty()) {
+    text += fmt::format("  thread dumps   at the end of the log of {}{}\n", fmt::join(hosted.thread_dumps, ", "),
+                        hosted.kept_directory.empty() ? "; --keep DIRECTORY keeps the logs" : "");
+  }
   return text + server_process_rows(result, hosted.kept_directory) + "\n";
 }
 
@@ -156,6 +160,7 @@ Json server_programs_json(const RunResult& result) {
                             {"inputs", object_of(hosted.inputs)}});
   if (!result.applications) add_checked_counts(result, json);
   if (!hosted.ignored_remedy.empty()) json.add("ignored_remedy", hosted.ignored_remedy);
+  if (!hosted.thread_dumps.empty()) json.add("thread_dumps", Json::array(hosted.thread_dumps));
   if (!hosted.kept_directory.empty()) json.add("directory", hosted.kept_directory);
   return json;
 }

@@ -23,6 +23,7 @@ struct HostedResult {
   std::vector<std::string> ignored_settings;    // keys of the scenario and its properties file that no server applies
   std::string ignored_remedy;                   // empty unless the properties file has such keys
   std::vector<UnfiredFault> unfired_faults;
+  std::vector<std::string> thread_dumps;  // the servers that wrote one to their log after a hang
 };
 
 }  // namespace squall::scenarios

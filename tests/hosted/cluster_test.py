@@ -59,8 +59,8 @@ class Short(HostedTest):
         self.assertIn("event=log-moved", self.squall("run", self.scenario(MOVES), "--target", "squall-sim", "--verbose").stdout)
 
     def test_an_unsupported_fault_is_rejected(self):
-        slow = self.scenario(ONE_NODE + 'fault = [{ at = "1s", slow_cpu = { node = "broker-1", factor = 2, for = "1s" } }]')
-        self.assertRegex(self.squall("run", slow, "--target", "squall-sim", code=2).stderr, r"s\.toml:7.*cannot inject slow_cpu")
+        slow = self.scenario(ONE_NODE + 'fault = [{ at = "1s", short_io = { node = "broker-1", for = "1s" } }]')
+        self.assertRegex(self.squall("run", slow, "--target", "squall-sim", code=2).stderr, r"s\.toml:7.*cannot inject short_io")
 
 
 class Incidents(HostedTest):

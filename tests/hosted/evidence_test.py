@@ -178,6 +178,11 @@ class Kafka(EvidenceTest):
     def test_log_line_triggers_a_fault_and_explains_a_loss(self):
         self.assert_truncation_is_shown(KAFKA_3, "Truncating to offset")
 
+    def test_a_hang_leaves_thread_dumps(self):
+        done = self.squall("run", self.scenario(STUCK_FOLLOWER), "--target", KAFKA, "--keep", "kept", code=1)
+        self.assertRegex(done.stdout, "thread dumps +at the end of the log of .*broker-2")
+        self.assertRegex("".join(log.read_text() for log in self.folder.glob("kept/**/server.log")), r'"ReplicaFetcherThread-0-\d" #')
+
     def test_more_logging_replays(self):
         self.assert_logging_replays(KAFKA, "org.apache.kafka.controller=DEBUG")
 

@@ -32,7 +32,7 @@ class OnSquall(HostedTest):
             self.assertGreaterEqual(len(scenario["fault"]), 8)
             keys.update(*scenario["fault"])
         self.assertLessEqual({"crash", "partition", "pause"}, keys)
-        self.assertNotIn("fiber_delay", keys)
+        self.assertNotIn("short_io", keys)
 
     def test_a_failure_keeps_its_report_bundle_and_logs(self):
         broker = self.scenario(f'#!/bin/sh\ncase "$1" in format|--version) exec {BUILD}/tools/squall-broker "$@";; esac\n'

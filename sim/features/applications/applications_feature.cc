@@ -266,8 +266,15 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
   void add_to_result(const ApplicationReplica& replica, bool is_service) {
     if (replica.runs().empty()) return;
     const ApplicationSpec& spec = replica.spec();
-    result_.replicas.push_back({spec.name, replica.name(), is_service, replica.requests(), replica.runs(),
-                                output_.line_count(replica.name()), replica.stacks(), replica.awaits_port()});
+    result_.replicas.push_back({spec.name,
+                                replica.name(),
+                                is_service,
+                                replica.requests(),
+                                replica.runs(),
+                                output_.line_count(replica.name()),
+                                replica.stacks(),
+                                replica.awaits_port(),
+                                {replica.delays().begin(), replica.delays().end()}});
     if (std::ranges::count(replica.runs(), ProgramRun::End::stop_timeout, &ProgramRun::end) == 0) return;
     result_.notes.push_back(fmt::format("{} was killed, because it still ran {} after {}", replica.name(),
                                         show(spec.stop_timeout), spec.stop_signal));

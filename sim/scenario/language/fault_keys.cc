@@ -143,8 +143,8 @@ std::optional<Selector> parse_selector(Section& section, const ParameterInfo& in
   if (is_replica && info.name == "node") {
     if (!can_target_application(fault.kind)) {
       section.fail(info.name,
-                   "this fault cannot target an application; use crash, restart, pause, wipe, clock_jump, deploy, scale or a "
-                   "network fault");
+                   "this fault cannot target an application; use crash, restart, pause, wipe, clock_jump, slow_cpu, "
+                   "fiber_delay, deploy, scale or a network fault");
     }
     return *selector;
   }

@@ -88,7 +88,7 @@ void add_process_and_network_faults(Faults& faults) {
               value("torn", count(), "1", "weight of torn writes, of which only some sectors survive")});
   faults.add(FaultKind::restart, "restart", Harm::none, {stops_process, instantaneous, keeps_packets, on_programs},
              "the process restarts after a controlled shutdown", {process(), down("1s")});
-  faults.add(FaultKind::slow_cpu, "slow_cpu", Harm::none, {keeps_packets, limits_speed, slows_process},
+  faults.add(FaultKind::slow_cpu, "slow_cpu", Harm::none, {keeps_packets, limits_speed, slows_process, on_programs},
              "all CPU work takes longer", {node(), slowdown().fuzz(scaled, 5, 500), lasts("2s").fuzz(lengths, 2)});
   faults.add(FaultKind::partition, "partition", Harm::none, {}, "no traffic passes between two sets of nodes",
              {from(), to(), one_way(),
@@ -185,8 +185,8 @@ void add_clock_and_client_faults(Faults& faults) {
 }
 
 void add_fine_grained_faults(Faults& faults) {
-  faults.add(FaultKind::fiber_delay, "fiber_delay", Harm::none, {slows_process},
-             "single fibers run late, or wake spuriously, while the rest of the node continues",
+  faults.add(FaultKind::fiber_delay, "fiber_delay", Harm::none, {slows_process, on_programs},
+             "single fibers or threads run late while the rest of the node continues; fibers also wake spuriously",
              {node().fuzz(any_node), share("2%", "share of wake-ups and I/O calls that are delayed").fuzz(scaled, 1, 30),
               longest_delay("1s").fuzz(timer, 2, 300), lasts("3s").fuzz(lengths, 3)});
   faults.add(FaultKind::connection_delay, "connection_delay", Harm::none, {on_connections},

@@ -51,6 +51,7 @@ bool is_classic_member(const ProgramFacts& program) { return program.count_of("H
 bool may_start_late(const ProgramFacts& program) { return !serves_http(program); }
 // It resets to the start of the log, and may repeat records.
 bool may_rewind(const ProgramFacts& program) { return program.may_get_backlog && can_widen(program) && !transacts(program); }
+bool is_virtual(const ProgramFacts& program) { return program.runs_in_virtual_time; }
 bool can_get_backlog(const ProgramFacts& program) { return program.may_get_backlog; }
 
 template <auto... Conditions>
@@ -481,6 +482,8 @@ constexpr auto patterns = std::to_array<AimedPattern>({
     {"rolling-crash", "broker", other, 1, can_fail_over, rolling_crash, extra},
     {id_expiry_pattern, "pause", isolated, 0, all<restarts, transacts, lasts>, expired_transactional_id, extra},
     {"request-timeouts", "request", other, 2, all<uses_partitions, lasts>, request_timeouts, extra, 2},
+    {"thread-delays", "threads", other, 3, all<is_virtual, restarts>, thread_delays, extra},
+    {"thread-delays-at-restart", "threads", restart, 2, all<is_virtual, restarts>, thread_delays_at_restart, extra},
     {"outage-after-append", "outage", other, 1, all<restarts, writes, is_only_idempotent>, outage_after_append, extra},
 });
 

@@ -47,6 +47,7 @@ struct ProgramFacts {
   bool has_acks_all = false;
   bool uses_librdkafka = false;
   bool has_costly_start = false;
+  bool runs_in_virtual_time = false;
   bool writes_only_at_start = false;  // and only its own state, like a Kafka Connect sink
 
   [[nodiscard]] std::int64_t count_of(const std::string& api) const { return requests.contains(api) ? requests.at(api) : 0; }

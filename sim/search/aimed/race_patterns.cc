@@ -20,7 +20,31 @@ Table short_restart(const Episode& episode) {
   return Table{}.word("node", "application(" + episode.program.name + ")").time("for", 1s);
 }
 
+// Frequent delays are short, so that the program still gets its work done.
+Table delays_of(const Episode& episode, Duration time) {
+  const bool is_frequent = episode.turn % 2 == 0;
+  return Table{}
+      .word("node", "applications(" + episode.program.name + ")")
+      .percent("rate", is_frequent ? 10 : 1)
+      .time("max", is_frequent ? 50ms : 2s)
+      .time("for", time);
+}
+
 }  // namespace
+
+// The reset adds the code that handles errors.
+void thread_delays(Episode& episode) {
+  episode.begin("fiber_delay", delays_of(episode, 8s));
+  episode.then(episode.between(3s, 5s), "reset", episode.to_brokers());
+  episode.wait(10s);
+}
+
+// Threads are started and joined, and the group rebalances.
+void thread_delays_at_restart(Episode& episode) {
+  episode.begin("fiber_delay", delays_of(episode, 6s));
+  episode.then(1s, "restart", short_restart(episode));
+  episode.wait(episode.program.busy_from + 10s);
+}
 
 // The later resets hit handshakes, look-ups and retries.
 void repeated_resets(Episode& episode) {

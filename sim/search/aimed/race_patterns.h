@@ -10,6 +10,8 @@ namespace squall::scenarios::aimed {
 // It changes a setting of the cluster, and so affects every program with transactions.
 inline constexpr std::string_view id_expiry_pattern = "expired-transactional-id";
 
+void thread_delays(Episode& episode);
+void thread_delays_at_restart(Episode& episode);
 void repeated_resets(Episode& episode);
 void overlapping_rebalances(Episode& episode);
 void restart_in_outage(Episode& episode);

@@ -4,12 +4,13 @@
 #include <array>
 
 #include "sim/targets/sim/simulated_faults.h"
+#include "sim/targets/thread_faults.h"
 #include "sim/world/network.h"
 
 namespace squall::scenarios {
 
 bool reaches_hosted_servers(FaultKind kind) {
-  if (is_request_fault(kind)) return true;
+  if (is_request_fault(kind) || is_thread_fault(kind)) return true;
   using enum FaultKind;
   constexpr std::array of_processes{pause, crash, wipe, lose_broker, clock_drift, clock_jump, zombie_producer, kill_client};
   constexpr std::array of_network{
@@ -25,6 +26,19 @@ FaultId HostedFaults::kill(const FaultSpec& spec, NodeIndex node, Random& random
     return servers_.at(node).disks().power_cut(sample_power_cut(spec, random), random);
   if (spec.kind == FaultKind::lose_broker && servers_.contains(node)) return servers_.at(node).disks().power_cut({}, random);
   return spec.kind == FaultKind::wipe && servers_.contains(node) ? replace_disks(node) : simulated_.kill(spec, node, random);
+}
+
+std::optional<AppliedFault> HostedFaults::inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random) {
+  if (!is_thread_fault(spec.kind) || !servers_.contains(node)) return simulated_.inject_on_node(spec, node, random);
+  const std::string name{simulation_.node(node).name()};
+  const FaultId id = simulation_.inject(fault_info(spec.kind).name, name);
+  return inject_thread_fault(spec, random, name, id, servers_.at(node).thread_faults(),
+                             [&simulation = simulation_, id](const supervisor::DelayedThread&) { simulation.hit(id); });
+}
+
+void HostedFaults::heal_node(NodeIndex node) {
+  if (servers_.contains(node)) servers_.at(node).thread_faults().clear();
+  simulated_.heal_node(node);
 }
 
 FaultId HostedFaults::replace_disks(NodeIndex server) {

@@ -22,9 +22,7 @@ class HostedFaults final : public FaultInjector {
   FaultId replace_disks(NodeIndex server) override;
   [[nodiscard]] bool is_cut_from_servers(NodeIndex node) const override;
 
-  [[nodiscard]] std::optional<AppliedFault> inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random) override {
-    return simulated_.inject_on_node(spec, node, random);
-  }
+  [[nodiscard]] std::optional<AppliedFault> inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random) override;
   [[nodiscard]] AppliedFault inject_on_link(const FaultSpec& spec, NodeIndex from, NodeIndex to, Random& random) override {
     return simulated_.inject_on_link(spec, from, to, random);
   }
@@ -42,7 +40,7 @@ class HostedFaults final : public FaultInjector {
   void interrupt(std::move_only_function<void()> callback) override { simulated_.interrupt(std::move(callback)); }
   [[nodiscard]] bool is_stopping(NodeIndex node) const override { return simulated_.is_stopping(node); }
   void heal_network() override { simulated_.heal_network(); }
-  void heal_node(NodeIndex node) override { simulated_.heal_node(node); }
+  void heal_node(NodeIndex node) override;
   void double_disk_sizes(NodeIndex node) override { simulated_.double_disk_sizes(node); }
 
  private:

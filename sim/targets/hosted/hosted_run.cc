@@ -15,6 +15,7 @@
 #include "core/base/text.h"
 #include "core/runtime/linux/unique_fd.h"
 #include "sim/engine/capabilities.h"
+#include "sim/engine/cluster_run.h"
 #include "sim/features/applications/programs/start_date.h"
 #include "sim/runner/hosted_result.h"
 #include "sim/scenario/language/kafka_only_settings.h"
@@ -29,6 +30,7 @@
 #include "sim/targets/hosted/program_identity.h"
 #include "sim/targets/hosted/program_support.h"
 #include "sim/targets/launch/run_directory.h"
+#include "sim/verdict/catalogue.h"
 
 namespace squall::scenarios {
 namespace {
@@ -86,6 +88,14 @@ void add_unused_kafka_settings(const ClusterSpec& cluster, const ProgramSet& pro
         result.ignored_settings.push_back(fmt::format("{} (no program of the run has it)", *setting));
     }
   }
+}
+
+// After a failed assert, the simulation cannot go on.
+bool has_hung(const ClusterRun& run) {
+  const std::vector<Finding>& findings = run.checks.findings();
+  const CheckInfo* const check = findings.empty() ? nullptr : find_check(findings.front().check);
+  return check != nullptr && check->kind == CheckKind::liveness &&
+         std::ranges::count(findings, "nothing_asserts", &Finding::check) == 0;
 }
 
 // Keeps the holes: each active index file of Kafka has one of 10 MiB. Returns 0 or an errno value.
@@ -174,6 +184,15 @@ std::expected<RunResult, LanguageError> run_hosted(const Scenario& scenario, con
   options.after_final_read = [&] {
     target.await_restarts(scenario.run.heal);
     if (given.after_final_read) given.after_final_read();
+  };
+  const ClusterRun* cluster = nullptr;
+  options.on_cluster = [&](const ClusterRun& run) {
+    cluster = &run;
+    if (given.on_cluster) given.on_cluster(run);
+  };
+  options.before_result = [&] {
+    if (given.before_result) given.before_result();
+    if (has_hung(*cluster)) details->thread_dumps = target.dump_threads();
   };
   options.on_assert = [&](const std::function<RunResult(const std::string&)>& end) {
     if (given.on_assert) given.on_assert([&labelled, end](const std::string& what) { return labelled(end(what)); });

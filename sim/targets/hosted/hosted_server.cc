@@ -8,6 +8,7 @@
 #include "core/base/text.h"
 #include "core/runtime/deadline.h"
 #include "core/runtime/stack_change.h"
+#include "sim/programs/stacks.h"
 #include "sim/scenario/language/fault_episodes.h"
 #include "sim/targets/hosted/server_tls.h"
 #include "sim/world/simulation.h"
@@ -23,6 +24,16 @@ HostedServer::HostedServer(const HostedCluster& cluster, sim::Node& machine, con
 
 bool HostedServer::is_starting() const {
   return machine_.state() == sim::NodeState::running ? !ready_ && !stop_requested_ : !start_failure_.empty();
+}
+
+bool HostedServer::request_thread_dump() {
+  const std::vector<int> ids = server_process_ != nullptr ? server_process_->process_ids() : std::vector<int>{};
+  if (ids.empty() || machine_.state() != sim::NodeState::running ||
+      supervisor::runtime_of(ids.front()) != supervisor::LanguageRuntime::java)
+    return false;
+  thread_faults_.clear();
+  server_process_->signal_process(ids.front(), SIGQUIT);
+  return true;
 }
 
 void HostedServer::run_process() {
@@ -64,7 +75,11 @@ void HostedServer::run_process() {
   runs_server = true;
   disks_.load();
   watch_node(cluster_.view, machine_.index(), layout_, plan);
-  const auto unwatch = [this](PolledView* view) { view->unwatch(machine_.index()); };
+  server_process_ = &program.process();
+  const auto unwatch = [this](PolledView* view) {
+    view->unwatch(machine_.index());
+    server_process_ = nullptr;
+  };
   const std::unique_ptr<PolledView, decltype(unwatch)> watching{&cluster_.view, unwatch};  // a crash unwinds this fiber
   watch_readiness(program);
   if (const auto status = run_command(program, steps->server, &disks_)) report_exit(*status);
@@ -82,7 +97,8 @@ std::optional<supervisor::ExitStatus> HostedServer::run_command(NodeProgram& pro
 #endif
                    },
                    .seed = machine_.simulation().fork_random(fmt::format("{} command {}", layout_.name, ++commands_)).next(),
-                   .storage = storage});
+                   .storage = storage,
+                   .thread_faults = &thread_faults_});
   if (exit) return supervisor::ExitStatus{exit->code, exit->signal};
   cluster_.abort(fmt::format("{} cannot run in virtual time: {}", layout_.name, exit.error()));
   return std::nullopt;

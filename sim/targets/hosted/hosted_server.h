@@ -40,11 +40,14 @@ class HostedServer {
   void set_property(const std::string& key, const std::string& value) { files_.set_property(key, value); }
   void replace_program(const Launcher& launcher) { next_launcher_ = &launcher; }
   void wipe() { files_.wipe(); }
+  // Asks a running JVM to write its threads' stacks to its log. Returns false for any other server.
+  [[nodiscard]] bool request_thread_dump();
 
   [[nodiscard]] const NodeLayout& layout() const { return layout_; }
   [[nodiscard]] std::string next_program() const { return next_launcher_->label(); }
   [[nodiscard]] bool runs_apache_kafka() const { return launcher_->is_apache_kafka(); }
   [[nodiscard]] ServerDisks& disks() { return disks_; }
+  [[nodiscard]] supervisor::ThreadFaults& thread_faults() { return thread_faults_; }
   [[nodiscard]] bool is_starting() const;
   // Why its last start failed; empty if it has been ready since.
   [[nodiscard]] const std::string& start_failure() const { return start_failure_; }
@@ -65,6 +68,8 @@ class HostedServer {
   ReplacementTrial trial_{cluster_.setup.plan.ensemble > 0};
   ServerLog log_{cluster_.observer, machine_.index()};
   ServerDisks disks_{machine_, layout_, cluster_.setup.plan, cluster_.host.outer_path(""), cluster_.observer, cluster_.abort};
+  supervisor::ThreadFaults thread_faults_;
+  supervisor::Program* server_process_ = nullptr;
   std::uint64_t commands_ = 0;
   bool stop_requested_ = false;
   bool ready_ = false;

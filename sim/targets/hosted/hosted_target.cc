@@ -90,6 +90,15 @@ void HostedTarget::abort(std::string why) {
   on_abort_();
 }
 
+std::vector<std::string> HostedTarget::dump_threads() {
+  std::vector<std::string> names;
+  for (auto& [node, server] : servers_) {
+    if (server.request_thread_dump()) names.push_back(server.layout().name);
+  }
+  if (!names.empty()) static_cast<void>(simulation().run_until(now() + std::chrono::milliseconds{200}));
+  return names;
+}
+
 void HostedTarget::await_restarts(Duration limit) {
   const auto starting = [this] {
     return std::ranges::find_if(servers_, [](const auto& one) { return one.second.is_starting(); });

@@ -28,6 +28,8 @@ class HostedTarget final : public SimulatorTarget, private ServerPrograms, priva
   [[nodiscard]] supervisor::Host& host() { return *host_; }
   // Waits for the servers that are starting. Reports a violation of `recovers` if one is not ready after `limit`.
   void await_restarts(Duration limit);
+  // Call it after the run. It goes on for a moment, and returns the servers whose logs then end with a thread dump.
+  [[nodiscard]] std::vector<std::string> dump_threads();
 
   void attach(TargetSetup setup) override;
   void shut_down() override;

@@ -41,7 +41,7 @@ TEST(ApplicationLanguage, ErrorsNameTheRemedy) {
       {fault + "crash = { node = 'application(billing/2)' }", "raise its `replicas`"},
       {fault + "crash = { node = 'application(billing/0)' }", "count from 1"},
       {fault + "pause = { node = 'client(billing)' }", "application(NAME)"},
-      {fault + "slow_cpu = { node = 'any.application' }", "cannot target an application"},
+      {fault + "disk_slow = { node = 'any.application' }", "cannot target an application"},
       {fault + "deploy = { application = 'biling' }", "did you mean \"billing\""},
       {"[[fault]]\non = { request = 'Fetc' }\ncrash = {}", "did you mean \"Fetch\""},
       {"[[fault]]\non = { output = 'a', where = { node = 'billing' } }\ncrash = {}", "billing-1"},

@@ -124,6 +124,7 @@ void learn_limits(const TestArguments& arguments, const TrafficProfile& profile,
   const bool is_member = facts.session_timeout > Duration{};
   const bool is_virtual = baseline.result.applications->mode == supervisor::TimeMode::virtual_time;
   facts.replicas = spec.replicas.least();
+  facts.runs_in_virtual_time = is_virtual;
   facts.may_exit = spec.restart != "never";
   // A producer without input or state starts again from its first record.
   facts.may_restart = facts.may_exit && (has_input(profile, scenario) || facts.http_responses > 0 ||

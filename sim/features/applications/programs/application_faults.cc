@@ -9,6 +9,7 @@
 
 #include "core/base/plural.h"
 #include "sim/engine/operator/running_step.h"
+#include "sim/targets/thread_faults.h"
 
 namespace squall::scenarios {
 namespace {
@@ -127,6 +128,8 @@ std::optional<AppliedFault> ApplicationFaults::inject(const FaultSpec& spec, Nod
     case FaultKind::pause:
     case FaultKind::zombie_producer: return pause(spec, replica, random);
     case FaultKind::clock_jump: return jump_clock(spec, replica, random);
+    case FaultKind::fiber_delay:
+    case FaultKind::slow_cpu: return delay_threads(spec, replica, random);
     default: return std::nullopt;
   }
 }
@@ -176,6 +179,18 @@ AppliedFault ApplicationFaults::jump_clock(const FaultSpec& spec, ApplicationRep
   return AppliedFault{.id = id, .description = fmt::format("the clock of {} jumps by {}", replica.name(), show(by))};
 }
 
+AppliedFault ApplicationFaults::delay_threads(const FaultSpec& spec, ApplicationReplica& replica, Random& random) {
+  const FaultId id = cluster_.target.record_fault(fault_info(spec.kind).name, replica.name());
+  if (mode_ == supervisor::TimeMode::real_time)
+    return AppliedFault{.id = id,
+                        .description = fmt::format("the threads of {} cannot be delayed in real time", replica.name())};
+  return inject_thread_fault(spec, random, replica.name(), id, replica.thread_faults(),
+                             [this, id, &replica](const supervisor::DelayedThread& one) {
+                               cluster_.target.fault_statistics().hit(id, cluster_.now());
+                               if (one.length > Duration{}) replica.note_delay(one);
+                             });
+}
+
 StepResult ApplicationFaults::run_step(RunningStep& step, Random& random) {
   const std::string& name = step.spec.step.application;
   std::vector<Deployment*> candidates;
@@ -190,7 +205,10 @@ StepResult ApplicationFaults::run_step(RunningStep& step, Random& random) {
 
 void ApplicationFaults::heal() {
   for (Deployment& deployment : deployments_) {
-    for (ApplicationReplica& replica : deployment.replicas()) replica.heal();
+    for (ApplicationReplica& replica : deployment.replicas()) {
+      replica.thread_faults().clear();
+      replica.heal();
+    }
     if (deployment.wanted_replicas() == 0) deployment.scale_to(deployment.spec().replicas.least());
   }
 }

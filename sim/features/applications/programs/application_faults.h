@@ -28,6 +28,7 @@ class ApplicationFaults final : public ProgramFaults {
   [[nodiscard]] AppliedFault take_down(const FaultSpec& spec, ApplicationReplica& replica, Random& random);
   [[nodiscard]] std::optional<AppliedFault> pause(const FaultSpec& spec, ApplicationReplica& replica, Random& random);
   [[nodiscard]] AppliedFault jump_clock(const FaultSpec& spec, ApplicationReplica& replica, Random& random);
+  [[nodiscard]] AppliedFault delay_threads(const FaultSpec& spec, ApplicationReplica& replica, Random& random);
   [[nodiscard]] std::expected<void, std::string> run_step(RunningStep& step, Random& random);
 
   Cluster& cluster_;

@@ -84,6 +84,12 @@ void ApplicationReplica::note(std::string text) const {
   cluster_.timeline.add(cluster_.now(), EntryKind::event, std::move(text), name());
 }
 
+void ApplicationReplica::note_delay(const supervisor::DelayedThread& thread) {
+  constexpr std::size_t delays_max = 1'000;
+  if (delays_.size() == delays_max) delays_.pop_front();
+  delays_.push_back({cluster_.now(), thread});
+}
+
 void ApplicationReplica::set_wanted(bool is_wanted) {
   is_wanted_ = is_wanted;
   cluster_.client_at(slot_.node)->incarnations = is_wanted ? 1 : 0;  // for any.client

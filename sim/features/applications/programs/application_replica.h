@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -47,6 +48,9 @@ class ApplicationReplica {
   // See `HostedProgram` for these two.
   void read_stacks() { stacks_ = program_.take_stacks_in_private(); }
   void lend_to_debugger(const std::function<void(const std::vector<int>&)>& debug) { program_.lend_to_debugger(debug); }
+  [[nodiscard]] supervisor::ThreadFaults& thread_faults() { return program_.thread_faults(); }
+  void note_delay(const supervisor::DelayedThread& thread);
+  [[nodiscard]] const std::deque<RecordedDelay>& delays() const { return delays_; }
   void empty_scratch_folder() { program_.empty_scratch_folder(); }
   // Pauses can overlap.
   void pause();
@@ -93,6 +97,7 @@ class ApplicationReplica {
   ApplicationReplicaObserver& observer_;
   CommandWords command_ = spec_.command;
   Variables env_ = spec_.env;
+  std::deque<RecordedDelay> delays_;
   HostedProgram program_;
   ReadinessProbe readiness_;
   supervisor::Launch launch_;

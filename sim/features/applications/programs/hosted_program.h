@@ -66,6 +66,8 @@ class HostedProgram final : private supervisor::ProgramListener {
   [[nodiscard]] bool is_running() const { return is_running_; }
   [[nodiscard]] bool is_listening() { return network_->is_listening(); }
   [[nodiscard]] supervisor::Program& process() { return *program_; }
+  // They also apply to later starts.
+  [[nodiscard]] supervisor::ThreadFaults& thread_faults() { return thread_faults_; }
   // For a finding: the last output since its last start, and its last problem.
   [[nodiscard]] std::string evidence() const;
 
@@ -100,6 +102,7 @@ class HostedProgram final : private supervisor::ProgramListener {
   const ApplicationSpec& spec_;
   std::string name_;
   ProgramCallbacks callbacks_;
+  supervisor::ThreadFaults thread_faults_;
   std::unique_ptr<supervisor::Timer> private_timer_;  // set once the program has left the run's clock
   std::unique_ptr<supervisor::Program> program_;
   std::unique_ptr<ProgramNetwork> network_;

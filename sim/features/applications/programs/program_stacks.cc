@@ -79,6 +79,7 @@ void HostedProgram::lend_to_debugger(const std::function<void(const std::vector<
 
 std::vector<ThreadStack> HostedProgram::collect_stacks(const std::function<void()>& wait) {
   constexpr std::size_t processes_max = 16;
+  thread_faults_.clear();
   std::vector<int> processes = program_->process_ids();
   processes.resize(std::min(processes.size(), processes_max));
   std::map<int, std::vector<ThreadStack>> native;

@@ -45,6 +45,11 @@ struct ProgramRun {
   supervisor::Exit exit{};  // only for `exited` and `stopped`
 };
 
+struct RecordedDelay {
+  Instant at;
+  supervisor::DelayedThread thread;
+};
+
 struct ReplicaResult {
   std::string application;
   std::string node;
@@ -54,6 +59,7 @@ struct ReplicaResult {
   std::uint64_t output_lines = 0;                 // including those that were not kept
   std::vector<supervisor::ThreadStack> stacks{};  // if it hung, or with --stacks
   bool awaits_port = false;                       // its last process was not ready, because it did not listen
+  std::vector<RecordedDelay> delays{};            // the last ones by `fiber_delay`
 };
 
 struct ProgramProblem {

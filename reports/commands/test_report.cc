@@ -77,8 +77,10 @@ std::string test_verdict_words(const TestReport& report) {
   if (report.verdict() == "did-nothing") return "INCONCLUSIVE: " + search_shortfall(report);
   const bool has_bug =
       std::ranges::any_of(report.problems, [](const auto& one) { return one.starts_with(library_bug_prefix); });
-  return fmt::format("{}: no failure in {} with faults{}", report.interrupted ? "interrupted" : "passed",
-                     counted(report.passed, "run"), has_bug ? ", but another hit a KNOWN LIBRARY BUG" : "");
+  return fmt::format(
+      "{}: no failure in {} with faults{}{}", report.interrupted ? "interrupted" : "passed", counted(report.passed, "run"),
+      report.inconclusive > 0 ? fmt::format("; {} could NOT be judged", counted(report.inconclusive, "other run")) : "",
+      has_bug ? ", but another hit a KNOWN LIBRARY BUG" : "");
 }
 
 std::string test_headline(const TestReport& report) {

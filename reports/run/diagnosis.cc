@@ -319,13 +319,14 @@ std::string last_output_text(const RunResult& result) {
   return result.applications ? labelled_lines("last output", Json::array(last_output_lines(*result.applications, false))) : "";
 }
 
-Json rerun_json(Rerun rerun, bool is_virtual_time) {
+Json rerun_json(Rerun rerun, bool is_virtual_time, std::string_view difference) {
   const auto json = [](std::string_view result, const std::string& message) {
     return Json::object({{"result", result}, {"message", message}});
   };
   std::string why =
       "the program uses something that Squall does not control, such as a file outside the run or hardware randomness";
   if (supervisor::has_random_addresses()) why = supervisor::random_addresses_effect;
+  if (!difference.empty()) why = fmt::format("{}; {}", why, difference);
   if (!is_virtual_time) why = "runs in real time differ";
   if (rerun == Rerun::identical) return json("identical", "the failure repeated, with identical requests and output");
   if (rerun == Rerun::same_failure)

@@ -45,8 +45,8 @@ struct OutcomeProblem;
 
 // How a second run of a failure ended.
 enum class Rerun : std::uint8_t { identical, same_failure, not_repeated };
-// Keys: result, message.
-[[nodiscard]] Json rerun_json(Rerun rerun, bool is_virtual_time);
+// Keys: result, message. `difference` is from run_difference.h.
+[[nodiscard]] Json rerun_json(Rerun rerun, bool is_virtual_time, std::string_view difference);
 
 // An indented line with a label. Empty if `text` is.
 [[nodiscard]] std::string labelled_line(std::string_view label, std::string_view text);

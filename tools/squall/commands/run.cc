@@ -17,6 +17,7 @@
 #include "reports/run/diagnosis.h"
 #include "reports/run/differences_report.h"
 #include "reports/run/programs_report.h"
+#include "reports/run/run_difference.h"
 #include "reports/run/seeds_impact.h"
 #include "sim/features/applications/result/applications_result.h"
 #include "sim/programs/host.h"
@@ -296,7 +297,17 @@ class Session {
     return rerun_json(!fails_alike   ? Rerun::not_repeated
                       : is_identical ? Rerun::identical
                                      : Rerun::same_failure,
-                      first.applications->mode == supervisor::TimeMode::virtual_time);
+                      first.applications->mode == supervisor::TimeMode::virtual_time,
+                      is_identical ? "" : difference_of(first, again));
+  }
+
+  // Empty without applications.
+  [[nodiscard]] std::string difference_of(const RunResult& first, const RunResult& second) const {
+    if (!first.applications) return "";
+    const auto programs_of = [this](const RunResult& run) {
+      return Json{Json::parse(json_report(scenario_, run, {.with_logs = true})).value_or(Json{})["applications"]};
+    };
+    return scenarios::first_difference_text(programs_of(first), programs_of(second));
   }
 
   int print_estimate(std::uint64_t seed) {
@@ -341,14 +352,18 @@ class Session {
           !(has_same_trace && have_same_output(first->result, second->result)))
         return report_error(
             fmt::format("--verify: {} did not repeat: {}", first->result.id, supervisor::random_addresses_effect));
+      const bool is_same = has_same_trace && have_same_output(first->result, second->result);
+      const std::string difference = is_same ? "" : difference_of(first->result, second->result);
       if (!has_same_trace) {
-        return complain(fmt::format("not deterministic: {} has trace {} and then {}; {}", first->result.id, first->result.trace,
-                                    second->result.trace, comparison.difference()),
-                        arguments_.json, exit_harness, first->result.id);
+        return complain(
+            fmt::format("not deterministic: {} has trace {} and then {}; {}{}{}", first->result.id, first->result.trace,
+                        second->result.trace, comparison.difference(), difference.empty() ? "" : "; ", difference),
+            arguments_.json, exit_harness, first->result.id);
       }
       if (!have_same_output(first->result, second->result)) {
-        return complain(fmt::format("not deterministic: the programs of {} printed different output", first->result.id),
-                        arguments_.json, exit_harness, first->result.id);
+        return complain(
+            fmt::format("not deterministic: the programs of {} printed different output; {}", first->result.id, difference),
+            arguments_.json, exit_harness, first->result.id);
       }
     }
     if (arguments_.on_end) arguments_.on_end(first->result);

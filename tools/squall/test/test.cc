@@ -18,6 +18,7 @@
 #include "reports/database/reader.h"
 #include "reports/run/diagnosis.h"
 #include "reports/run/report.h"
+#include "reports/run/run_difference.h"
 #include "reports/run_page/run_page.h"
 #include "sim/features/applications/result/applications_result.h"
 #include "sim/runner/hosted_result.h"
@@ -393,10 +394,13 @@ class ApplicationTest {
     if (!has_finished) return {};
     const bool is_identical = again && fingerprint(*again) == fingerprint(run.failure);
     if (is_identical) run.failure.report = again->report;
-    return rerun_json(is_identical ? Rerun::identical
-                      : again      ? Rerun::same_failure
-                                   : Rerun::not_repeated,
-                      report_.setup.time == "virtual");
+    return rerun_json(
+        is_identical ? Rerun::identical
+        : again      ? Rerun::same_failure
+                     : Rerun::not_repeated,
+        report_.setup.time == "virtual",
+        again ? scenarios::first_difference_text(report_of(run.failure)["applications"], report_of(*again)["applications"])
+              : "");
   }
 
   // Shrinks and reports the failure, and corrects its pattern.

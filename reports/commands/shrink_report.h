@@ -13,8 +13,9 @@ namespace squall::reports {
 
 struct ShrinkMeasure {
   scenarios::Size size;
-  std::size_t faults = 0;  // injected before the check failed
-  Duration at{};           // when it failed
+  std::size_t faults = 0;    // injected before the check failed
+  Duration at{};             // when it failed
+  Duration thread_delays{};  // how long `fiber_delay` lasts, in a run with applications
 };
 
 struct ShrinkOutcome {
@@ -30,7 +31,7 @@ struct ShrinkOutcome {
 
   [[nodiscard]] bool smaller() const {
     return after.size.lines < before.size.lines || after.size.nodes < before.size.nodes || after.faults < before.faults ||
-           after.size.operations < before.size.operations;
+           after.size.operations < before.size.operations || after.thread_delays < before.thread_delays;
   }
 };
 

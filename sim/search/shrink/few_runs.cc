@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/json.h"
 #include "sim/scenario/language/fault_episodes.h"
 #include "sim/scenario/plan/freeze.h"
 #include "sim/search/shrink/edits.h"
@@ -27,10 +28,12 @@ class FewRunsSearch {
     const Edit sampled{"sampled", [this](Scenario& one) { one = freeze(one, failure().seed); }};
     if (auto frozen = apply_edits(scenario(), failure(), std::span{&sampled, 1})) best_.scenario = std::move(*frozen);
     if (scenario().applications.empty() && has_episodes(scenario().faults)) remove_episodes();
+    keep_likely_faults();
     remove_faults();
     while (adopt_any("fewer repetitions", separately(repeat_less(scenario(), failure())))) {
     }
     if (!scenario().faults.empty()) reduce_setup();
+    end_thread_delays_early();
     if (scenario().applications.empty()) reduce_load();
     best_.complete = !was_cut_short_ && trials_.spent() < 1;
     return std::move(best_);
@@ -137,6 +140,46 @@ class FewRunsSearch {
       if (!adopt_any("fewer episodes",
                      separately({keep_episodes(last, last), keep_episodes(middle, last), keep_episodes(1, middle - 1)})))
         return;
+    }
+  }
+
+  // The measured cause comes first. A guess lists the faults that were near the harm, which is also a good start.
+  void keep_likely_faults() {
+    constexpr std::size_t faults_min = 4;
+    if (fired_faults().size() < faults_min) return;
+    const Json report = Json::parse(failure().report).value_or(Json{});
+    const std::vector<JsonView> names = report["answer"]["cause"]["faults"].elements();
+    std::vector<std::size_t> named = fired_faults();
+    std::erase_if(named, [&](std::size_t index) {
+      return std::ranges::none_of(names, [&](JsonView name) { return name.string() == scenario().faults[index].name; });
+    });
+    std::vector<std::size_t> effective;
+    for (std::size_t at = 0; at < failure().firings.size(); ++at) {
+      if (std::ranges::count(failure().without_effect, at) == 0) effective.push_back(failure().firings[at].fault);
+    }
+    std::erase_if(effective, [this](std::size_t index) { return index >= scenario().faults.size(); });
+    Candidates candidates;
+    if (!named.empty() && named.size() < fired_faults().size()) candidates.push_back(keep_only(named));
+    if (!failure().without_effect.empty()) candidates.push_back(keep_only(effective));
+    adopt_any("only the likely faults", candidates);
+  }
+
+  // A shorter fault has the same first delays. A bisection therefore ends it just after the last one that the failure needs.
+  void end_thread_delays_early() {
+    constexpr Duration precision = std::chrono::milliseconds{10};
+    for (std::size_t index = 0; index < scenario().faults.size() && !scenario().applications.empty(); ++index) {
+      const auto firing = std::ranges::find(failure().firings, index, &Firing::fault);
+      if (scenario().faults[index].kind != FaultKind::fiber_delay || firing == failure().firings.end()) continue;
+      const Duration until_failure = std::max(failure().under_way - firing->at, Duration{});
+      for (Duration passes{}, fails = std::min(firing->lasts, until_failure + std::chrono::seconds{1});
+           fails - passes > precision && trials_.spent() < 1;) {
+        const Duration middle = std::chrono::floor<std::chrono::milliseconds>((passes + fails) / 2);
+        const auto apply = [=](Scenario& one) {
+          std::erase_if(one.faults[index].values, [](const auto& value) { return value.first == "for"; });
+          one.faults[index].values.emplace_back("for", Value::fixed(middle.count(), Unit::duration));
+        };
+        (adopt_any("fewer thread delays", {{Edit{"delays", apply}}}) ? fails : passes) = middle;
+      }
     }
   }
 

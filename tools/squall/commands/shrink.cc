@@ -42,7 +42,13 @@ using std::chrono::steady_clock;
 volatile std::sig_atomic_t shrink_stop_signal = 0;
 
 reports::ShrinkMeasure measure(const Scenario& scenario, const Failure& failure) {
-  return {scenarios::size_of(scenario, failure.seed), failure.firings.size(), failure.at};
+  Duration delays{};
+  for (const scenarios::Firing& one : failure.firings) {
+    if (!scenario.applications.empty() && one.fault < scenario.faults.size() &&
+        scenario.faults[one.fault].kind == scenarios::FaultKind::fiber_delay)
+      delays += one.lasts;
+  }
+  return {scenarios::size_of(scenario, failure.seed), failure.firings.size(), failure.at, delays};
 }
 
 // The scenario as it is written out: it says where it comes from, and has one seed.
@@ -102,9 +108,13 @@ void show_text(const reports::ShrinkOutcome& outcome, const ShrinkArguments& arg
     fmt::print(stderr, "replay: {}\n", pasteable_command(arguments.command, "replay", arguments.bundle));
 }
 
-void show_step(std::string_view step, const Shrunk& shrunk, std::size_t runs) {
-  show_status(fmt::format("{} runs: fails at {} with {} faults; next: {}", runs,
-                          scenarios::show_time(Instant{shrunk.failure.at}), shrunk.failure.firings.size(), step));
+std::string step_text(std::string_view step, const Shrunk& shrunk, std::size_t runs) {
+  return fmt::format("{} runs: fails at {} with {} faults; next: {}", runs, scenarios::show_time(Instant{shrunk.failure.at}),
+                     shrunk.failure.firings.size(), step);
+}
+
+std::string shrunk_text(const Shrunk& shrunk, const std::string& id, const ShrinkArguments& arguments) {
+  return with_controls_escaped(scenarios::print_scenario(relocated(finished(shrunk, id), arguments.out)));
 }
 
 // Runs in a child process, because the run may end in an assert. Empty if the child died.
@@ -185,6 +195,11 @@ int shrink_command(const ShrinkArguments& arguments) {
   const double seconds = arguments.seconds.value_or(has_servers ? 1'200 : 60);
   ProcessTrials trials{std::chrono::duration<double>{seconds},
                        has_servers && arguments.jobs == 0 ? default_jobs(scenario, run.seed) : arguments.jobs};
+  std::string status = "repeating the failure";
+  trials.on_wait([&] {
+    if (!arguments.json && is_status_due())
+      show_status(fmt::format("{} ({:.0f} of {:.0f} s)", status, trials.spent() * seconds, seconds));
+  });
   const std::optional<Failure> failure = trials.fail(scenario, run.seed, run.branches);
   if (!failure) {
     const std::string why = !trials.death().empty() ? trials.death() + ": only a failed check can be shrunk"
@@ -195,13 +210,19 @@ int shrink_command(const ShrinkArguments& arguments) {
   reports::ShrinkOutcome outcome;
   outcome.id = scenarios::id_with_programs(run.to_string(), scenario);
   outcome.before = measure(scenario, *failure);
-  // Ctrl-C ends the search, and the smallest scenario so far is written.
+  // Ctrl-C or SIGTERM ends the search, and the smallest scenario so far is written.
   trials.stop_when(shrink_stop_signal);
-  const auto previous_handler = std::signal(SIGINT, [](int signal) { shrink_stop_signal = signal; });
+  const auto stop = [](int signal) { shrink_stop_signal = signal; };
+  const auto on_interrupt = std::signal(SIGINT, stop);
+  const auto on_termination = std::signal(SIGTERM, stop);
   outcome.shrunk = shrink(scenario, *failure, trials, [&](std::string_view step, const Shrunk& shrunk) {
-    if (!arguments.json) show_step(step, shrunk, trials.runs());
+    status = step_text(step, shrunk, trials.runs());
+    // Runs of programs are slow, and the job may be killed. `write_out` reports an error.
+    if (runs_programs(scenario) && !arguments.out.empty())
+      std::ignore = write_whole(arguments.out, shrunk_text(shrunk, outcome.id, arguments));
   });
-  std::signal(SIGINT, previous_handler);
+  std::signal(SIGINT, on_interrupt);
+  std::signal(SIGTERM, on_termination);
   clear_status();
   // A scenario is run from its beginning, and so far only the branch has failed.
   if (outcome.shrunk.failure.forked) {
@@ -210,7 +231,7 @@ int shrink_command(const ShrinkArguments& arguments) {
                     arguments.json, exit_failed);
   }
   const Scenario result = finished(outcome.shrunk, outcome.id);
-  outcome.text = with_controls_escaped(scenarios::print_scenario(relocated(result, arguments.out)));
+  outcome.text = shrunk_text(outcome.shrunk, outcome.id, arguments);
   outcome.after = measure(result, outcome.shrunk.failure);
   outcome.applications = report_of(outcome.shrunk.failure)["applications"];
   // The chain takes one more run, which is too long to wait for after Ctrl-C if the servers are programs.

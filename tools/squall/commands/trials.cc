@@ -211,6 +211,7 @@ void ProcessTrials::run_jobs(const std::vector<Job>& jobs, std::chrono::seconds 
     }
     // If there was no room for a process, the next turn tries again.
     if ((under_way.empty() ? next : *under_way.begin()) >= wanted) return;
+    if (on_wait_) on_wait_();
     for (const EndedRun& one : children.wait(patience)) {
       under_way.erase(one.job.subject);
       if (!one.death.empty()) death_ = one.death;

@@ -39,6 +39,8 @@ class ProcessTrials final : public scenarios::Trials {
 
   // The budget counts as spent once `flag` is not 0. A signal handler may set it.
   void stop_when(const volatile std::sig_atomic_t& flag) { stop_ = &flag; }
+  // It is called several times a second during the runs.
+  void on_wait(std::function<void()> callback) { on_wait_ = std::move(callback); }
 
   std::vector<std::optional<scenarios::Failure>> run(const std::vector<scenarios::Trial>& trials,
                                                      const scenarios::Failure& like, Wanted wanted) override;
@@ -68,6 +70,7 @@ class ProcessTrials final : public scenarios::Trials {
   std::chrono::duration<double> budget_;
   std::size_t processes_;
   bool has_given_processes_;
+  std::function<void()> on_wait_;
   const volatile std::sig_atomic_t* stop_ = nullptr;
   std::size_t runs_ = 0;
   std::string death_;

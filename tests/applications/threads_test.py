@@ -1,0 +1,133 @@
+"""Threads in virtual time: loops without a system call, delayed threads and slow work. threads_test.py Quick|Agent|Long"""
+
+import collections
+import json
+import os
+import subprocess
+import unittest
+from pathlib import Path
+
+import install
+from conformance_test import Case, application, gaps, output
+
+SOURCES = Path(__file__).resolve().with_name("threads")
+DELAYS = 'fault = [{ at = "0s", fiber_delay = { node = "application(app)", rate = "20%", max = "20ms", for = "20s" } }]\n'
+RACES = {"check-then-act", "late-task", "deadlock"}
+
+
+def agent_option():
+    project = SOURCES.parents[2] / "tools" / "bindings" / "agent"
+    files = {path.name: path.read_text() for path in [project / "pom.xml", *sorted(project.glob("src/**/*.java"))]}
+    commands = [["sh", "-c", "mkdir -p src/main/java && mv *.java src/main/java"], ["mvn", "-B", "-q", "package"]]
+    return f"-javaagent:{install.cached(['squall-agent'], commands, files)}/target/squall-agent.jar"
+
+
+class Threads(Case):
+    def spin_program(self):
+        subprocess.run(["cc", "-O2", "-pthread", "-o", "spin", SOURCES / "spin.c"], cwd=self.folder, check=True)
+        return self.folder / "spin"
+
+    def races(self, seed, *words, faults=DELAYS, verify=False, java=("java",)):
+        if not (self.folder / "Races.class").exists():
+            subprocess.run(["javac", "--release", "17", "-d", self.folder, SOURCES / "Races.java"], check=True)
+        report = self.complete([*java, "-cp", ".", "Races", *words], "--seed", str(seed), *["--verify"] * verify, more=faults,
+                               **{"ready.output": "ready"})
+        return set(output(report)[1].split()[1:])
+
+
+class Quick(Threads):
+    def test_a_spinning_thread_waits_for_another_thread_or_a_signal_and_repeats(self):
+        program = self.spin_program()
+        for mode in "flag", "masked", "signal":
+            with self.subTest(mode):
+                report = self.complete([program, mode], "--verify")
+                time, is_masked = map(int, output(report)[0].split())
+                self.assertTrue(300e6 <= time < 330e6, time)
+                self.assertEqual((is_masked, gaps(report)), (mode == "masked", set()))
+
+    def test_a_finite_loop_whose_registers_repeat_is_not_taken_for_a_wait(self):
+        program = self.spin_program()
+        for mode in "memory", "float":
+            with self.subTest(mode):
+                self.assertLess(int(output(self.complete([program, mode]))[0].split()[0]), 1e6)
+
+    def test_an_endless_loop_is_reported_with_its_stack(self):
+        command = application([self.spin_program(), "endless"], runs="to-completion", **{"ready.output": "never"})
+        (self.folder / "s.toml").write_text('title = "t"\ncluster.brokers = 1\n' + command)
+        done = self.squall("run", "s.toml", "--time", "virtual", "--json")
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(str(json.loads(done.stdout)["applications"]["problems"]), "repeated the same instructions for 10 s .* in wait_for_flag")
+
+    def test_slow_cpu_makes_a_start_last(self):
+        script = "print('ready'); time.sleep(1); start = time.time(); import json, decimal, argparse; print(time.time() - start)"
+        fault = 'fault = [{ at = "0s", slow_cpu = { node = "application(app)", factor = "1000x", for = "9s" } }]\n'
+        usual, slow = (float(output(self.complete(script, more=more, **{"ready.output": "ready"}))[1]) for more in ("", fault))
+        self.assertTrue(usual < 0.002 and 0.05 < slow < 2, (usual, slow))
+
+    def test_a_delay_ends_with_its_fault(self):
+        fault = 'fault = [{ at = "0s", fiber_delay = { node = "application(app)", rate = "100%", max = "10m", for = "2s" } }]\n'
+        report = self.complete("print('ready'); start = time.time(); time.sleep(1); print(round(time.time() - start))", more=fault,
+                               **{"ready.output": "ready"})
+        self.assertEqual(output(report)[1], "2")
+
+    def test_delays_show_races_and_repeat(self):
+        self.assertEqual(self.races(1, faults=""), set())
+        self.assertLessEqual({"late-task"}, self.races(1, verify=True) | self.races(2))
+
+    def test_a_rerun_that_differs_names_the_program_and_the_line(self):
+        script = f"file = open('{Path.home()}/{self.folder.name}', 'a'); print('size', file.tell()); file.write('a')"
+        self.addCleanup((Path.home() / self.folder.name).unlink)
+        (self.folder / "s.toml").write_text('title = "t"\ncluster.brokers = 1\n' + application(script, runs="to-completion"))
+        self.assertRegex(self.squall("run", "s.toml", "--time", "virtual", "--verify").stderr,
+                         'first difference: app-1 printed "size 0" at .*, but in the second run app-1 printed "size 1"')
+
+
+class Agent(Threads):
+    def test_switch_points_show_races_and_repeat(self):
+        java = "java", agent_option()
+        self.assertEqual(self.races(1, java=java, verify=True), RACES)
+        self.assertEqual(self.races(1, "fixed", java=java), set())
+
+    def test_it_does_nothing_on_linux(self):
+        self.races(1, faults="")
+        self.assertEqual(subprocess.check_output(["java", agent_option(), "Races", "fixed"], cwd=self.folder, text=True), "ready\nbugs:\n")
+
+    def test_a_failure_shrinks_to_the_delay_that_matters(self):
+        self.races(1, faults="")
+        command = application(["java", agent_option(), "-cp", ".", "Races", "late"], runs="to-completion", **{"ready.output": "ready"})
+        (self.folder / "s.toml").write_text('title = "t"\ncluster.brokers = 1\nexpect.requests_min = 0\n' + DELAYS + command)
+        self.assertEqual(self.squall("run", "s.toml", "--bundle", "b.json").returncode, 1)
+        self.assertEqual(self.squall("shrink", "b.json", "--out", "small.toml").returncode, 0)
+        self.assertRegex((self.folder / "small.toml").read_text(), r'for += "\d+ms"')
+        delays = json.loads(self.squall("run", "small.toml", "--json").stdout)["applications"]["diagnosis"]["delays"]
+        self.assertRegex(str(delays), r'thread "pool-1-thread-1" for \S+ at Races.lambda\$taskIsLate')
+
+
+class Long(Threads):
+    def test_each_race_shows_in_most_seeds_and_no_fixed_form_does(self):
+        java = "java", agent_option()
+        counts = collections.Counter(bug for seed in range(1, 41) for bug in self.races(seed, java=java))
+        self.assertGreaterEqual(min(counts[bug] for bug in RACES), 30, counts)
+        self.assertEqual([self.races(seed, "fixed", java=java) for seed in range(1, 11)], [set()] * 10)
+
+    def test_delays_between_instructions_show_races_without_the_agent(self):
+        self.assertEqual(set().union(*(self.races(seed) for seed in range(1, 11))), RACES)
+
+    def test_a_wait_that_counts_its_rounds_ends_and_is_named(self):
+        report = self.complete([self.spin_program(), "counting"])
+        self.assertLess(int(output(report)[0].split()[0]), 500e6)
+        self.assertEqual(gaps(report), {"computation"})
+
+    def test_each_collector_runs_and_repeats(self):
+        """SQUALL_TEST_JDKS lists further JDKs, separated by colons."""
+        subprocess.run(["javac", "--release", "17", "-d", self.folder, SOURCES / "Garbage.java"], check=True)
+        for java in ["java", *(f"{home}/bin/java" for home in os.environ.get("SQUALL_TEST_JDKS", "").split(":") if home)]:
+            for collector in "G1", "Serial", "Parallel", "Z", "Shenandoah":
+                with self.subTest(java=java, collector=collector):
+                    report = self.complete([java, f"-XX:+Use{collector}GC", "-cp", ".", "Garbage"], "--verify")
+                    self.assertEqual(output(report)[-1], "done")
+                    self.assertNotIn("computation", gaps(report))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -88,7 +88,10 @@ os.rename('tree', '../out/full')
 os.rename('tree/a', '../out/full')
 os.rename('tree', '../out/missing/tree')
 open('tree/b', 'w').close(), os.rename('tree', '../out/tree'), os.path.exists('tree')
-os.rename('../out/full', 'full'), os.listdir('full'), open('full/f').read(), os.mkdir('tree'), os.listdir('tree')""",
+os.rename(os.path.dirname(os.getcwd()), 'backup')
+os.rename('../out/full/.', 'full')
+os.rename('../out/new/', 'new')
+os.rename('../out/new', 'back'), open('back').read(), os.mkdir('tree'), os.listdir('tree')""",
                                      "echo old >old; mkdir -p tree/deep ../out/full; echo a >tree/a; ln -s a tree/deep/link; echo f >../out/full/f")
         self.assertIn("out/new, which outlasts the run", problems(report))
 
@@ -106,8 +109,16 @@ open('public/file').read()
 open('public/file', 'a')
 open('public/new', 'w')
 os.unlink('public/file')
-os.chmod('public/file', 0o777)""", "for d in own ../out/own other public; do mkdir -m 700 $d; echo x >$d/file; done; chmod 755 public; "
-                            "chown -R nobody own ../out/own; chown -R daemon other public", ["runuser", "-u", "nobody", "--"], user="nobody")
+os.chmod('public/file', 0o777)
+os.fchmod(os.open('../out/foreign', 0), 0o777)
+os.utime('../out/foreign', (1, 1))
+os.utime(os.open('../out/foreign', 0))
+os.setxattr('../out/foreign', 'user.a', b'1')
+os.execv('../out/foreign', ['a'])
+os.stat('other/missing')
+os.listdir('fixed'), open('fixed/new', 'w')""", "for d in own ../out/own other public; do mkdir -m 700 $d; echo x >$d/file; done; chmod 755 public; "
+                            "mkdir -m 555 fixed; install -m 744 /bin/true ../out/foreign; chown -R nobody own fixed ../out/own; chown -R daemon other public ../out/foreign",
+                            ["runuser", "-u", "nobody", "--"], user="nobody")
 
     def test_a_program_reaches_no_process_and_no_socket_of_the_host(self):
         other = self.enterContext(subprocess.Popen(["cat"], stdin=subprocess.PIPE, start_new_session=True))

@@ -38,7 +38,7 @@ class Threads(Case):
 class Quick(Threads):
     def test_a_spinning_thread_waits_for_another_thread_or_a_signal_and_repeats(self):
         program = self.spin_program()
-        for mode in "flag", "masked", "signal":
+        for mode in "flag", "masked", "signal", "sum":
             with self.subTest(mode):
                 report = self.complete([program, mode], "--verify")
                 time, is_masked = map(int, output(report)[0].split())

@@ -176,6 +176,7 @@ TraceStop Machine::resume(Thread& thread, bool& takes_time) {
   const auto logged = std::span{page.calls.log}.first(std::min(page.calls.count, FastCalls::calls_max));
   for (const FastCalls::Entry& entry : logged) {
     ++thread.calls_without_wait;
+    thread.computes_since.reset();
     if (takes_time) std::ignore = schedule.chance(1, switch_one_in_);
     takes_time = apply_fast_call(*this, thread, entry);
   }

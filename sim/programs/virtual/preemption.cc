@@ -1,6 +1,8 @@
 #include "sim/programs/virtual/preemption.h"
 
 #include <algorithm>
+#include <array>
+#include <string_view>
 #include <utility>
 
 #include "sim/programs/virtual/watchdog.h"
@@ -8,10 +10,12 @@
 namespace squall::supervisor {
 namespace {
 
-// All programs share the data of the vDSO, so a thread must not rest there.
-bool is_in_vdso(const Thread& thread) {
-  constexpr Word code_bytes = 4096;
-  return thread.tracee.registers().rip - thread.process.vdso < code_bytes;
+// All programs share the data of the vDSO, and the instructions just before a system call may be patched (fast_calls.h).
+bool can_rest_here(const Thread& thread) {
+  constexpr Word vdso_code_bytes = 4096;
+  const Word address = thread.tracee.registers().rip;
+  const auto code = thread.tracee.get<std::array<char, 24>>(address + 1);
+  return address - thread.process.vdso >= vdso_code_bytes && !std::string_view{code.data(), code.size()}.contains("\x0F\x05");
 }
 
 // A step costs some microseconds, so the search takes a small share of the time that the thread has used.
@@ -29,6 +33,7 @@ TraceStop run_until_preempted(Thread& thread, Duration cpu_max) {
     SingleSteps steps{tracee};
     if (repeats_spin_loop(tracee, steps, thread.spin_loop)) return {spinning};
     thread.spin_loop.clear();
+    thread.computes_since.reset();
     if (const std::optional<TraceStop> other = steps.other_stop()) return *other;
   }
   if (process.has_computed_long) cpu_max = computation_slice;
@@ -41,7 +46,7 @@ TraceStop run_until_preempted(Thread& thread, Duration cpu_max) {
     thread.spin_loop = find_spin_loop(tracee, steps, search_steps_after(used), process.proven_loops);
     if (!thread.spin_loop.empty()) return {spinning};
     if (const std::optional<TraceStop> other = steps.other_stop()) return *other;
-    if (used >= cpu_max && !is_in_vdso(thread)) break;
+    if (used >= cpu_max && can_rest_here(thread)) break;
     next = std::max<Duration>(Watchdog::interval, std::min(used, cpu_max - used));
   }
   process.has_computed_long = true;
@@ -49,14 +54,15 @@ TraceStop run_until_preempted(Thread& thread, Duration cpu_max) {
 }
 
 TraceStop run_instructions(Thread& thread, std::size_t count, Duration cpu_max) {
+  constexpr std::size_t extra_max = 256;
   const bool can_step =
       thread.tracee.can_step() && thread.signal == 0 && !thread.process.has_pending_signals && thread.spin_loop.empty();
   if (can_step) {
     SingleSteps steps{thread.tracee};
     std::size_t done = 0;
-    while ((done < count || is_in_vdso(thread)) && steps.step()) ++done;
+    while ((done < count || (done < count + extra_max && !can_rest_here(thread))) && steps.step()) ++done;
     if (const std::optional<TraceStop> other = steps.other_stop()) return *other;
-    if (done > 0 && !is_in_vdso(thread)) return {TraceStop::Kind::interrupted};
+    if (done > 0 && can_rest_here(thread)) return {TraceStop::Kind::interrupted};
   }
   return run_until_preempted(thread, cpu_max);
 }

@@ -19,7 +19,8 @@ namespace {
 
 StepState step_state_of(const Tracee& tracee) {
   const user_regs_struct& registers = tracee.registers();
-  return {registers.rip, XXH3_64bits(&registers, sizeof registers)};
+  const std::string vectors = tracee.vector_registers();
+  return {registers.rip, XXH3_64bits(&registers, sizeof registers), XXH3_64bits(vectors.data(), vectors.size())};
 }
 
 // The shortest period of the second half of the states, or 0.
@@ -63,11 +64,9 @@ void add_used_pages(const Tracee& tracee, int page_map, Word begin, Word end, st
   }
 }
 
-// All that a thread can change without a system call, apart from its general registers.
-std::uint64_t writable_state_digest(const Tracee& tracee) {
+std::uint64_t writable_memory_digest(const Tracee& tracee) {
   constexpr Word mapping_bytes_max = Word{64} << 30U;  // a larger one is the shadow memory of a sanitizer
-  const std::string vectors = tracee.vector_registers();
-  std::uint64_t digest = XXH3_64bits(vectors.data(), vectors.size());
+  std::uint64_t digest = 0;
   const runtime::UniqueFd page_map{open(fmt::format("/proc/{}/pagemap", tracee.id()).c_str(), O_RDONLY | O_CLOEXEC)};
   std::istringstream maps{read_whole_file(fmt::format("/proc/{}/maps", tracee.id()))};
   for (std::string line; std::getline(maps, line);) {
@@ -88,14 +87,11 @@ SpinLoop prove_spin_loop(const Tracee& tracee, SingleSteps& steps, std::span<con
   if (!repeats_spin_loop(tracee, steps, {round.begin(), round.begin() + static_cast<std::ptrdiff_t>(by)})) return {};
   SpinLoop loop{round.begin(), round.end()};
   std::ranges::rotate(loop, loop.begin() + static_cast<std::ptrdiff_t>(by));
-  std::vector<Word> addresses;
-  for (const StepState& state : loop) addresses.push_back(state.address);
-  std::ranges::sort(addresses);
-  const std::uint64_t code = XXH3_64bits(addresses.data(), addresses.size() * sizeof(Word));
-  if (proven.contains(code)) return loop;
-  const std::uint64_t before = writable_state_digest(tracee);
-  if (!repeats_spin_loop(tracee, steps, loop) || writable_state_digest(tracee) != before) return {};
-  proven.insert(code);
+  const std::uint64_t digest = XXH3_64bits(loop.data(), loop.size() * sizeof(StepState));
+  if (proven.contains(digest)) return loop;
+  const std::uint64_t before = writable_memory_digest(tracee);
+  if (!repeats_spin_loop(tracee, steps, loop) || writable_memory_digest(tracee) != before) return {};
+  proven.insert(digest);
   return loop;
 }
 

@@ -19,14 +19,15 @@ namespace squall::supervisor {
 // A thread between two instructions.
 struct StepState {
   Word address = 0;
-  std::uint64_t registers = 0;  // a digest
+  std::uint64_t registers = 0;  // a digest, as the next
+  std::uint64_t vector_registers = 0;
 
   auto operator<=>(const StepState&) const = default;
 };
 
 // The states after each step of one round. The thread is stopped at the last one.
 using SpinLoop = std::vector<StepState>;
-// Digests of the code of loops that were seen to leave the memory unchanged.
+// Digests of the loops that were seen to leave the memory unchanged.
 using ProvenLoops = std::set<std::uint64_t>;
 
 // Empty if the thread does not repeat itself within `steps_max`. It has then only advanced.

@@ -138,10 +138,14 @@ TraceStop Tracee::note_stop(TraceStop stop) {
 }
 
 std::string Tracee::vector_registers() const {
-  std::string bytes(std::size_t{16} << 10U, '\0');
+  constexpr std::size_t size = 2'688;  // up to AVX-512
+  // These bytes say which parts are in use, which depends on when the kernel last saved them.
+  constexpr std::size_t header_offset = 464;
+  constexpr std::size_t header_size = 112;
+  std::string bytes(size, '\0');
   iovec space{bytes.data(), bytes.size()};
   if (ptrace(PTRACE_GETREGSET, id_, NT_X86_XSTATE, &space) != 0) ptrace(PTRACE_GETFPREGS, id_, 0, bytes.data());
-  return bytes;
+  return bytes.erase(header_offset, header_size);
 }
 
 bool Tracee::run_to_call_stop() {

@@ -8,10 +8,12 @@
 #include <unistd.h>
 
 static volatile int flag;
+static volatile double step;
 
 static void* set_flag_later(void* unused) {
   usleep(300000);
   flag = 1;
+  step = 1;
   return unused;
 }
 
@@ -43,6 +45,9 @@ int main(int count, char** words) {
     __asm__ volatile("1: subq $2, %0; jnz 1b" : "+m"(left));
   } else if (strcmp(mode, "float") == 0) {
     for (double sum = 0; sum < 4e8;) __asm__ volatile("addsd %1, %0" : "+x"(sum) : "x"(1.0));
+  } else if (strcmp(mode, "sum") == 0) {
+    // The same code first waits, and then computes.
+    for (double sum = 0; sum < 1e8;) sum += step;
   } else if (strcmp(mode, "counting") == 0) {
     for (volatile long rounds = 0; !flag;) ++rounds;
   } else {

@@ -99,6 +99,10 @@ std::string descriptor_path(const Call& call, int number) {
 // A file that was opened for reading is the original. This replaces the descriptor by one of the run's copy.
 std::optional<CallState> reopen_as_copy(Call& call, FileUse use) {
   const DescriptorPointer descriptor = call.descriptor(0);
+  if (descriptor != nullptr && use == FileUse::change && call.machine.user && descriptor->path.starts_with('/')) {
+    const FoundFile open{.path = descriptor->path, .real = link_target(descriptor_link(call, call.integer(0)))};
+    if (const int error = permission_error(call, open, use)) return call.returns(-error);
+  }
   if (descriptor == nullptr || !descriptor->is_original) return std::nullopt;
   const FilePointer file = call.machine.shared.files->find(file_user(call), descriptor->path, false, use);
   const auto& copies = call.machine.shared.copied_files;
@@ -133,6 +137,10 @@ std::optional<CallState> translate_execution(Call& call) {
   const std::optional<std::string> text = call.tracee.read_text(call[index]);
   if (!text) return call.returns(-EFAULT);
   if (text->empty()) return std::nullopt;
+  if (call.machine.user) {
+    const FilePointer file = find_file(call, index == 1 ? call.integer(0) : AT_FDCWD, *text, true, FileUse::look);
+    if (const int error = permission_error(call, *file, FileUse::open)) return call.returns(-error);
+  }
   const auto found = find_executable(*call.machine.shared.files, file_user(call),
                                      descriptor_path(call, index == 1 ? call.integer(0) : AT_FDCWD), *text);
   if (!found) return call.returns(-found.error());
@@ -165,6 +173,7 @@ std::optional<CallState> translate_path(Call& call, const PathArgument& argument
     call.is_free = only_reads;
     return call.returns(-error);
   };
+  if (const int error = permission_error(call, *file, argument.use)) return fail(error);
   // A simulated disk also judges the calls that fail, and the supervisor has files of its own in /proc, /sys and /etc.
   const bool is_certain = call.machine.storage == nullptr && !call.pending.is_repeated && !is_within(file->path, "/proc") &&
                           !is_within(file->path, "/sys") && !is_within(file->path, "/etc");
@@ -173,7 +182,6 @@ std::optional<CallState> translate_path(Call& call, const PathArgument& argument
     return fail(argument.use == FileUse::write || argument.use == FileUse::overwrite ? EISDIR : ENOTDIR);
   const bool is_setting = is_within(file->path, "/proc/sys") || is_within(file->path, "/sys");
   if (is_setting && !only_reads && call.number != SYS_inotify_add_watch) return fail(EROFS);
-  if (const int error = permission_error(call, *file, argument.use)) return fail(error);
   const FoundFile* const source = call.source_file.get();
   if (source != nullptr && source->error == 0 && file->parent != nullptr && !is_within(source->path, "/proc")) {
     if (source->parent == nullptr) return fail(EBUSY);

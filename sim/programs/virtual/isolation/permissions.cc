@@ -34,8 +34,10 @@ unsigned wanted_permissions(const Call& call, FileUse use) {
     return ((flags & O_ACCMODE) != O_WRONLY ? R_OK : 0U) | ((flags & (O_ACCMODE | O_TRUNC)) != O_RDONLY ? W_OK : 0U);
   }
   if (call.is_any(SYS_access, SYS_faccessat, SYS_faccessat2)) return call[call.number == SYS_access ? 1 : 2] & S_IRWXO;
-  if (call.number == SYS_inotify_add_watch) return R_OK;
-  if (call.is_any(SYS_creat, SYS_truncate)) return W_OK;
+  if (call.is_any(SYS_inotify_add_watch, SYS_getxattr, SYS_lgetxattr)) return R_OK;
+  if (call.is_any(SYS_creat, SYS_truncate, SYS_setxattr, SYS_lsetxattr, SYS_fsetxattr, SYS_removexattr, SYS_lremovexattr,
+                  SYS_fremovexattr))
+    return W_OK;
   return use == FileUse::open ? X_OK : 0;
 }
 
@@ -51,7 +53,11 @@ int permission_error(const Call& call, const FoundFile& file, FileUse use) {
   if (use == FileUse::create && file.error == 0) return 0;  // it fails with EEXIST
   if (!has_permission(machine, user, file, wanted_permissions(call, use))) return EACCES;
   const bool is_foreign = file.error == 0 && shown_status_of(machine, file).st_uid != user.id;
-  if (is_foreign && call.is_any(SYS_chmod, SYS_fchmodat)) return EPERM;
+  if (is_foreign && call.is_any(SYS_chmod, SYS_fchmod, SYS_fchmodat)) return EPERM;
+  if (is_foreign && call.is_any(SYS_utime, SYS_utimes, SYS_futimesat, SYS_utimensat)) {
+    if (call[call.is_any(SYS_utime, SYS_utimes) ? 1 : 2] != 0) return EPERM;
+    return has_permission(machine, user, file, W_OK) ? 0 : EACCES;
+  }
   const bool removes = file.error == 0 && (use >= FileUse::unlink || call.is_any(SYS_rename, SYS_renameat, SYS_renameat2));
   const bool creates = file.error == ENOENT && use >= FileUse::write && use != FileUse::unlink;
   if (file.parent == nullptr || !(removes || creates)) return 0;

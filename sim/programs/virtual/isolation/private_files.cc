@@ -94,7 +94,8 @@ int copy_entry(const FoundFile& file, bool with_content) {
 
 void copy_attributes(const std::string& to, const struct stat& status) {
   std::ignore = lchown(to.c_str(), status.st_uid, status.st_gid);  // only root can
-  if (!S_ISLNK(status.st_mode)) chmod(to.c_str(), status.st_mode | (S_ISDIR(status.st_mode) ? S_IRWXU : 0));
+  // The supervisor must be able to add copies to a directory.
+  if (!S_ISLNK(status.st_mode)) chmod(to.c_str(), status.st_mode | (S_ISDIR(status.st_mode) && geteuid() != 0 ? S_IRWXU : 0));
   utimensat(AT_FDCWD, to.c_str(), std::array{status.st_atim, status.st_mtim}.data(), AT_SYMLINK_NOFOLLOW);
 }
 

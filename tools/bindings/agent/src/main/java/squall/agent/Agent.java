@@ -67,7 +67,7 @@ public final class Agent implements ClassFileTransformer {
       if (name.startsWith(prefix)) return true;
     }
     CodeSource source = domain == null ? null : domain.getCodeSource();
-    if (prefixes.length > 0 || source == null || source.getLocation() == null) return false;
+    if (source == null || source.getLocation() == null) return false;
     String place = source.getLocation().toString();
     boolean isFolder = place.startsWith("file:") && !place.endsWith(".jar");
     return isFolder || place.contains("BOOT-INF/classes") || (!mainJar.isEmpty() && place.endsWith("/" + mainJar));

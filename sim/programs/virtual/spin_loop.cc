@@ -87,7 +87,12 @@ SpinLoop prove_spin_loop(const Tracee& tracee, SingleSteps& steps, std::span<con
   if (!repeats_spin_loop(tracee, steps, {round.begin(), round.begin() + static_cast<std::ptrdiff_t>(by)})) return {};
   SpinLoop loop{round.begin(), round.end()};
   std::ranges::rotate(loop, loop.begin() + static_cast<std::ptrdiff_t>(by));
-  const std::uint64_t digest = XXH3_64bits(loop.data(), loop.size() * sizeof(StepState));
+  // Reading a JVM's memory takes 0.2 s, and its collector spins often. So each piece of code is checked once.
+  std::vector<Word> addresses;
+  addresses.reserve(loop.size());
+  for (const StepState& state : loop) addresses.push_back(state.address);
+  std::ranges::sort(addresses);
+  const std::uint64_t digest = XXH3_64bits(addresses.data(), addresses.size() * sizeof(Word));
   if (proven.contains(digest)) return loop;
   const std::uint64_t before = writable_memory_digest(tracee);
   if (!repeats_spin_loop(tracee, steps, loop) || writable_memory_digest(tracee) != before) return {};

@@ -27,7 +27,7 @@ struct StepState {
 
 // The states after each step of one round. The thread is stopped at the last one.
 using SpinLoop = std::vector<StepState>;
-// Digests of the loops that were seen to leave the memory unchanged.
+// Digests of the code of loops that were seen to leave the memory unchanged.
 using ProvenLoops = std::set<std::uint64_t>;
 
 // Empty if the thread does not repeat itself within `steps_max`. It has then only advanced.

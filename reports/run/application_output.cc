@@ -75,7 +75,7 @@ std::string application_text(const ApplicationReport& report) {
     if (hidden > 0) text += fmt::format("{:11}and {} more\n", "", hidden);
     text += fmt::format("{:11}look at: {}\n", "", finding.setting);
     if (finding.level == FindingLevel::info) continue;
-    text += fmt::format("{0:11}cause: {1}\n{0:11}usual fix: {2}\n", "", cause_of(finding.kind), usual_fix_of(finding.kind));
+    text += fmt::format("{0:11}cause: {1}\n{0:11}usual fix: {2}\n", "", cause_of(finding), usual_fix_of(finding));
   }
   if (report.findings.size() > findings_max)
     text += fmt::format("  and {} more: --json\n", report.findings.size() - findings_max);
@@ -93,8 +93,8 @@ Json application_json(const ApplicationReport& report, const ImpactBounds& bound
                          {"first_at_s", seconds_json(one.first_at)},
                          {"evidence", Json::array(one.evidence)},
                          {"setting", one.setting},
-                         {"cause", cause_of(one.kind)},
-                         {"fix", usual_fix_of(one.kind)},
+                         {"cause", cause_of(one)},
+                         {"fix", usual_fix_of(one)},
                          {"application", one.source.application},
                          {"replica", one.source.replica},
                          {"incarnation", one.source.incarnation}});

@@ -83,7 +83,7 @@ FindingAdvice advice_on(const Finding& finding, const RunResult& result, const A
       if (info_of(one.kind).name != finding.check) continue;
       return {finding.what +
                   (one.evidence.empty() || finding.what.contains(one.evidence.front()) ? "" : "; " + one.evidence.front()),
-              std::string{cause_of(one.kind)}, std::string{usual_fix_of(one.kind)}};
+              std::string{cause_of(one)}, std::string{usual_fix_of(one)}};
     }
   }
   return {finding.what, "", std::string{application_remedy(finding.check, finding.code)}};
@@ -197,13 +197,13 @@ FateText problem_text(const OutcomeProblem& problem, const RunResult& result) {
   };
   if (!traffic || std::ranges::none_of(traffic->findings, is_evidence)) return fate_text(fate, result.timeline);
   const ApplicationFinding& found = *std::ranges::find_if(traffic->findings, is_evidence);
-  const std::string evidence = fmt::format("{} Seen in {}: {}", cause_of(found.kind), culprit_of(found),
+  const std::string evidence = fmt::format("{} Seen in {}: {}", cause_of(found), culprit_of(found),
                                            printable(found.evidence.empty() ? describe(found) : found.evidence.front()));
   // The traffic settles which of two services is at fault.
   const bool is_of_writer = fate.next_writers.contains(found.source.application) && problem.code == "missing";
   const std::string cause = is_of_writer ? printable(found.source.application) + " never stored it in the next place"
                                          : fate_text(fate, result.timeline).cause;
-  return {fmt::format("{}. {}", cause, evidence), std::string{usual_fix_of(found.kind)}};
+  return {fmt::format("{}. {}", cause, evidence), std::string{usual_fix_of(found)}};
 }
 
 FateText first_finding_cause(const RunResult& result) {
@@ -286,7 +286,7 @@ Json diagnosis_json(const RunResult& result) {
   if (programs.traffic) {
     for (const ApplicationFinding& one : programs.traffic->findings) {
       if (one.level == FindingLevel::info || info_of(one.kind).name == finding.check) continue;
-      warnings.push_back(fmt::format("{}: {}. {}", info_of(one.kind).name, describe(one), usual_fix_of(one.kind)));
+      warnings.push_back(fmt::format("{}: {}. {}", info_of(one.kind).name, describe(one), usual_fix_of(one)));
     }
   }
   return Json::object({{"origin", judges_applications(finding.check) ? "application" : "cluster"},

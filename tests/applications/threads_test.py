@@ -45,6 +45,18 @@ class Quick(Threads):
                 self.assertTrue(300e6 <= time < 330e6, time)
                 self.assertEqual((is_masked, gaps(report)), (mode == "masked", set()))
 
+    def test_a_loop_that_takes_a_lock_lets_another_thread_have_it(self):
+        program = self.spin_program()
+        for seed in "123":
+            self.assertLess(int(output(self.complete([program, "lock"], "--verify", "--seed", seed))[0].split()[0]), 700e6)
+
+    @unittest.skipUnless("cpuid_fault" in Path("/proc/cpuinfo").read_text(), "this processor cannot trap CPUID")
+    def test_the_random_device_of_the_standard_library_repeats(self):
+        source = '#include <cstdio>\n#include <random>\nint main() { std::printf("%u\\n", std::random_device{}()); }'
+        subprocess.run(["c++", "-xc++", "-o", "random", "-"], input=source, cwd=self.folder, text=True, check=True)
+        first, again, other = (output(self.complete(["./random"], "--seed", seed)) for seed in "112")
+        self.assertTrue(first == again != other)
+
     def test_a_finite_loop_whose_registers_repeat_is_not_taken_for_a_wait(self):
         program = self.spin_program()
         for mode in "memory", "float":

@@ -195,9 +195,9 @@ CLI::App* add_test_command(CLI::App& app, squall::tools::TestArguments& test) {
       ->check(squall::tools::check_target_text);
   add_test_subject_options(*command, test);
   command
-      ->add_option(
-          "--faults", test.faults,
-          "use only these patterns or families: kill, stop, pause, scale, request, broker, outage, service, http, load")
+      ->add_option("--faults", test.faults,
+                   "use only these patterns or families: kill, stop, pause, scale, request, broker, outage, service, http, "
+                   "load, threads")
       ->delimiter(',')
       ->allow_extra_args(false);
   command->add_option("--skip-faults", test.skipped_faults, "leave out these patterns or families")

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "core/base/random.h"
+#include "sim/programs/virtual/processor_features.h"
 #include "sim/programs/virtual/watchdog.h"
 
 namespace squall::supervisor {
@@ -23,6 +25,18 @@ std::size_t search_steps_after(Duration cpu_time) {
   return static_cast<std::size_t>(std::clamp<std::int64_t>(cpu_time / std::chrono::microseconds{50}, 2'048, 65'536));
 }
 
+// The loop may take and release a lock that another thread needs. So the thread rests at another place each time.
+TraceStop rest_in_loop(Thread& thread, SingleSteps& steps) {
+  SpinLoop& loop = thread.spin_loop;
+  const auto place = loop.begin() + static_cast<std::ptrdiff_t>(Random{++thread.rests_in_loops}.below(loop.size()));
+  if (repeats_spin_loop(thread.tracee, steps, {loop.begin(), place})) {
+    std::ranges::rotate(loop, place);
+  } else {
+    loop.clear();
+  }
+  return steps.other_stop().value_or(TraceStop{TraceStop::Kind::spinning});
+}
+
 }  // namespace
 
 TraceStop run_until_preempted(Thread& thread, Duration cpu_max) {
@@ -31,7 +45,7 @@ TraceStop run_until_preempted(Thread& thread, Duration cpu_max) {
   Process& process = thread.process;
   if (!thread.spin_loop.empty()) {
     SingleSteps steps{tracee};
-    if (repeats_spin_loop(tracee, steps, thread.spin_loop)) return {spinning};
+    if (repeats_spin_loop(tracee, steps, thread.spin_loop)) return rest_in_loop(thread, steps);
     thread.spin_loop.clear();
     thread.computes_since.reset();
     if (const std::optional<TraceStop> other = steps.other_stop()) return *other;
@@ -40,11 +54,12 @@ TraceStop run_until_preempted(Thread& thread, Duration cpu_max) {
   Duration used{};
   for (Duration next = process.proven_loops.empty() ? computation_slice : Watchdog::interval;;) {
     const TraceStop stop = tracee.resume(std::exchange(thread.signal, 0), next);
+    if (answer_feature_query(thread, stop)) continue;
     if (stop.kind != interrupted) return stop;
     used += next;
     SingleSteps steps{tracee};
     thread.spin_loop = find_spin_loop(tracee, steps, search_steps_after(used), process.proven_loops);
-    if (!thread.spin_loop.empty()) return {spinning};
+    if (!thread.spin_loop.empty()) return rest_in_loop(thread, steps);
     if (const std::optional<TraceStop> other = steps.other_stop()) return *other;
     if (used >= cpu_max && can_rest_here(thread)) break;
     next = std::max<Duration>(Watchdog::interval, std::min(used, cpu_max - used));

@@ -144,6 +144,7 @@ struct Thread {
   std::uint32_t waits_since_idle = 0;       // since all threads of the program last waited at once
   SpinLoop spin_loop{};                     // in which it is stopped
   std::optional<Instant> computes_since{};  // it has been preempted, and has made no call since
+  std::uint64_t rests_in_loops = 0;
   bool is_reported_as_endless = false;
   ThreadDelay delay{};
 

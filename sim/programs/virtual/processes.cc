@@ -19,6 +19,7 @@
 #include "sim/programs/virtual/futex.h"
 #include "sim/programs/virtual/isolation/isolation.h"
 #include "sim/programs/virtual/machine.h"
+#include "sim/programs/virtual/processor_features.h"
 
 namespace squall::supervisor {
 namespace {
@@ -224,6 +225,7 @@ void Machine::start_image(Thread& thread) {
   constexpr Word code_segment_64 = 0x33;
   if (thread.tracee.registers().cs == code_segment_64) {
     thread.tracee.map_scratch();
+    trap_feature_queries(thread.tracee, path);
     steady_mappings(thread.process, thread.tracee);
     thread.process.vdso = prepare_image(thread.tracee, path, clock_file_in(shared.files->store()), entropy);
     return;

@@ -19,7 +19,8 @@ SingleSteps::~SingleSteps() {
 
 bool SingleSteps::step() {
   const auto code = tracee_.get<std::array<std::uint8_t, 2>>(tracee_.registers().rip);
-  const bool enters_kernel = (code[0] == 0x0F && code[1] == 0x05) || code[0] == 0xCC || code[0] == 0xCD;
+  // SYSCALL, CPUID (processor_features.h), INT3 and INT.
+  const bool enters_kernel = (code[0] == 0x0F && (code[1] == 0x05 || code[1] == 0xA2)) || code[0] == 0xCC || code[0] == 0xCD;
   const bool reads_trap_flag = code[0] == 0x9C;  // PUSHF
   if (other_stop_ || enters_kernel || reads_trap_flag) return false;
   if (const TraceStop stop = tracee_.step(); stop.kind != TraceStop::Kind::interrupted) other_stop_ = stop;

@@ -29,7 +29,12 @@ struct Failure {
 // comparison with a model, in each direction.
 [[nodiscard]] inline bool same_failure(const Failure& one, const Failure& other) {
   const bool item_is_rule = one.check == "expected_events" || one.check == "matches_model";
-  return one.check == other.check && one.code == other.code && (!item_is_rule || one.item == other.item);
+  // The code of an application's exit says whether a fault came first.
+  const auto is_exit = [](const Failure& failure) {
+    return failure.code == "stays_down" || failure.code == "exit_without_fault";
+  };
+  return one.check == other.check && (one.code == other.code || (is_exit(one) && is_exit(other))) &&
+         (!item_is_rule || one.item == other.item);
 }
 
 }  // namespace squall::scenarios

@@ -7,13 +7,16 @@
 #include <time.h>
 #include <unistd.h>
 
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static volatile int flag;
 static volatile double step;
 
 static void* set_flag_later(void* unused) {
   usleep(300000);
+  pthread_mutex_lock(&lock);
   flag = 1;
   step = 1;
+  pthread_mutex_unlock(&lock);
   return unused;
 }
 
@@ -48,6 +51,12 @@ int main(int count, char** words) {
   } else if (strcmp(mode, "sum") == 0) {
     // The same code first waits, and then computes.
     for (double sum = 0; sum < 1e8;) sum += step;
+  } else if (strcmp(mode, "lock") == 0) {
+    for (int is_set = 0; !is_set;) {
+      pthread_mutex_lock(&lock);
+      is_set = flag;
+      pthread_mutex_unlock(&lock);
+    }
   } else if (strcmp(mode, "counting") == 0) {
     for (volatile long rounds = 0; !flag;) ++rounds;
   } else {

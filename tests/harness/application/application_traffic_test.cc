@@ -276,6 +276,15 @@ TEST_F(ReplicaTraffic, CommitsThatAreAlwaysOneTooLowAreAWarning) {
   EXPECT_EQ(findings(), Names{});
 }
 
+TEST_F(ReplicaTraffic, ALossNamesASequenceNumberThatWasUsedTwice) {
+  is_idempotent = true;
+  acknowledge(produce("a"), 0);
+  acknowledge(produce("b"), 0);
+  store("a", 0);
+  ASSERT_EQ(errors(), Names{"acknowledged_records_lost"});
+  EXPECT_TRUE(cause_of(report().findings.front()).contains("sequence number"));
+}
+
 TEST_F(ReplicaTraffic, AnOvertakenFirstBatchIsLostSilentlyUnlessItIsRetried) {
   is_idempotent = true;
   const std::int32_t first = produce("a");

@@ -9,6 +9,7 @@
 #include <cstdio>
 
 #include "core/base/json.h"
+#include "core/base/plural.h"
 #include "core/base/text.h"
 #include "reports/commands/shrink_report.h"
 #include "sim/components/catalogue.h"
@@ -109,8 +110,8 @@ void show_text(const reports::ShrinkOutcome& outcome, const ShrinkArguments& arg
 }
 
 std::string step_text(std::string_view step, const Shrunk& shrunk, std::size_t runs) {
-  return fmt::format("{} runs: fails at {} with {} faults; next: {}", runs, scenarios::show_time(Instant{shrunk.failure.at}),
-                     shrunk.failure.firings.size(), step);
+  return fmt::format("{} runs: fails at {} with {}; next: {}", runs, scenarios::show_time(Instant{shrunk.failure.at}),
+                     counted(shrunk.failure.firings.size(), "fault"), step);
 }
 
 std::string shrunk_text(const Shrunk& shrunk, const std::string& id, const ShrinkArguments& arguments) {

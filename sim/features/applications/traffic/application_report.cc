@@ -69,8 +69,8 @@ std::string culprit_of(const ApplicationFinding& finding) {
                                    : fmt::format("client \"{}\"", quote(finding.client_id));
 }
 
-void FindingLog::add(FindingKind kind, const ClientActivity& client, std::int64_t count, Instant at, std::string evidence,
-                     std::string_view setting, bool is_proven) {
+ApplicationFinding& FindingLog::add(FindingKind kind, const ClientActivity& client, std::int64_t count, Instant at,
+                                    std::string evidence, std::string_view setting, bool is_proven) {
   const TrafficSource& source = client.source;
   FindingLevel level = source.is_known() ? info_of(kind).application_level : info_of(kind).served_level;
   if (!is_proven && level == FindingLevel::error) level = FindingLevel::warning;
@@ -80,6 +80,7 @@ void FindingLog::add(FindingKind kind, const ClientActivity& client, std::int64_
   finding.count += std::min(count, INT64_MAX - finding.count);  // clients choose their offsets
   finding.first_at = std::min(finding.first_at, at);
   if (finding.evidence.size() < ApplicationFinding::evidence_max) finding.evidence.push_back(std::move(evidence));
+  return finding;
 }
 
 std::vector<ApplicationFinding> FindingLog::list() const {

@@ -30,6 +30,7 @@ struct ApplicationFinding {
   std::vector<std::string> evidence;  // of the first occurrences
   TrafficSource source{};             // of the first occurrence; all have its application
   FindingLevel level{};
+  bool has_reused_sequence = false;  // the cause of a loss
 };
 
 // "12 acknowledged records lost"
@@ -40,6 +41,8 @@ struct ApplicationFinding {
 // Whole sentences.
 [[nodiscard]] std::string_view cause_of(FindingKind kind);
 [[nodiscard]] std::string_view usual_fix_of(FindingKind kind);
+[[nodiscard]] std::string_view cause_of(const ApplicationFinding& finding);
+[[nodiscard]] std::string_view usual_fix_of(const ApplicationFinding& finding);
 
 struct ClientActivity;
 
@@ -47,8 +50,8 @@ struct ClientActivity;
 class FindingLog {
  public:
   // Without `is_proven`, a correct program may have caused the case, and it is at most a warning.
-  void add(FindingKind kind, const ClientActivity& client, std::int64_t count, Instant at, std::string evidence,
-           std::string_view setting, bool is_proven = true);
+  ApplicationFinding& add(FindingKind kind, const ClientActivity& client, std::int64_t count, Instant at, std::string evidence,
+                          std::string_view setting, bool is_proven = true);
   // Errors first.
   [[nodiscard]] std::vector<ApplicationFinding> list() const;
 

@@ -105,4 +105,15 @@ const std::deque<CheckInfo> traffic_finding_checks = register_traffic_checks();
 std::string_view cause_of(FindingKind kind) { return traffic_finding_texts.at(std::to_underlying(kind)).cause; }
 std::string_view usual_fix_of(FindingKind kind) { return traffic_finding_texts.at(std::to_underlying(kind)).fix; }
 
+std::string_view cause_of(const ApplicationFinding& finding) {
+  return finding.has_reused_sequence ? "An idempotent producer sent other records with a sequence number that it had used, so "
+                                       "the broker acknowledged them as a duplicate and did not store them."
+                                     : cause_of(finding.kind);
+}
+
+std::string_view usual_fix_of(const ApplicationFinding& finding) {
+  return finding.has_reused_sequence ? "Update the client library, or report this to its maintainers with the bundle."
+                                     : usual_fix_of(finding.kind);
+}
+
 }  // namespace squall::scenarios

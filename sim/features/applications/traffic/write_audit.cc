@@ -1,6 +1,8 @@
 // Compares a WriteLedger with the final log.
 #include <algorithm>
+#include <map>
 #include <set>
+#include <tuple>
 
 #include "core/base/plural.h"
 #include "core/base/sort.h"
@@ -93,6 +95,18 @@ void WriteLedger::find_losses(std::int64_t limit, std::span<Stored> stored, std:
     }
     if (furthest == nullptr || batch->base + batch->count > furthest->base + furthest->count) furthest = batch;
   }
+}
+
+std::set<std::int64_t> WriteLedger::offsets_of_reused_sequences() const {
+  std::map<std::tuple<std::pair<std::int64_t, std::int16_t>, std::int32_t, std::int64_t>, std::uint32_t> first_digests;
+  std::set<std::int64_t> offsets;
+  for (const AckedBatch& batch : acked_) {
+    if (batch.sequence < 0) continue;
+    const std::uint32_t digest = digests_[batch.first_digest];
+    if (first_digests.try_emplace({batch.producer, batch.sequence, batch.base}, digest).first->second != digest)
+      offsets.insert(batch.base);
+  }
+  return offsets;
 }
 
 std::int64_t WriteLedger::find_unconfirmed_losses(const FinalLog& log, std::span<const Stored> stored,
@@ -221,6 +235,7 @@ void WriteLedger::report(const NamedPartition& name, const FinalLog* log, const 
     // Otherwise retention or compaction may have removed the records.
     if (std::ssize(stored) == log->end) report_unacked(partition.partition, stored, committed, findings);
   }
+  const std::set<std::int64_t> reused = losses.empty() ? std::set<std::int64_t>{} : offsets_of_reused_sequences();
   for (auto& [writer, loss] : losses) {
     loss.partition = partition.partition;
     attribute_outside_loss(loss, writers_[writer].acks, log);
@@ -228,9 +243,13 @@ void WriteLedger::report(const NamedPartition& name, const FinalLog* log, const 
     // With acks=all the application has done what it can, and the scenario has destroyed the data.
     const bool is_permitted =
         writers_[writer].client->source.is_known() && writers_[writer].acks < 0 && loss.cause != LossCause::unexplained;
-    findings.add(FindingKind::acknowledged_records_lost, *writers_[writer].client, loss.records, loss.first_acked,
-                 fmt::format("{}: {} ({})", loss.partition, describe(loss), describe(loss.cause)), setting_for_loss(loss.cause),
-                 !is_permitted);
+    const bool is_reused = reused.lower_bound(loss.first_offset) != reused.upper_bound(loss.last_offset);
+    ApplicationFinding& finding =
+        findings.add(FindingKind::acknowledged_records_lost, *writers_[writer].client, loss.records, loss.first_acked,
+                     fmt::format("{}: {} ({})", loss.partition, describe(loss),
+                                 is_reused ? "its sequence number was used twice" : describe(loss.cause)),
+                     is_reused ? "the version of the client library" : setting_for_loss(loss.cause), !is_permitted);
+    finding.has_reused_sequence = finding.has_reused_sequence || is_reused;
     impact.losses.push_back(loss);
   }
   if (undecided > 0) {

@@ -99,7 +99,7 @@ WriteLedger::Acknowledged WriteLedger::acknowledged(std::uint64_t serial, std::i
   }
   if (base_offset >= 0 && base_offset <= traffic_offset_max) {
     acked_.push_back({base_offset, digests_.size(), static_cast<std::int32_t>(load.records), flight.writer, batch.transaction,
-                      now, serial, now - flight.first_sent >= retry_possible_after});
+                      now, serial, now - flight.first_sent >= retry_possible_after, batch.producer, batch.sequence});
     const RetryChains::Carrier carrier = carrier_of(serial, flight);
     std::int64_t offset = base_offset;
     for (const SentRecord& record : batch.records) {

@@ -117,6 +117,8 @@ class WriteLedger {
     Instant at{};
     std::uint64_t serial = 0;
     bool was_slow = false;
+    std::pair<std::int64_t, std::int16_t> producer{};
+    std::int32_t sequence = -1;
   };
 
   // The last failed attempt to write a record that has no acknowledgement.
@@ -154,6 +156,9 @@ class WriteLedger {
     bool is_visible = true;  // neither a marker nor aborted
     const AckedBatch* acked = nullptr;
   };
+
+  // The base offsets that were acknowledged for two different batches with one sequence number. In write_audit.cc.
+  [[nodiscard]] std::set<std::int64_t> offsets_of_reused_sequences() const;
 
   // write_ledger.cc
   [[nodiscard]] std::uint32_t writer_of(const SentBatch& batch);

@@ -1,4 +1,4 @@
-"""Threads in virtual time: loops without a system call, delayed threads and slow work. threads_test.py Quick|Agent|Long"""
+"""Threads in virtual time: loops without a system call, delayed threads and slow work. threads_test.py Quick|Agent|Long|Published"""
 
 import collections
 import json
@@ -139,6 +139,52 @@ class Long(Threads):
                     report = self.complete([java, f"-XX:+Use{collector}GC", "-cp", ".", "Garbage"], "--verify")
                     self.assertEqual(output(report)[-1], "done")
                     self.assertNotIn("computation", gaps(report))
+
+
+class Published(Threads):
+    """Each race fails the affected release in one of the first seeds, and the fixed release in none."""
+
+    SEEDS = 8
+
+    def first_failure(self, text):
+        (self.folder / "s.toml").write_text('title = "t"\n' + text)
+        for seed in range(1, self.SEEDS + 1):
+            report = json.loads(self.squall("run", "s.toml", "--seed", str(seed), "--date", "2030-01-01", "--json").stdout)
+            if report["verdict"] != "held":
+                return str(report["applications"]["diagnosis"])
+        return None
+
+    def reader(self, version, mode, **keys):
+        jars = install.javac(SOURCES / "Reader.java", f"org.apache.kafka:kafka-clients:{version}")
+        return application(["java", agent_option() + "=org.apache.kafka.clients.consumer", "-cp", jars, "Reader", mode], **{"ready.output": "ready"}, **keys)
+
+    def test_kafka_7703_a_late_offset_reset_undoes_a_seek(self):
+        text = """topic = [{ name = "in", partitions = 6 }]
+workload = [{ feed = "in", count = 60, partition = "{n}", preload = "all" }]
+fault = [{ at = "0s", fiber_delay = { node = "application(app)", rate = "10%", max = "50ms", for = "4s" } }]
+run = { duration = "4s", heal = "5s" }
+"""
+        self.assertRegex(self.first_failure(text + self.reader("2.2.2", "seek", state_topics=["in"])) or "", r"the end of in-\d is 0")
+        self.assertIsNone(self.first_failure(text + self.reader("2.3.0", "seek", state_topics=["in"])))
+
+    def test_kafka_8950_an_early_response_stops_the_fetches(self):
+        text = """topic = [{ name = "in" }]
+workload = [{ feed = "in", rate = "10/s" }]
+fault = [{ at = "0s", fiber_delay = { node = "application(app)", rate = "2%", max = "1s", for = "60s" } }]
+run = { duration = "60s" }
+"""
+        self.assertIn("no_progress", self.first_failure(text + self.reader("2.3.0", "read")) or "")
+        self.assertIsNone(self.first_failure(text + self.reader("2.3.1", "read")))
+
+    def test_kafka_python_1681_metrics_change_while_they_are_read(self):
+        text = "topic = [" + ", ".join(f'{{ name = "tenant-{number}" }}' for number in range(20)) + """]
+fault = [{ at = "0s", fiber_delay = { node = "application(app)", rate = "10%", max = "100ms", for = "5s" } }]
+run = { duration = "5s" }
+"""
+        affected, fixed = (application([install.PYTHON, SOURCES / "metrics_export.py"], **{"env.PYTHONPATH": install.pip(f"kafka-python=={version}")})
+                           for version in ("1.4.4", "1.4.5"))
+        self.assertIn("changed size during iteration", self.first_failure(text + affected) or "")
+        self.assertIsNone(self.first_failure(text + fixed))
 
 
 if __name__ == "__main__":

@@ -4,8 +4,10 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <iterator>
+#include <map>
 #include <ranges>
-#include <span>
+#include <tuple>
 #include <vector>
 
 #include "core/base/assert.h"
@@ -106,20 +108,24 @@ std::vector<std::string> last_output_lines(const ApplicationsResult& programs, b
   return lines;
 }
 
-// A delay at a switch point says more than one at a system call.
+// The last delay of each thread. Those at switch points are preferred, because they are in the program's own code.
 std::vector<std::string> last_delay_lines(const ApplicationsResult& programs, Instant until) {
-  constexpr std::size_t lines_max = 4;
-  std::vector<std::pair<const RecordedDelay*, std::string_view>> delays;
+  constexpr std::size_t lines_max = 6;
+  using Entry = std::pair<const RecordedDelay*, std::string_view>;
+  std::map<std::tuple<std::string_view, std::string_view, bool>, Entry> last;
   for (const ReplicaResult& replica : programs.replicas) {
     for (const RecordedDelay& one : replica.delays) {
-      if (one.at <= until) delays.emplace_back(&one, replica.node);
+      if (one.at <= until) last[{replica.node, one.thread.name, one.thread.place.empty()}] = {&one, replica.node};
     }
   }
-  const auto has_no_place = [](const auto& one) { return one.first->thread.place.empty(); };
-  if (!std::ranges::all_of(delays, has_no_place)) std::erase_if(delays, has_no_place);
-  stable_sort_by(delays, [](const auto& one) { return one.first->at; });
+  std::vector<Entry> delays;
+  std::ranges::copy(last | std::views::values, std::back_inserter(delays));
+  stable_sort_by(delays, [](const Entry& one) { return std::pair{!one.first->thread.place.empty(), one.first->at}; });
+  delays.erase(delays.begin(), delays.end() - static_cast<std::ptrdiff_t>(std::min(delays.size(), lines_max)));
+  stable_sort_by(delays, [](const Entry& one) { return one.first->at; });
   std::vector<std::string> lines;
-  for (const auto& [delay, node] : std::span{delays}.last(std::min(delays.size(), lines_max))) {
+  lines.reserve(delays.size());
+  for (const auto& [delay, node] : delays) {
     const supervisor::DelayedThread& thread = delay->thread;
     lines.push_back(fmt::format("{} {}: thread \"{}\" for {}{}{}", show_time(delay->at), node, printable(thread.name),
                                 show_rounded(thread.length), thread.place.empty() ? "" : " at ", printable(thread.place)));

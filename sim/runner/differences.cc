@@ -115,12 +115,14 @@ constexpr Row rows[] = {
        });
      }},
     {{"random-delays", "Kafka",
-      "A fault delayed random packets or disk calls, and caused an outage. Kafka makes other calls, and one unlucky delay can "
+      "A fault delayed random packets, threads or disk calls, and caused an outage. Kafka makes other calls, and one unlucky "
+      "delay can "
       "decide a failover, so its outage may be longer or shorter. Run several seeds, and rely on their range."},
      Part::broker,
      [](const RunFacts& run) {
        using enum FaultKind;
-       return run.had(loss, connection_delay, connection_stall, swizzle, disk_delay) && !run.result.impact.outages.empty();
+       return run.had(loss, connection_delay, connection_stall, swizzle, disk_delay, fiber_delay) &&
+              !run.result.impact.outages.empty();
      }},
     {{"recovery-on-bad-disk", "Kafka",
       "A server failed to start on a full or failing disk, or exited on a full one, and kept its data. Kafka may fail in log "

@@ -104,15 +104,16 @@ class Agent(Threads):
         self.races(1, faults="")
         self.assertEqual(subprocess.check_output(["java", agent_option(), "Races", "fixed"], cwd=self.folder, text=True), "ready\nbugs:\n")
 
-    def test_a_failure_shrinks_to_the_delay_that_matters(self):
+    def test_a_failure_names_its_delays_and_shrinks_to_the_first_ones(self):
         self.races(1, faults="")
         command = application(["java", agent_option(), "-cp", ".", "Races", "late"], runs="to-completion", **{"ready.output": "ready"})
         (self.folder / "s.toml").write_text('title = "t"\ncluster.brokers = 1\nexpect.requests_min = 0\n' + DELAYS + command)
-        self.assertEqual(self.squall("run", "s.toml", "--bundle", "b.json").returncode, 1)
-        self.assertEqual(self.squall("shrink", "b.json", "--out", "small.toml").returncode, 0)
+        first = json.loads(self.squall("run", "s.toml", "--bundle", "b.json", "--json").stdout)["applications"]["diagnosis"]
+        self.assertRegex(str(first["delays"]), r'thread "pool-1-thread-1" for \S+ at Races.lambda\$taskIsLate')
+        self.assertEqual(self.squall("shrink", "b.json", "--out", "small.toml", "--seconds", "500").returncode, 0)
         self.assertRegex((self.folder / "small.toml").read_text(), r'for += "\d+ms"')
-        delays = json.loads(self.squall("run", "small.toml", "--json").stdout)["applications"]["diagnosis"]["delays"]
-        self.assertRegex(str(delays), r'thread "pool-1-thread-1" for \S+ at Races.lambda\$taskIsLate')
+        last = json.loads(self.squall("run", "small.toml", "--json").stdout)["applications"]["diagnosis"]
+        self.assertLess(*(float(one["delays"][-1].split()[0]) for one in (last, first)))
 
 
 class Long(Threads):

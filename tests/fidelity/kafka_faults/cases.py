@@ -56,6 +56,10 @@ SERIES = {
         Case("clock_drift", f"{NODE}, {LONG}, ppm = 100000", seconds=14),
         Case("clock_jump", f'{NODE}, by = "60s"', seconds=14),
     ],
+    "threads": [
+        Case("slow_cpu", f'{NODE}, for = "6s", factor = "100x"', seconds=10),
+        Case("fiber_delay", f'{NODE}, for = "6s"', seconds=12),
+    ],
     "network": [
         Case("partition", f"{LINKS}, {LONG}", seconds=24),
         Case("partition/servers", f'from = "TARGET", to = "all.servers", {LONG}', seconds=24),
@@ -108,12 +112,12 @@ SERIES = {
 RANDOM_KINDS = {"loss", "bandwidth", "flapping", "connection_delay", "swizzle"}
 REPEATED_KINDS = {"brokers": RANDOM_KINDS, "quorum": RANDOM_KINDS | {"pause", "partition"}}
 
-AGREEING_MIN = 128  # of 143
+AGREEING_MIN = 132  # of 149
 
 # The only cases that may disagree, under the known difference that their reports must name.
 EXPLAINED = {
     "controller-election": {"controller": "pause disk_hang disk_stall partition/servers"},
-    "random-delays": dict.fromkeys(ROLES, "loss swizzle connection_delay"),
+    "random-delays": dict.fromkeys(ROLES, "loss swizzle connection_delay fiber_delay"),
     "marginal-link": dict.fromkeys(ROLES, "bandwidth"),
     "syncs-per-flush": dict.fromkeys(ROLES, "disk_slow disk_limit disk_delay drop_cache page_cache"),
 }

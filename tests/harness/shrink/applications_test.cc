@@ -67,7 +67,8 @@ ProgramFacts busy_pipeline() {
           .may_get_backlog = true,
           .brokers = 3,
           .versions = versions,
-          .has_acks_all = true};
+          .has_acks_all = true,
+          .runs_in_virtual_time = true};
 }
 
 TEST(AimedFaults, EveryPatternIsValidAndDestroysNoData) {

@@ -196,9 +196,9 @@ int shrink_command(const ShrinkArguments& arguments) {
   const double seconds = arguments.seconds.value_or(has_servers ? 1'200 : 60);
   ProcessTrials trials{std::chrono::duration<double>{seconds},
                        has_servers && arguments.jobs == 0 ? default_jobs(scenario, run.seed) : arguments.jobs};
-  std::string status = "repeating the failure";
+  std::string status = runs_programs(scenario) ? "repeating the failure" : "";
   trials.on_wait([&] {
-    if (!arguments.json && is_status_due())
+    if (!arguments.json && !status.empty() && is_status_due())
       show_status(fmt::format("{} ({:.0f} of {:.0f} s)", status, trials.spent() * seconds, seconds));
   });
   const std::optional<Failure> failure = trials.fail(scenario, run.seed, run.branches);

@@ -81,7 +81,15 @@ class Quick(Case):
         self.assertEqual(*results)
         return report
 
-    def test_renames_into_and_out_of_the_working_directory(self):
+    def test_a_file_of_the_host_is_not_moved_into_the_run(self):
+        file = Path(self.enterContext(tempfile.TemporaryDirectory(dir=Path.home()))) / "file"
+        file.write_text("kept")
+        script = "import os, sys\ntry: os.rename(sys.argv[1], 'moved')\nexcept OSError as error: print(error.errno)"
+        report = self.run_scenario(application([*PYTHON, "-c", script, str(file)]), limits="docker")
+        self.assertEqual((output(report), file.read_text()), (["18"], "kept"))
+        self.assertIn("EXDEV", problems(report))
+
+    def test_renames_out_of_the_working_directory(self):
         report = self.compare_script("""open('new', 'w').write('new'), os.rename('new', '../out/new'), os.path.exists('new')
 os.stat('old').st_ino == (os.replace('old', '../out/new'), os.stat('../out/new').st_ino)[1], os.path.exists('old')
 os.rename('tree', '../out/full')
@@ -91,7 +99,7 @@ open('tree/b', 'w').close(), os.rename('tree', '../out/tree'), os.path.exists('t
 os.rename(os.path.dirname(os.getcwd()), 'backup')
 os.rename('../out/full/.', 'full')
 os.rename('../out/new/', 'new')
-os.rename('../out/new', 'back'), open('back').read(), os.mkdir('tree'), os.listdir('tree')""",
+os.mkdir('tree'), os.listdir('tree')""",
                                      "echo old >old; mkdir -p tree/deep ../out/full; echo a >tree/a; ln -s a tree/deep/link; echo f >../out/full/f")
         self.assertIn("out/new, which outlasts the run", problems(report))
 

@@ -52,9 +52,9 @@ std::optional<CallState> move_across_store(Call& call) {
   SharedState& shared = call.machine.shared;
   const FilePointer source = call.source_file;
   if (const int error = source_error(call)) return call.returns(-error);
-  // Moving a directory of the host into the store would delete all that is below it, at the end of the run.
+  // Moving an entry of the host into the store would delete it at the end of the run.
   if (call.is_any(SYS_link, SYS_linkat) || (call.number == SYS_renameat2 && (call[4] & RENAME_EXCHANGE) != 0) ||
-      (source->type == S_IFDIR && !source->is_private())) {
+      !source->is_private()) {
     call.machine.report({Problem::Kind::unsupported_call,
                          fmt::format("it could not move or link {} to {}, and got EXDEV", source->path, call.file->path),
                          "keep both in its working directory, $SQUALL_SCRATCH or $SQUALL_SHARED"});

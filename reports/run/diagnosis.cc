@@ -5,14 +5,12 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
 #include <ranges>
-#include <tuple>
 #include <vector>
 
 #include "core/base/assert.h"
-#include "core/base/sort.h"
 #include "core/base/text.h"
+#include "reports/run/delay_lines.h"
 #include "sim/features/applications/outcome/outcome_report.h"
 #include "sim/features/applications/result/applications_result.h"
 #include "sim/features/applications/traffic/application_report.h"
@@ -108,29 +106,10 @@ std::vector<std::string> last_output_lines(const ApplicationsResult& programs, b
   return lines;
 }
 
-// The last delay of each thread. Those at switch points are preferred, because they are in the program's own code.
 std::vector<std::string> last_delay_lines(const ApplicationsResult& programs, Instant until) {
-  constexpr std::size_t lines_max = 6;
-  using Entry = std::pair<const RecordedDelay*, std::string_view>;
-  std::map<std::tuple<std::string_view, std::string_view, bool>, Entry> last;
-  for (const ReplicaResult& replica : programs.replicas) {
-    for (const RecordedDelay& one : replica.delays) {
-      if (one.at <= until) last[{replica.node, one.thread.name, one.thread.place.empty()}] = {&one, replica.node};
-    }
-  }
-  std::vector<Entry> delays;
-  std::ranges::copy(last | std::views::values, std::back_inserter(delays));
-  stable_sort_by(delays, [](const Entry& one) { return std::pair{!one.first->thread.place.empty(), one.first->at}; });
-  delays.erase(delays.begin(), delays.end() - static_cast<std::ptrdiff_t>(std::min(delays.size(), lines_max)));
-  stable_sort_by(delays, [](const Entry& one) { return one.first->at; });
-  std::vector<std::string> lines;
-  lines.reserve(delays.size());
-  for (const auto& [delay, node] : delays) {
-    const supervisor::DelayedThread& thread = delay->thread;
-    lines.push_back(fmt::format("{} {}: thread \"{}\" for {}{}{}", show_time(delay->at), node, printable(thread.name),
-                                show_rounded(thread.length), thread.place.empty() ? "" : " at ", printable(thread.place)));
-  }
-  return lines;
+  supervisor::RecordedDelays all;
+  for (const ReplicaResult& replica : programs.replicas) std::ranges::copy(replica.delays, std::back_inserter(all));
+  return delay_lines(all, until);
 }
 
 std::string labelled_lines(std::string_view label, JsonView lines) {

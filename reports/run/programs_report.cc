@@ -203,6 +203,7 @@ void add_programs_json(const Scenario& scenario, const RunResult& result, const 
   Json inputs = Json::object();
   for (const auto& [name, digest] : programs.inputs) inputs.add(name, digest);
   if (!programs.inputs.empty()) json.add("inputs", std::move(inputs));
+  if (!programs.preemptions.empty()) json.add("preemptions", programs.preemptions);
   if (options.with_logs) {
     json.add({{"output", Json::array(programs.output, output_line_json)}, {"output_dropped", programs.output_lines_dropped}});
   }

@@ -5,9 +5,11 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "core/base/text.h"
+#include "reports/run/delay_lines.h"
 #include "reports/run/json.h"
 #include "sim/runner/cluster_episodes.h"
 #include "sim/runner/hosted_result.h"
@@ -134,6 +136,11 @@ std::string server_programs_text(const RunResult& result, bool brief) {
     text += fmt::format("  thread dumps   at the end of the log of {}{}\n", fmt::join(hosted.thread_dumps, ", "),
                         hosted.kept_directory.empty() ? "; --keep DIRECTORY keeps the logs" : "");
   }
+  if (!result.findings.empty() && !brief) {
+    std::string_view label = "last delays";
+    for (const std::string& line : delay_lines(hosted.delays, result.findings.front().at))
+      text += fmt::format("  {:<15}{}\n", std::exchange(label, ""), line);
+  }
   return text + server_process_rows(result, hosted.kept_directory) + "\n";
 }
 
@@ -161,6 +168,9 @@ Json server_programs_json(const RunResult& result) {
   if (!result.applications) add_checked_counts(result, json);
   if (!hosted.ignored_remedy.empty()) json.add("ignored_remedy", hosted.ignored_remedy);
   if (!hosted.thread_dumps.empty()) json.add("thread_dumps", Json::array(hosted.thread_dumps));
+  if (!hosted.delays.empty())
+    json.add("delays",
+             Json::array(delay_lines(hosted.delays, result.findings.empty() ? end_of_time : result.findings.front().at)));
   if (!hosted.kept_directory.empty()) json.add("directory", hosted.kept_directory);
   return json;
 }

@@ -33,8 +33,18 @@ std::optional<LogDifference> first_log_difference(JsonView first, JsonView secon
   };
   if (one == ones.end()) return LogDifference{time_of(*other), "only in the second run, " + describe(*other)};
   if (other == others.end()) return LogDifference{time_of(*one), "only in the first run, " + describe(*one)};
-  return LogDifference{std::min(time_of(*one), time_of(*other)),
-                       fmt::format("{}, but in the second run {}", describe(*one), describe(*other))};
+  const double at = std::min(time_of(*one), time_of(*other));
+  if (describe(*one) != describe(*other))
+    return LogDifference{at, fmt::format("{}, but in the second run {}", describe(*one), describe(*other))};
+  for (const auto& [name, value] : one->members()) {
+    const std::string before = Json{value}.dump();
+    const std::string after = Json{(*other)[name]}.dump();
+    if (before == after) continue;
+    return LogDifference{
+        at, fmt::format("{} with {} {}, but in the second run with {}", describe(*one), name,
+                        printable(without_middle(before, width_max)), printable(without_middle(after, width_max)))};
+  }
+  return LogDifference{at, describe(*one)};
 }
 
 }  // namespace

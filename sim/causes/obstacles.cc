@@ -139,7 +139,10 @@ Obstacle Obstacles::process(RecordIndex node) const {
     return {};
   const ServerInspector* const inspected = cluster_.inspect(*server);
   const bool is_loading = inspected != nullptr && inspected->is_loading_logs();
-  return not_serving(is_loading ? Obstacle::Kind::loading_logs : Obstacle::Kind::starting, node);
+  const Obstacle::Kind kind = is_loading ? Obstacle::Kind::loading_logs : Obstacle::Kind::starting;
+  // The start of a program takes almost no virtual time, unless its threads are held back.
+  const RecordIndex slowdown = inspected == nullptr ? fault_with_trait(node, FaultTrait::slows_process) : not_recorded;
+  return slowdown == not_recorded ? not_serving(kind, node) : Obstacle{.kind = kind, .node = node, .fault = slowdown};
 }
 
 Obstacle Obstacles::link(RecordIndex peer, RecordIndex server) const {

@@ -18,6 +18,12 @@ bool needs_injector(FaultKind kind) {
 
 std::string_view server_program_key_of(const FaultSpec& fault) {
   if (fault.source == TriggerSource::log) return "on.log";
+  const bool is_on_application =
+      fault.node &&
+      (fault.node->is_application() || (fault.node->kind == Selector::Kind::event_node && observes_applications(fault.source)));
+  if (has_trait(fault.kind, FaultTrait::slows_process) && !is_on_application &&
+      fault.value("threads").to_string() != Value::word("*").to_string())
+    return "threads";
   if (!fault.step.program.empty()) return "program";
   return finalized_release(fault).empty() ? "" : "finalize";
 }

@@ -20,6 +20,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/time.h"
+#include "sim/programs/preemption_points.h"
 #include "sim/programs/thread_faults.h"
 
 namespace squall::supervisor {
@@ -201,6 +202,8 @@ struct HostOptions {
   // Virtual time only: glob patterns for the entries of /tmp, /var/tmp and /dev/shm that are common from the start.
   std::vector<std::string> common_temporary_files{};
   BusyLimits busy_limits{};
+  // Virtual time only. The host adds to it.
+  std::shared_ptr<PreemptionPoints> preemptions = std::make_shared<PreemptionPoints>();
 };
 
 // Destroy its programs first. No process outlives it, or the process that created it.

@@ -21,7 +21,8 @@ struct ThreadFault {
   std::uint64_t seed = 0;
   std::uint32_t delays_per_million = 0;  // of the wake-ups and system calls of the chosen threads
   Duration delay_max{};
-  std::int64_t slowdown_percent = 100;  // of all threads
+  std::int64_t slowdown_percent = 100;
+  std::string threads = "*";  // a glob pattern for the names of the threads that it may affect
   // The argument is empty for a slowdown. It must not call the program.
   std::function<void(const DelayedThread&)> on_effect{};
 };

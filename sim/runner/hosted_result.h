@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sim/features/servers/server_evidence.h"
+#include "sim/programs/recorded_delays.h"
 
 namespace squall::scenarios {
 
@@ -24,6 +25,7 @@ struct HostedResult {
   std::string ignored_remedy;                   // empty unless the properties file has such keys
   std::vector<UnfiredFault> unfired_faults;
   std::vector<std::string> thread_dumps;  // the servers that wrote one to their log after a hang
+  supervisor::RecordedDelays delays;
 };
 
 }  // namespace squall::scenarios

@@ -105,6 +105,7 @@ class ScenarioRun {
     }
     first_.impact.observe_writes(options.on_write);
     first_.features.applications.observe_output(options.on_output);
+    first_.features.applications.repeat_preemptions(options.preemptions);
     first_.features.servers.observe_output(options.on_output);
     if (options.after_final_read) first_.run.hooks.on(RunStage::after_final_read, options.after_final_read, Turn::late);
     if (options.measures_waits) tracer_.emplace(first_.run, first_.impact);

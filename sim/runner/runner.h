@@ -64,6 +64,7 @@ struct RunnerOptions {
   WriteObserver on_write;
   std::function<void(const OutputLine&)> on_output;   // of applications
   bool record_inputs = false;                         // see `ApplicationsResult::inputs`
+  std::string preemptions;                            // `ApplicationsResult::preemptions` of the run to repeat
   std::function<void(const ReachedState&)> on_state;  // only under faults
   std::function<void()> after_final_read;             // the servers still run
   // For recorders, which must only read.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "core/base/text.h"
 
 namespace squall::scenarios {
 
@@ -14,6 +15,8 @@ AppliedFault inject_thread_fault(const FaultSpec& spec, Random& random, const st
   SQUALL_ASSERT(is_thread_fault(spec.kind), "other faults do not act on threads");
   const Duration lasts = spec.value("for").draw_duration(random);
   supervisor::ThreadFault& fault = faults[id] = {.seed = random.next(), .on_effect = std::move(on_effect)};
+  fault.threads = spec.value("threads").draw_word(random);
+  const std::string subject = fault.threads == "*" ? node : fmt::format("{} (threads {})", node, printable(fault.threads));
   std::string effect;
   if (spec.kind == FaultKind::slow_cpu) {
     const std::int64_t factor = spec.value("factor").draw(random);
@@ -25,10 +28,10 @@ AppliedFault inject_thread_fault(const FaultSpec& spec, Random& random, const st
     effect = fmt::format("has some threads delayed by up to {} at {} of their calls", show(fault.delay_max),
                          show_quantity(fault.delays_per_million, Unit::probability));
   }
-  return {
-      .lasts = lasts, .id = id, .description = fmt::format("{} {} for {}", node, effect, show(lasts)), .undo = [&faults, id] {
-        faults.erase(id);
-      }};
+  return {.lasts = lasts,
+          .id = id,
+          .description = fmt::format("{} {} for {}", subject, effect, show(lasts)),
+          .undo = [&faults, id] { faults.erase(id); }};
 }
 
 }  // namespace squall::scenarios

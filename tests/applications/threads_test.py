@@ -9,17 +9,16 @@ from pathlib import Path
 
 import install
 from conformance_test import Case, application, gaps, output
+from java_agent import agent_option
 
 SOURCES = Path(__file__).resolve().with_name("threads")
 DELAYS = 'fault = [{ at = "0s", fiber_delay = { node = "application(app)", rate = "20%", max = "20ms", for = "20s" } }]\n'
 RACES = {"check-then-act", "late-task", "deadlock"}
 
 
-def agent_option():
-    project = SOURCES.parents[2] / "tools" / "bindings" / "agent"
-    files = {path.name: path.read_text() for path in [project / "pom.xml", *sorted(project.glob("src/**/*.java"))]}
-    commands = [["sh", "-c", "mkdir -p src/main/java && mv *.java src/main/java"], ["mvn", "-B", "-q", "package"]]
-    return f"-javaagent:{install.cached(['squall-agent'], commands, files)}/target/squall-agent.jar"
+def all_jdks():
+    """SQUALL_TEST_JDKS lists further JDKs, separated by colons."""
+    return ["java", *(f"{home}/bin/java" for home in os.environ.get("SQUALL_TEST_JDKS", "").split(":") if home)]
 
 
 class Threads(Case):
@@ -76,6 +75,23 @@ class Quick(Threads):
         usual, slow = (float(output(self.complete(script, more=more, **{"ready.output": "ready"}))[1]) for more in ("", fault))
         self.assertTrue(usual < 0.002 and 0.05 < slow < 2, (usual, slow))
 
+    def test_a_fault_can_name_its_threads(self):
+        script = """import ctypes, threading
+print('ready'); time.sleep(1)
+def work(name):
+    ctypes.CDLL(None).prctl(15, name.encode())
+    start = time.time()
+    for _ in range(100): os.stat('.')
+    print(name, time.time() - start > 0.05)
+for name in 'a-loader-with-a-long-name', 'another':
+    thread = threading.Thread(target=work, args=[name]); thread.start(); thread.join()"""
+        for action in 'slow_cpu = { factor = "1000x"', 'fiber_delay = { rate = "100%", max = "50ms"':
+            fault = f'fault = [{{ at = "0s", {action}, node = "application(app)", threads = "a-loader-with-a-long*", for = "9s" }} }}]\n'
+            self.assertEqual(output(self.complete("import os\n" + script, more=fault, **{"ready.output": "ready"}))[1:],
+                             ["a-loader-with-a-long-name True", "another False"])
+        (self.folder / "s.toml").write_text('title = "t"\n' + fault.replace("application(app)", "broker-1"))
+        self.assertIn(".threads: needs server programs", self.squall("run", "s.toml").stderr)
+
     def test_a_delay_ends_with_its_fault(self):
         fault = 'fault = [{ at = "0s", fiber_delay = { node = "application(app)", rate = "100%", max = "10m", for = "2s" } }]\n'
         report = self.complete("print('ready'); start = time.time(); time.sleep(1); print(round(time.time() - start))", more=fault,
@@ -131,10 +147,25 @@ class Long(Threads):
         self.assertLess(int(output(report)[0].split()[0]), 500e6)
         self.assertEqual(gaps(report), {"computation"})
 
+    def test_a_bundle_repeats_the_preemptions_of_a_long_computation(self):
+        command = application([self.spin_program(), "long"], runs="to-completion")
+        (self.folder / "s.toml").write_text('title = "t"\ncluster.brokers = 1\nexpect.requests_min = 0\n' + command)
+        report = json.loads(self.squall("run", "s.toml", "--bundle", "b.json", "--json").stdout)
+        self.assertEqual(gaps(report), {"computation"})
+        self.assertEqual(json.loads(self.squall("replay", "b.json", "--json").stdout)["replay"]["trace"], "matches")
+        bundle = json.loads((self.folder / "b.json").read_text())
+        fewer = bundle["programs"]["preemptions"] = bundle["programs"]["preemptions"].split()[0]
+        (self.folder / "b.json").write_text(json.dumps(bundle))
+        self.assertEqual(json.loads(self.squall("replay", "b.json", "--json").stdout)["applications"]["preemptions"], fewer)
+
+    def test_switch_points_work_on_each_jdk(self):
+        for java in all_jdks():
+            with self.subTest(java):
+                self.assertEqual(self.races(1, java=(java, agent_option()), verify=True) | self.races(2, java=(java, agent_option())), RACES)
+
     def test_each_collector_runs_and_repeats(self):
-        """SQUALL_TEST_JDKS lists further JDKs, separated by colons."""
         subprocess.run(["javac", "--release", "17", "-d", self.folder, SOURCES / "Garbage.java"], check=True)
-        for java in ["java", *(f"{home}/bin/java" for home in os.environ.get("SQUALL_TEST_JDKS", "").split(":") if home)]:
+        for java in all_jdks():
             for collector in "G1", "Serial", "Parallel", "Z", "Shenandoah":
                 with self.subTest(java=java, collector=collector):
                     report = self.complete([java, f"-XX:+Use{collector}GC", "-cp", ".", "Garbage"], "--verify")

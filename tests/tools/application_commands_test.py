@@ -152,6 +152,15 @@ class SearchTest(Case):
         self.assertEqual(self.report(1, "replay", failure["bundle"])["replay"]["trace"], "matches")
         self.squall(1, "run", failure["scenario"])
 
+    def test_the_run_without_faults_is_the_control_of_the_first_run(self):
+        def steps(faults):
+            text = self.squall(1, "test", "--verbose", "--jobs=1", "--shrink-budget=0s", f"--faults={faults}", "--", sys.executable, "app.py",
+                               "id", "no-flush").stdout
+            return "failed outcome_at_least_once" in text.partition("run 1 (")[2].partition("\n")[0], "without its faults" in text
+
+        self.assertEqual(steps("kill-after-commit"), (True, False))
+        self.assertEqual(steps("connection-reset,leader-moves,kill-in-partial-outage")[1], True)
+
     def test_a_correct_pipeline_survives_every_pattern(self):
         report = self.search(0, "--rounds 1 --budget 9m", "id")
         self.assertEqual([name for name, runs in report["patterns"].items() if not runs], ["offset-fetch-errors"])

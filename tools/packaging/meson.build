@@ -17,6 +17,7 @@ install_data(source_root / 'README.md', source_root / 'CONTRIBUTING.md', install
 
 install_data('../cluster', rename: 'squall-cluster', install_dir: get_option('bindir'), install_mode: 'rwxr-xr-x')
 install_subdir(source_root / 'tools/bindings/python/squall_kafka', install_dir: data_dir / 'python', exclude_directories: ['__pycache__'])
+install_subdir(source_root / 'tools/bindings/agent', install_dir: data_dir, exclude_directories: ['target'])
 
 # The example stays out of /etc, where a second installation would overwrite the operator's changes.
 install_data('server.properties', install_dir: data_dir)

@@ -70,6 +70,7 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
   }
 
   void observe_output(OutputLog::LineObserver observer) { output_ = OutputLog{std::move(observer)}; }
+  void repeat_preemptions(const std::string& recorded) { *preemptions_ = supervisor::PreemptionPoints{recorded}; }
 
   ApplicationsResult take_result(bool records_inputs) {
     output_.move_into(result_, cluster_.now());
@@ -88,6 +89,7 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
     if (is_virtual()) result_.date = start_date(cluster_.scenario);
     if (!is_virtual() && cluster_.scenario.run.date) result_.notes.emplace_back("the date can be set only in virtual time");
     if (host_ && records_inputs) result_.inputs = host_->inputs();
+    result_.preemptions = preemptions_->text();
     result_.registry = registry_.use();
     result_.notes.insert(result_.notes.end(), result_.registry.notes.begin(), result_.registry.notes.end());
     http_.add_to(result_);
@@ -142,7 +144,8 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
                                std::chrono::floor<std::chrono::milliseconds>(cluster_.now().time_since_epoch()),
                  .private_directories = working_directories(scenario),
                  .host_names = ApplicationNetwork::host_names(cluster_.plan, members),
-                 .common_temporary_files = common_temporary_files(scenario)});
+                 .common_temporary_files = common_temporary_files(scenario),
+                 .preemptions = preemptions_});
     if (!host) return reject({scenario.file, scenario.run.time_place, "run.time", host.error()});
     host_ = *std::move(host);
     network_ = std::make_unique<ApplicationNetwork>(run_, *host_, std::move(members), traffic_);
@@ -266,15 +269,8 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
   void add_to_result(const ApplicationReplica& replica, bool is_service) {
     if (replica.runs().empty()) return;
     const ApplicationSpec& spec = replica.spec();
-    result_.replicas.push_back({spec.name,
-                                replica.name(),
-                                is_service,
-                                replica.requests(),
-                                replica.runs(),
-                                output_.line_count(replica.name()),
-                                replica.stacks(),
-                                replica.awaits_port(),
-                                {replica.delays().begin(), replica.delays().end()}});
+    result_.replicas.push_back({spec.name, replica.name(), is_service, replica.requests(), replica.runs(),
+                                output_.line_count(replica.name()), replica.stacks(), replica.awaits_port(), replica.delays()});
     if (std::ranges::count(replica.runs(), ProgramRun::End::stop_timeout, &ProgramRun::end) == 0) return;
     result_.notes.push_back(fmt::format("{} was killed, because it still ran {} after {}", replica.name(),
                                         show(spec.stop_timeout), spec.stop_signal));
@@ -291,6 +287,7 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
   ProgramChecks checks_{cluster_, run_.checks};
   OutputLog output_{nullptr};
   std::map<std::pair<std::string, std::string>, std::uint64_t> writes_;  // by application and path
+  std::shared_ptr<supervisor::PreemptionPoints> preemptions_ = std::make_shared<supervisor::PreemptionPoints>();
   // These exist from the launch on.
   std::unique_ptr<supervisor::Host> host_;
   std::unique_ptr<ApplicationNetwork> network_;
@@ -308,6 +305,10 @@ ApplicationsFeature::~ApplicationsFeature() = default;
 
 void ApplicationsFeature::observe_output(std::function<void(const OutputLine&)> observer) {
   if (state_) state_->observe_output(std::move(observer));
+}
+
+void ApplicationsFeature::repeat_preemptions(const std::string& recorded) {
+  if (state_) state_->repeat_preemptions(recorded);
 }
 
 std::vector<std::string> ApplicationsFeature::inspectable_replicas() {

@@ -23,6 +23,7 @@ class ApplicationsFeature {
 
   // Call before the run starts.
   void observe_output(std::function<void(const OutputLine&)> observer);
+  void repeat_preemptions(const std::string& recorded);  // likewise; see `ApplicationsResult::preemptions`
   // The next three are for a run that has stopped for good. In real time, no replica can be inspected.
   [[nodiscard]] std::vector<std::string> inspectable_replicas();
   // Adds the stacks of those replicas to the result.

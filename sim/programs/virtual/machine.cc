@@ -170,7 +170,9 @@ TraceStop Machine::resume(Thread& thread, bool& takes_time) {
   page.reads_left = takes_time ? clock_reads_per_call : clock_reads_left_;
   permit_fast_calls(thread, takes_time);
   ++resumptions_;
-  const Duration cpu_max = shared.options.spin_limit;
+  const Duration longest = shared.options.spin_limit;
+  const Duration cpu_max =
+      shared.options.preemptions->begin_step(thread.process.has_computed_long ? computation_slice : longest, longest);
   const TraceStop stop = thread.delay.instructions > 0 ? run_instructions(thread, thread.delay.instructions, cpu_max)
                                                        : run_until_preempted(thread, cpu_max);
   const auto logged = std::span{page.calls.log}.first(std::min(page.calls.count, FastCalls::calls_max));
@@ -245,11 +247,17 @@ void Machine::handle_preemption(Thread& thread, TraceStop::Kind kind) {
   constexpr Duration endless_after = 10s;
   constexpr std::size_t frames_max = 6;
   const bool is_spinning = kind == TraceStop::Kind::spinning;
-  if (!is_spinning) touch_gap<"virtual-time-computation">();
+  if (!is_spinning) {
+    touch_gap<"virtual-time-computation">();
+    shared.options.preemptions->note_preemption();
+    thread.process.has_computed_long = true;
+  }
   const Duration time = now - thread.computes_since.emplace(thread.computes_since.value_or(now));
   // A spinning thread notices a change at most an eighth of its wait late.
   thread.wait = WaitKind::busy;
-  thread.wake_at = now + (is_spinning ? std::clamp<Duration>(time / 8, 20us, 20ms) : computation_slice);
+  // After a minute a computation is taken for an endless loop, which would otherwise cost as much CPU time as the run lasts.
+  const Duration slice = time < 1min ? computation_slice : 20 * computation_slice;
+  thread.wake_at = now + (is_spinning ? std::clamp<Duration>(time / 8, 20us, 20ms) : slice);
   if (time < endless_after || std::exchange(thread.is_reported_as_endless, true)) return;
   const std::vector<ThreadStack> stacks = native_stacks(thread.process.id, true, thread.tracee.id());
   const std::vector<std::string> frames = stacks.empty() ? std::vector<std::string>{} : stacks.front().frames;

@@ -50,22 +50,25 @@ TraceStop run_until_preempted(Thread& thread, Duration cpu_max) {
     thread.computes_since.reset();
     if (const std::optional<TraceStop> other = steps.other_stop()) return *other;
   }
-  if (process.has_computed_long) cpu_max = computation_slice;
   Duration used{};
-  for (Duration next = process.proven_loops.empty() ? computation_slice : Watchdog::interval;;) {
-    const TraceStop stop = tracee.resume(std::exchange(thread.signal, 0), next);
+  // A search for a loop costs 25 ms. So the early looks start one only in code that has spun before.
+  int early_looks = thread.rests_in_loops == 0 ? 0 : 2;
+  for (Duration next = std::min(computation_slice, cpu_max);;) {
+    const TraceStop stop = tracee.resume(std::exchange(thread.signal, 0), early_looks > 0 ? Duration{} : next);
     if (answer_feature_query(thread, stop)) continue;
     if (stop.kind != interrupted) return stop;
-    used += next;
+    if (early_looks == 0) {
+      used += next;
+    } else if (--early_looks; !process.proven_loops.addresses.contains(tracee.registers().rip)) {
+      continue;
+    }
     SingleSteps steps{tracee};
     thread.spin_loop = find_spin_loop(tracee, steps, search_steps_after(used), process.proven_loops);
     if (!thread.spin_loop.empty()) return rest_in_loop(thread, steps);
     if (const std::optional<TraceStop> other = steps.other_stop()) return *other;
-    if (used >= cpu_max && can_rest_here(thread)) break;
+    if (used >= cpu_max && can_rest_here(thread)) return {computing};
     next = std::max<Duration>(Watchdog::interval, std::min(used, cpu_max - used));
   }
-  process.has_computed_long = true;
-  return {computing};
 }
 
 TraceStop run_instructions(Thread& thread, std::size_t count, Duration cpu_max) {

@@ -11,7 +11,7 @@ namespace squall::supervisor {
 inline constexpr Duration computation_slice = std::chrono::milliseconds{100};
 
 // Returns `spinning` in a proven loop (spin_loop.h), which is repeatable. After `cpu_max` in any other code it returns
-// `computing`, which is not. From then on, the limit of that process is one slice.
+// `computing`, which is not.
 [[nodiscard]] TraceStop run_until_preempted(Thread& thread, Duration cpu_max);
 // Returns `interrupted` after about that many instructions, or any stop that comes first. This is repeatable.
 [[nodiscard]] TraceStop run_instructions(Thread& thread, std::size_t count, Duration cpu_max);

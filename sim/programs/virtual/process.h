@@ -120,6 +120,8 @@ struct ThreadDelay {
   std::size_t instructions = 0;  // that run first
   bool is_held = false;
   Duration seen_cpu_time{};
+  std::string name{};  // of the thread, as it was last read
+  std::uint64_t steps_with_name = 0;
 };
 
 struct Thread {

@@ -207,7 +207,7 @@ void Machine::execute(Thread& thread) {
   process.fault_action = {};
   process.stops_by_site.clear();
   process.is_patched = false;
-  process.proven_loops.clear();
+  process.proven_loops = {};
   process.has_computed_long = false;
   thread.exit_futex = 0;
   forget_descriptors(process, 0, INT_MAX);

@@ -93,10 +93,11 @@ SpinLoop prove_spin_loop(const Tracee& tracee, SingleSteps& steps, std::span<con
   for (const StepState& state : loop) addresses.push_back(state.address);
   std::ranges::sort(addresses);
   const std::uint64_t digest = XXH3_64bits(addresses.data(), addresses.size() * sizeof(Word));
-  if (proven.contains(digest)) return loop;
+  if (proven.digests.contains(digest)) return loop;
   const std::uint64_t before = writable_memory_digest(tracee);
   if (!repeats_spin_loop(tracee, steps, loop) || writable_memory_digest(tracee) != before) return {};
-  proven.insert(digest);
+  proven.digests.insert(digest);
+  proven.addresses.insert(addresses.begin(), addresses.end());
   return loop;
 }
 

@@ -27,8 +27,11 @@ struct StepState {
 
 // The states after each step of one round. The thread is stopped at the last one.
 using SpinLoop = std::vector<StepState>;
-// Digests of the code of loops that were seen to leave the memory unchanged.
-using ProvenLoops = std::set<std::uint64_t>;
+// The code of loops that were seen to leave the memory unchanged.
+struct ProvenLoops {
+  std::set<std::uint64_t> digests;
+  std::set<Word> addresses;
+};
 
 // Empty if the thread does not repeat itself within `steps_max`. It has then only advanced.
 [[nodiscard]] SpinLoop find_spin_loop(const Tracee& tracee, SingleSteps& steps, std::size_t steps_max, ProvenLoops& proven);

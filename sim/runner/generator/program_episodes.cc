@@ -109,6 +109,17 @@ Table sample_crash_point(const Draft& draft, const Choices& choices) {
   return fault.table("power_cut", stop).flag("spare_last_copy", true);
 }
 
+void add_slow_loading(Draft& draft, const Choices& choices) {
+  if (!choices.percent("present", 20)) return;
+  // They load the groups, the transactions and the logs.
+  const std::string_view threads =
+      choices.one_of("threads", {"kafka-scheduler*", "kafka-scheduler*", "transaction-log*", "log-recovery*"});
+  Table slow =
+      Table{}.word("node", "all.brokers").word("threads", threads).number("factor", choices.scaled("factor", 300, 10'000));
+  draft.faults.push_back(
+      Table{}.word("name", "slow-loading").word("at", "0s").table("slow_cpu", slow.time("for", draft.duration)));
+}
+
 Draft sample_episode(const Draft& base, std::int64_t number, std::int64_t restarts, const Choices& choices) {
   Draft draft = base;
   if (number > 1) {

@@ -19,6 +19,8 @@ void place_in_episode(std::vector<Table>& faults, std::int64_t number, Duration 
 // of `fit_to_episodes`.
 void postpone_known_kafka_bugs(std::vector<Table>& faults, std::int64_t number, const Choices& choices);
 
+// Sometimes slows down only the threads that load a Kafka broker's state, so that other faults hit the loading.
+void add_slow_loading(Draft& draft, const Choices& choices);
 // Stops a server at one disk call, between two steps of a change to its files.
 [[nodiscard]] Table sample_crash_point(const Draft& draft, const Choices& choices);
 

@@ -153,6 +153,7 @@ std::expected<void, std::string> ProgramGenerator::add_episodes(Draft& draft, st
     // The start and warm-up of a JVM cost more than the rest of an episode.
     const auto restarts = for_kafka_ ? own.weighted<std::int64_t>("restarts", {{0, 56}, {1, 40}, {3, 4}}) : INT64_MAX;
     Draft episode = sample_episode(draft, number, restarts, own);
+    if (for_kafka_) add_slow_loading(episode, own.in("slow loading"));
     if (for_kafka_) fit_settings_to_kafka(episode);
     if (for_kafka_) postpone_known_kafka_bugs(episode.faults, number, choices.in("episodes"));
     Table document = episode.document("episode");
@@ -200,6 +201,7 @@ std::expected<GeneratedScenario, std::string> ProgramGenerator::generate(const R
     // A new cluster creates its internal topics in the first moments.
     if (choices.percent("has a crash point", 50)) draft.faults.push_back(sample_crash_point(draft, choices.in("crash point")));
     add_faults(draft, choices);
+    if (for_kafka_) add_slow_loading(draft, choices.in("slow loading"));
   }
   if (for_kafka_) fit_settings_to_kafka(draft);
   GeneratedScenario generated = finish_scenario(draft, recipe);

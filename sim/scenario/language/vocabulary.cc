@@ -23,6 +23,9 @@ ParameterInfo slowdown() { return value("factor", {Unit::factor, factor_one, 10'
 ParameterInfo longest_delay(Text fallback) {
   return value("max", duration(), fallback, "longest delay; delays range from 1/64 of it");
 }
+ParameterInfo threads() {
+  return value("threads", any_text(), "*", "only for programs: the names of the affected threads; `*` matches any characters");
+}
 ParameterInfo copy_throttle() {
   return value("throttle", bytes_per_second(), "0", "replication throttle per broker, in bytes per second; 0: none");
 }
@@ -89,7 +92,7 @@ void add_process_and_network_faults(Faults& faults) {
   faults.add(FaultKind::restart, "restart", Harm::none, {stops_process, instantaneous, keeps_packets, on_programs},
              "the process restarts after a controlled shutdown", {process(), down("1s")});
   faults.add(FaultKind::slow_cpu, "slow_cpu", Harm::none, {keeps_packets, limits_speed, slows_process, on_programs},
-             "all CPU work takes longer", {node(), slowdown().fuzz(scaled, 5, 500), lasts("2s").fuzz(lengths, 2)});
+             "all CPU work takes longer", {node(), slowdown().fuzz(scaled, 5, 500), threads(), lasts("2s").fuzz(lengths, 2)});
   faults.add(FaultKind::partition, "partition", Harm::none, {}, "no traffic passes between two sets of nodes",
              {from(), to(), one_way(),
               value("mode", words({"black_hole", "refuse"}), "black_hole",
@@ -188,7 +191,7 @@ void add_fine_grained_faults(Faults& faults) {
   faults.add(FaultKind::fiber_delay, "fiber_delay", Harm::none, {slows_process, on_programs},
              "single fibers or threads run late while the rest of the node continues; fibers also wake spuriously",
              {node().fuzz(any_node), share("2%", "share of wake-ups and I/O calls that are delayed").fuzz(scaled, 1, 30),
-              longest_delay("1s").fuzz(timer, 2, 300), lasts("3s").fuzz(lengths, 3)});
+              longest_delay("1s").fuzz(timer, 2, 300), threads(), lasts("3s").fuzz(lengths, 3)});
   faults.add(FaultKind::connection_delay, "connection_delay", Harm::none, {on_connections},
              "single connections of the node are delayed in one direction, possibly in the middle of a frame",
              {node().fuzz(any_node), share("5%", "share of writes that are delayed, in either direction").fuzz(scaled, 1, 30),

@@ -89,6 +89,16 @@ bool AimedSearch::may_share_start(const Use& one, const Use& other) const {
          one.pattern->is_extra == other.pattern->is_extra;
 }
 
+// The programs take turns in getting a pattern first. All get the patterns for the most common bugs.
+bool AimedSearch::is_first_program(const Use& use) const {
+  constexpr std::size_t common_patterns = 5;
+  const std::vector<std::string_view> names = applicable();
+  const auto place = static_cast<std::size_t>(std::ranges::find(names, use.pattern->name) - names.begin());
+  const auto programs = static_cast<std::size_t>(std::ranges::count(uses_, use.pattern, &Use::pattern));
+  const auto first = std::ranges::find(uses_, use.pattern, &Use::pattern);
+  return place < common_patterns || first[static_cast<std::ptrdiff_t>(place % programs)].program == use.program;
+}
+
 void AimedSearch::order_first_round() {
   const auto is_extra = [](const Use& use) { return use.pattern->is_extra; };
   stable_sort_by(round_, is_extra);
@@ -99,7 +109,8 @@ void AimedSearch::order_first_round() {
   // The budget may end before the round does.
   stable_sort_by(round_, [this](const Use& use) {
     const ProgramFacts& program = programs_[use.program];
-    return std::pair{lacks_writes(*use.pattern, program), program.has_costly_start && use.turn > 0};
+    const int repetition = use.turn > 0 ? 2 : is_first_program(use) ? 0 : 1;
+    return std::pair{lacks_writes(*use.pattern, program), program.has_costly_start ? repetition : 0};
   });
   // A program that must not exit is most likely to fail at a single retriable error.
   if (must_not_exit(programs_)) stable_sort_by(round_, [](const Use& use) { return !is_mild(*use.pattern); });

@@ -63,6 +63,7 @@ class AimedSearch {
   using Use = AimedUse;
 
   void start_round();
+  [[nodiscard]] bool is_first_program(const Use& use) const;
   void order_first_round();
   [[nodiscard]] bool may_share_start(const Use& one, const Use& other) const;
   [[nodiscard]] AimedRun next_with_episodes();

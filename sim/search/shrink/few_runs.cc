@@ -33,7 +33,7 @@ class FewRunsSearch {
     while (adopt_any("fewer repetitions", separately(repeat_less(scenario(), failure())))) {
     }
     if (!scenario().faults.empty()) reduce_setup();
-    end_thread_delays_early();
+    cut_thread_delays();
     if (scenario().applications.empty()) reduce_load();
     best_.complete = !was_cut_short_ && trials_.spent() < 1;
     return std::move(best_);
@@ -51,6 +51,22 @@ class FewRunsSearch {
     return candidates;
   }
 
+  // An optimistic estimate of a candidate's wall time. With episodes, the duration is only a limit.
+  [[nodiscard]] double seconds_for(const Scenario& candidate) const {
+    if (has_episodes(scenario().faults)) return 0;
+    const Json report = Json::parse(failure().report).value_or(Json{});
+    const double cut = std::chrono::duration<double>{scenario().run.duration - candidate.run.duration}.count();
+    const double kept = 1 - (cut / std::max(1.0, report["virtual_s"].real().value_or(0)));
+    return 0.9 * report["wall_s"].real().value_or(0) * std::clamp(kept, 0.1, 1.0);
+  }
+
+  // A run that the budget would cut short is not started.
+  bool has_time_for(const Scenario& candidate) {
+    const bool has_time = trials_.spent() + trials_.share_of(runs_per_edit_ * seconds_for(candidate)) < 1;
+    was_cut_short_ = was_cut_short_ || !has_time;
+    return has_time;
+  }
+
   // Moves to the first candidate that fails.
   bool adopt_any(std::string_view step, const Candidates& candidates) {
     std::vector<Trial> trials;
@@ -58,9 +74,9 @@ class FewRunsSearch {
       std::optional<Scenario> smaller = apply_edits(scenario(), failure(), edits);
       if (!smaller || (needs_faults_ && smaller->faults.empty()) || passed_.contains(smaller->digest)) continue;
       if (std::ranges::any_of(trials, [&](const Trial& one) { return one.scenario.digest == smaller->digest; })) continue;
-      trials.push_back({std::move(*smaller), failure().seed, std::nullopt});
+      if (has_time_for(*smaller)) trials.push_back({std::move(*smaller), failure().seed, std::nullopt});
     }
-    if (trials.empty() || trials_.spent() >= 1) return false;
+    if (trials.empty()) return false;
     if (on_step_) on_step_(step, best_);
     std::vector<std::optional<Failure>> failures = trials_.run(trials, failure(), Trials::Wanted::first);
     for (std::size_t at = 0; at < trials.size(); ++at) {
@@ -164,22 +180,40 @@ class FewRunsSearch {
     adopt_any("only the likely faults", candidates);
   }
 
-  // A shorter fault has the same first delays. A bisection therefore ends it just after the last one that the failure needs.
-  void end_thread_delays_early() {
+  // Bisects the time that can be cut from a fault, which is less than `most`.
+  void cut_fault(Duration most, const std::function<void(FaultSpec&, Duration)>& cut, std::size_t index) {
     constexpr Duration precision = std::chrono::milliseconds{10};
-    for (std::size_t index = 0; index < scenario().faults.size() && !scenario().applications.empty(); ++index) {
+    const FaultSpec whole = scenario().faults[index];
+    for (Duration fails{}, passes = most; passes - fails > precision && has_time_for(scenario());) {
+      const Duration middle = std::chrono::floor<std::chrono::milliseconds>((passes + fails) / 2);
+      const auto apply = [&](Scenario& one) { cut(one.faults[index] = whole, middle); };
+      (adopt_any("fewer thread delays", {{Edit{"delays", apply}}}) ? fails : passes) = middle;
+    }
+  }
+
+  static void set_value(FaultSpec& fault, std::string_view key, Duration time) {
+    std::erase_if(fault.values, [&](const auto& value) { return value.first == key; });
+    fault.values.emplace_back(key, Value::fixed(time.count(), Unit::duration));
+  }
+
+  // A shorter fault has the same first delays, so it can end just after the last one that the failure needs. A later start
+  // gives other delays, so it is kept only where the failure happens again.
+  void cut_thread_delays() {
+    for (std::size_t index = 0; index < scenario().faults.size(); ++index) {
       const auto firing = std::ranges::find(failure().firings, index, &Firing::fault);
       if (scenario().faults[index].kind != FaultKind::fiber_delay || firing == failure().firings.end()) continue;
       const Duration until_failure = std::max(failure().under_way - firing->at, Duration{});
-      for (Duration passes{}, fails = std::min(firing->lasts, until_failure + std::chrono::seconds{1});
-           fails - passes > precision && trials_.spent() < 1;) {
-        const Duration middle = std::chrono::floor<std::chrono::milliseconds>((passes + fails) / 2);
-        const auto apply = [=](Scenario& one) {
-          std::erase_if(one.faults[index].values, [](const auto& value) { return value.first == "for"; });
-          one.faults[index].values.emplace_back("for", Value::fixed(middle.count(), Unit::duration));
-        };
-        (adopt_any("fewer thread delays", {{Edit{"delays", apply}}}) ? fails : passes) = middle;
-      }
+      const Duration lasts = std::min<Duration>(
+          firing->lasts, std::chrono::ceil<std::chrono::milliseconds>(until_failure) + std::chrono::seconds{1});
+      cut_fault(lasts, [=](FaultSpec& fault, Duration time) { set_value(fault, "for", lasts - time); }, index);
+      const FaultSpec& fault = scenario().faults[index];
+      if (fault.trigger != TriggerKind::at_time || !fault.at.is_fixed() || !fault.value("for").is_fixed()) continue;
+      const Duration left{fault.value("for").least()};
+      const auto start_later = [=](FaultSpec& later, Duration time) {
+        later.at = Value::fixed(later.at.least() + time.count(), Unit::duration);
+        set_value(later, "for", left - time);
+      };
+      cut_fault(left, start_later, index);
     }
   }
 
@@ -262,9 +296,10 @@ class FewRunsSearch {
   // edits stay only if the result does not fail without its faults.
   void reduce_setup() {
     const auto has_time = [this] {
-      was_cut_short_ = trials_.spent() >= 0.8;
-      return !was_cut_short_;
+      was_cut_short_ = was_cut_short_ || trials_.spent() >= 0.8;
+      return trials_.spent() < 0.8;
     };
+    runs_per_edit_ = 2;
     needs_faults_ = true;
     Shrunk before = best_;
     if (has_time()) adopt_any("a shorter run", separately({shorten(true), shorten(false)}));
@@ -272,6 +307,7 @@ class FewRunsSearch {
     }
     while (has_time() && adopt_any("fewer records", fewer_records())) {
     }
+    runs_per_edit_ = 1;
     if (scenario().digest == before.scenario.digest) return;
     const std::optional<Scenario> control = without_any_fault(scenario());
     const bool fails =
@@ -291,6 +327,7 @@ class FewRunsSearch {
   Trials& trials_;
   bool needs_faults_;
   bool was_cut_short_ = false;
+  int runs_per_edit_ = 1;  // 2 if it needs a control
   const OnStep& on_step_;
   std::set<std::string> passed_;  // digests
 };

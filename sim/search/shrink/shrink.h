@@ -35,6 +35,8 @@ class Trials {
   [[nodiscard]] virtual std::size_t batch_size() const = 0;
   // The share of the budget that is used. At 1 nothing runs any more, and what has been found is the result.
   [[nodiscard]] virtual double spent() const = 0;
+  // The share of the budget that this wall time is.
+  [[nodiscard]] virtual double share_of(double /*seconds*/) const { return 0; }
 };
 
 struct Shrunk {

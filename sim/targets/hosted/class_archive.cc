@@ -114,9 +114,10 @@ std::expected<void, std::string> dump_archive(JavaProgram java, const std::set<s
   sim::Node& machine = timer.simulation.add_node({.name = "archive"});
   machine.start("java", [&](runtime::World& /*world*/) {
     NodeProgram program{machine, **host, [&log](std::string_view text) { log << text; }};
-    exit = program.run({.command = adapt_java_command({java}, *java.launcher, java.launcher->java_command()),
-                        .directory = (*host)->run_directory(),
-                        .variables = {}});
+    CommandLine command = adapt_java_command({java}, *java.launcher, java.launcher->java_command());
+    // The JVM creates no archive with an agent, but uses one.
+    std::erase_if(command, [](const std::string& word) { return word.starts_with("-javaagent"); });
+    exit = program.run({.command = std::move(command), .directory = (*host)->run_directory(), .variables = {}});
   });
   timer.simulation.run_for(std::chrono::minutes{10});
   machine.crash();

@@ -33,7 +33,10 @@ std::optional<AppliedFault> HostedFaults::inject_on_node(const FaultSpec& spec, 
   const std::string name{simulation_.node(node).name()};
   const FaultId id = simulation_.inject(fault_info(spec.kind).name, name);
   return inject_thread_fault(spec, random, name, id, servers_.at(node).thread_faults(),
-                             [&simulation = simulation_, id](const supervisor::DelayedThread&) { simulation.hit(id); });
+                             [this, id, name](const supervisor::DelayedThread& thread) {
+                               simulation_.hit(id);
+                               record_delay(delays_, {simulation_.now(), name, thread});
+                             });
 }
 
 void HostedFaults::heal_node(NodeIndex node) {

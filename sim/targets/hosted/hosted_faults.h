@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "sim/programs/recorded_delays.h"
 #include "sim/targets/fault_injector.h"
 #include "sim/targets/hosted/hosted_server.h"
 #include "sim/world/simulation.h"
@@ -42,11 +43,13 @@ class HostedFaults final : public FaultInjector {
   void heal_network() override { simulated_.heal_network(); }
   void heal_node(NodeIndex node) override;
   void double_disk_sizes(NodeIndex node) override { simulated_.double_disk_sizes(node); }
+  [[nodiscard]] const supervisor::RecordedDelays& delays() const { return delays_; }
 
  private:
   FaultInjector& simulated_;
   sim::Simulation& simulation_;
   std::map<NodeIndex, HostedServer>& servers_;
+  supervisor::RecordedDelays delays_;
 };
 
 }  // namespace squall::scenarios

@@ -192,6 +192,7 @@ std::expected<RunResult, LanguageError> run_hosted(const Scenario& scenario, con
   };
   options.before_result = [&] {
     if (given.before_result) given.before_result();
+    details->delays = target.delays();
     if (has_hung(*cluster)) details->thread_dumps = target.dump_threads();
   };
   options.on_assert = [&](const std::function<RunResult(const std::string&)>& end) {

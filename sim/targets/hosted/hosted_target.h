@@ -26,6 +26,7 @@ class HostedTarget final : public SimulatorTarget, private ServerPrograms, priva
   // Why the target ended the run; empty if it did not.
   [[nodiscard]] const std::string& failure() const { return failure_; }
   [[nodiscard]] supervisor::Host& host() { return *host_; }
+  [[nodiscard]] const supervisor::RecordedDelays& delays() const { return faults_.delays(); }
   // Waits for the servers that are starting. Reports a violation of `recovers` if one is not ready after `limit`.
   void await_restarts(Duration limit);
   // Call it after the run. It goes on for a moment, and returns the servers whose logs then end with a thread dump.

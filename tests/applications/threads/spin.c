@@ -48,6 +48,9 @@ int main(int count, char** words) {
     __asm__ volatile("1: subq $2, %0; jnz 1b" : "+m"(left));
   } else if (strcmp(mode, "float") == 0) {
     for (double sum = 0; sum < 4e8;) __asm__ volatile("addsd %1, %0" : "+x"(sum) : "x"(1.0));
+  } else if (strcmp(mode, "long") == 0) {
+    // Each instruction waits for the one before, so this takes over 10 s on any processor.
+    for (double sum = 0; sum < 1.2e10;) __asm__ volatile("addsd %1, %0; mulsd %1, %0" : "+x"(sum) : "x"(1.0));
   } else if (strcmp(mode, "sum") == 0) {
     // The same code first waits, and then computes.
     for (double sum = 0; sum < 1e8;) sum += step;

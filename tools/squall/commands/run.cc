@@ -206,6 +206,8 @@ class Session {
     options.on_state = arguments_.on_state;
     options.measures_waits = arguments_.is_top_level();
     options.record_inputs = arguments_.replayed != nullptr || !arguments_.bundle.empty() || !arguments_.page.empty();
+    if (const ReplaySource* source = arguments_.replayed; source != nullptr && source->bundle && source->bundle->programs)
+      options.preemptions = source->bundle->programs->preemptions;
     return options;
   }
 
@@ -339,6 +341,7 @@ class Session {
     if (programs != nullptr && arguments_.verify && programs->mode == supervisor::TimeMode::real_time) {
       return report_error("--verify needs virtual time, and the applications ran in " + scenarios::time_mode_text(*programs));
     }
+    if (programs != nullptr) options.preemptions = programs->preemptions;
     if (programs != nullptr && first->result.verdict == Verdict::failed && arguments_.replayed == nullptr) {
       first->rerun = rerun(options, first->result);
     }
@@ -348,12 +351,12 @@ class Session {
       if (!second) return complain(second.error(), arguments_.json, exit_harness, first->result.id);
       if (DeferredInterrupt::is_pending()) return report(*second, false);
       const bool has_same_trace = first->result.trace == second->result.trace && comparison.difference().empty();
-      if (runs_programs(scenario_) && supervisor::has_random_addresses() &&
-          !(has_same_trace && have_same_output(first->result, second->result)))
-        return report_error(
-            fmt::format("--verify: {} did not repeat: {}", first->result.id, supervisor::random_addresses_effect));
       const bool is_same = has_same_trace && have_same_output(first->result, second->result);
       const std::string difference = is_same ? "" : difference_of(first->result, second->result);
+      if (runs_programs(scenario_) && supervisor::has_random_addresses() && !is_same) {
+        return report_error(fmt::format("--verify: {} did not repeat: {}{}{}", first->result.id,
+                                        supervisor::random_addresses_effect, difference.empty() ? "" : "; ", difference));
+      }
       if (!has_same_trace) {
         return complain(
             fmt::format("not deterministic: {} has trace {} and then {}; {}{}{}", first->result.id, first->result.trace,

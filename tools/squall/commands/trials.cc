@@ -83,7 +83,8 @@ std::vector<std::string> read_names(const std::string& text) {
 }  // namespace
 
 int run_trial(const scenarios::Scenario& scenario, std::uint64_t seed, const std::vector<scenarios::Branch>& branches,
-              std::optional<Duration> until, const std::function<void(scenarios::ClusterRun&)>& advance, bool has_playback) {
+              std::optional<Duration> until, const std::function<void(scenarios::ClusterRun&)>& advance, bool has_playback,
+              const std::string& preemptions) {
   told = {};
   told.is_component = scenario.component.has_value();
   set_failure_handler(say_assert);
@@ -91,6 +92,7 @@ int run_trial(const scenarios::Scenario& scenario, std::uint64_t seed, const std
   options.seed = seed;
   options.branches = branches;
   options.until = until;
+  options.preemptions = preemptions;
   if (advance) options.serve = [&](scenarios::ClusterRun& run, scenarios::ImpactMeter&) { advance(run); };
   options.ready = [](sim::Simulation& simulation) { told.simulation = &simulation; };
   options.progress = [&](const scenarios::Progress& progress) {
@@ -198,7 +200,7 @@ void ProcessTrials::run_jobs(const std::vector<Job>& jobs, std::chrono::seconds 
     limit = has_servers || jobs.front().scenario->run.duration > std::chrono::minutes{3} ? hosted_run_limit : run_limit;
   ChildRuns children{limit, has_programs ? 1 : small_runs, [&](const ChildJob& one) {
                        const Job& job = jobs[one.subject];
-                       return run_trial(*job.scenario, job.seed, job.branches, job.until, nullptr, true);
+                       return run_trial(*job.scenario, job.seed, job.branches, job.until, nullptr, true, job.preemptions);
                      }};  // ends those that are left
   std::set<std::size_t> under_way;
   std::size_t next = 0;
@@ -237,9 +239,9 @@ std::vector<std::optional<Failure>> ProcessTrials::run(const std::vector<scenari
 }
 
 std::optional<Failure> ProcessTrials::fail(const scenarios::Scenario& scenario, std::uint64_t seed,
-                                           const std::vector<scenarios::Branch>& branches) {
+                                           const std::vector<scenarios::Branch>& branches, const std::string& preemptions) {
   std::optional<Failure> failure;
-  run_jobs({{&scenario, seed, std::nullopt, branches}}, run_limit, [&](std::size_t, std::optional<Failure> one) {
+  run_jobs({{&scenario, seed, std::nullopt, branches, preemptions}}, run_limit, [&](std::size_t, std::optional<Failure> one) {
     failure = std::move(one);
     return std::size_t{1};
   });

@@ -22,10 +22,11 @@ namespace squall::tools {
 // Call in a child process. It prints the run's failure and, with programs, its report. The run stops at the virtual time
 // `until`. A failed assert ends the process, and is printed like other failures.
 // `advance`, unless it is empty, takes the run through its fault phase. With `has_playback`, the report of a failure with
-// applications has a playback for its page.
+// applications has a playback for its page. `preemptions` is as in `RunnerOptions`.
 [[nodiscard]] int run_trial(const scenarios::Scenario& scenario, std::uint64_t seed,
                             const std::vector<scenarios::Branch>& branches, std::optional<Duration> until,
-                            const std::function<void(scenarios::ClusterRun&)>& advance, bool has_playback = false);
+                            const std::function<void(scenarios::ClusterRun&)>& advance, bool has_playback = false,
+                            const std::string& preemptions = "");
 // These read that output. The failure is empty if no check failed.
 [[nodiscard]] std::optional<scenarios::Failure> read_trial(const std::string& said, std::uint64_t seed);
 [[nodiscard]] Json read_trial_report(const std::string& said);
@@ -46,11 +47,13 @@ class ProcessTrials final : public scenarios::Trials {
                                                      const scenarios::Failure& like, Wanted wanted) override;
   [[nodiscard]] std::size_t batch_size() const override;
   [[nodiscard]] double spent() const override;
+  [[nodiscard]] double share_of(double seconds) const override { return seconds / budget_.count(); }
   [[nodiscard]] bool over() const { return spent() >= 1; }
 
   // The failure of one whole run, which may take long; nothing if it holds, or `death` says how its process ended instead.
   [[nodiscard]] std::optional<scenarios::Failure> fail(const scenarios::Scenario& scenario, std::uint64_t seed,
-                                                       const std::vector<scenarios::Branch>& branches);
+                                                       const std::vector<scenarios::Branch>& branches,
+                                                       const std::string& preemptions = "");
   [[nodiscard]] const std::string& death() const { return death_; }  // of the last run that did not end by itself
   [[nodiscard]] std::size_t runs() const { return runs_; }
 
@@ -60,6 +63,7 @@ class ProcessTrials final : public scenarios::Trials {
     std::uint64_t seed = 0;
     std::optional<Duration> until;  // the virtual time at which it stops
     std::vector<scenarios::Branch> branches{};
+    std::string preemptions{};
   };
   // Told of the end of one job; returns the first job that is not wanted any more.
   using Ended = std::function<std::size_t(std::size_t job, std::optional<scenarios::Failure> failure)>;

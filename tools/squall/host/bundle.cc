@@ -142,6 +142,9 @@ ProgramRecord read_bundle_programs(JsonView json) {
   // Older releases always started at this date.
   record.date = scenarios::parse_run_date(json["date"].string().value_or("2026-01-01"));
   if (!record.date) throw corrupt_bundle(fmt::format(R"("date" {})", scenarios::date_rule));
+  if (json["preemptions"].exists()) record.preemptions = bundle_string(json, "preemptions", bundle_bytes_max);
+  if (record.preemptions.find_first_not_of("0123456789 ") != std::string::npos)
+    throw corrupt_bundle(R"("preemptions" is not a list of numbers)");
   std::istringstream lines{bundle_string(json, "inputs", bundle_bytes_max)};
   for (std::string digest, name; std::getline(lines, digest, '\t') && std::getline(lines, name);) record.inputs[name] = digest;
   return record;
@@ -177,6 +180,7 @@ Json bundle_programs_json(const ProgramRecord& record) {
                        {"check", record.check},
                        {"output_hash", record.output_hash},
                        {"random_addresses", record.has_random_addresses},
+                       {"preemptions", record.preemptions},
                        {"inputs", inputs}});
 }
 
@@ -189,6 +193,7 @@ ProgramRecord program_record(const scenarios::Scenario& scenario, JsonView repor
                        text(programs["output_hash"])};
   record.has_random_addresses = supervisor::has_random_addresses();
   record.date = scenarios::start_date(scenario);
+  record.preemptions = text(programs["preemptions"]);
   const std::string prefix = scenario.directory + "/";
   for (const auto& [name, digest] : programs["inputs"].members()) {
     record.inputs[printable(valid_utf8(name.substr(name.starts_with(prefix) ? prefix.size() : 0)))] = text(digest);

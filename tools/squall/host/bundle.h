@@ -42,6 +42,7 @@ struct ProgramRecord {
   std::map<std::string, std::string> platform{};  // see `ProgramIdentity`
   bool has_random_addresses = false;
   std::optional<WallTime> date{};  // at which virtual time started
+  std::string preemptions{};       // `ApplicationsResult::preemptions`
 };
 
 // `report` is the run's JSON report, or missing.

@@ -14,6 +14,7 @@
 #include "sim/targets/process/target_choice.h"
 #include "tools/squall/commands/progress.h"
 #include "tools/squall/commands/run_output.h"
+#include "tools/squall/commands/trials.h"
 #include "tools/squall/host/assert_report.h"
 #include "tools/squall/test/draft_cache.h"
 #include "tools/squall/test/http_options.h"
@@ -52,9 +53,11 @@ class BaselineRuns {
       if (adopt_listened_port(arguments_, baseline_, draft_.scenario())) continue;
       if (profiles().empty() || count == runs_max) break;
       // The first run has no input, so it does not show how the programs treat it.
-      const std::string before = print_scenario(draft_.scenario());
+      const std::string before = learned_text();
       draft_.adapt(is_discovery);
-      if (is_discovery || print_scenario(draft_.scenario()) != before) continue;
+      if (is_discovery || learned_text() != before) continue;
+      for (const ApplicationSpec& one : draft_.scenario().applications)
+        application_named(baseline_.scenario, one.name).state_topics = one.state_topics;
       if (count > 1 && result().verdict == Verdict::held) cache_.store(draft_.save(), result());
       break;
     }
@@ -86,6 +89,16 @@ class BaselineRuns {
   [[nodiscard]] const scenarios::RunResult& result() const { return baseline_.result; }
   [[nodiscard]] std::span<const TrafficProfile> profiles() const { return profiles_of(result()); }
 
+  // Another run is needed if this changes. State topics only relax the checks, and no result is looked for in a changelog.
+  [[nodiscard]] std::string learned_text() {
+    Scenario scenario = draft_.scenario();
+    for (ApplicationSpec& one : scenario.applications) {
+      if (result().verdict == Verdict::held)
+        std::erase_if(one.state_topics, [](const std::string& topic) { return topic.ends_with("-changelog"); });
+    }
+    return print_scenario(scenario);
+  }
+
   std::expected<void, std::string> run_once(bool is_discovery) {
     draft_.complete();
     Scenario next = draft_.scenario();
@@ -111,6 +124,7 @@ class BaselineRuns {
       if (limits_.time_left() + baseline_.extra_time <= Duration{}) options.until = Duration{};
     };
     if (arguments_.verbose) options.on_output = print_output_line;
+    if (arguments_.verbose) fmt::print("run without faults ({})\n", scenarios::show(parsed->run.duration));
     watch_asserts(nullptr);
     const auto begun = std::chrono::steady_clock::now();
     auto ran = scenarios::run_scenario_on({}, *parsed, options);
@@ -255,6 +269,25 @@ std::expected<Baseline, std::string> run_baseline(const TestArguments& arguments
   BaselineRuns runs{arguments, request, limits};
   if (const auto learned = runs.learn(); !learned) return std::unexpected(learned.error());
   return std::move(runs).conclude();
+}
+
+bool is_baseline_a_control(const Baseline& baseline, Scenario control, const scenarios::Failure& failure) {
+  const bool is_longer = control.run.duration > baseline.scenario.run.duration;
+  control.run = baseline.scenario.run;
+  if (failure.seed != baseline.result.seed || print_scenario(control) != print_scenario(baseline.scenario)) return false;
+  if (!is_longer) return true;
+  // An input that had its result in the baseline also has it in a longer run.
+  const double end = std::chrono::duration<double>{baseline.result.applications->load_ended_at.time_since_epoch()}.count();
+  const Json report = report_of(failure);
+  for (const JsonView outcome : report["applications"]["outcomes"].elements()) {
+    for (const JsonView problem : outcome["problems"].elements()) {
+      const auto is_early = [end](JsonView input) { return input["at_s"].real().value_or(end) < end; };
+      if (failure.check == "outcome_at_least_once" && problem["check"].string() == failure.check &&
+          std::ranges::any_of(problem["inputs"].elements(), is_early))
+        return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace squall::tools

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "sim/runner/runner.h"
+#include "sim/search/shrink/failure.h"
 #include "tools/squall/test/search_limits.h"
 #include "tools/squall/test/test_request.h"
 
@@ -31,5 +32,9 @@ struct Baseline {
 // The error says why the programs cannot be tested, and what to change. Its lines are printable.
 [[nodiscard]] std::expected<Baseline, std::string> run_baseline(const TestArguments& arguments, const TestRequest& request,
                                                                 const SearchLimits& limits);
+
+// Whether the baseline already shows that `control`, which has no faults, does not have that failure.
+[[nodiscard]] bool is_baseline_a_control(const Baseline& baseline, scenarios::Scenario control,
+                                         const scenarios::Failure& failure);
 
 }  // namespace squall::tools

@@ -65,7 +65,7 @@ void add_archive_options(std::vector<std::string>& command, const std::string& p
 std::vector<std::string> archivable_command(const scenarios::ApplicationSpec& application) {
   std::vector<std::string> command = application.command;
   const auto prevents_archive = [](const std::string& word) {
-    return word.starts_with("-Xshare") || word.starts_with("-XX:SharedArchiveFile") || word.starts_with("-javaagent");
+    return word.starts_with("-Xshare") || word.starts_with("-XX:SharedArchiveFile");
   };
   const auto option = std::ranges::find_if(command, [](const std::string& word) {
     return word == "-cp" || word == "-classpath" || word == "--class-path" || word == "-jar";
@@ -119,6 +119,8 @@ bool dump_classes(const scenarios::Scenario& scenario, const scenarios::Applicat
   const std::string archive = list_file + ".jsa";
   supervisor::Launch launch{archivable_command(application), path_in_scenario(scenario, application.directory),
                             application.env};
+  // The JVM creates no archive with an agent, but uses one.
+  std::erase_if(launch.command, [](const std::string& word) { return word.starts_with("-javaagent"); });
   add_archive_options(launch.command, archive);
   launch.command.insert(launch.command.begin() + 1, {"-Xshare:dump", "-XX:SharedClassListFile=" + list_file});
   std::error_code ignored;

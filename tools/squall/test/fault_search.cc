@@ -34,6 +34,8 @@ namespace {
 
 constexpr std::string_view own_faults_pattern = "scenario";
 
+constexpr Duration costly_run = std::chrono::seconds{15};
+
 // More than the 500 records of one Java poll.
 constexpr std::int64_t backlog_records = 600;
 
@@ -213,9 +215,9 @@ void FaultSearch::create_archives(const SearchLimits& limits) {
   const bool is_short = (arguments_.runs > 0 && arguments_.runs <= 5) ||
                         (arguments_.rounds == 1 && report_.patterns.size() <= 10) || limits.wall < budget_min ||
                         (limits.cpu > Duration{} && limits.cpu < budget_min);
-  if (std::exchange(has_tried_archives_, true) || is_short || report_.setup.time != "virtual" || baseline_.result.hosted)
-    return;
+  if (std::exchange(has_tried_archives_, true) || is_short || report_.setup.time != "virtual") return;
   scenarios::Scenario training = baseline_.scenario;
+  training.cluster.programs.clear();  // the simulated broker starts at once
   Duration busy_from{};
   for (const scenarios::ProgramFacts& one : facts_) busy_from = std::max(busy_from, one.busy_from);
   training.run.duration = std::chrono::ceil<std::chrono::seconds>(busy_from) + std::chrono::seconds{5};
@@ -226,7 +228,9 @@ std::expected<FaultSearch::Planned, std::string> FaultSearch::plan(std::uint64_t
                                                                    bool uses_archives) const {
   scenarios::Scenario scenario = baseline_.scenario;
   if (uses_archives) archives_.add_to(scenario);
-  scenario.run.first_seed = scenario.run.last_seed = (arguments_.seed % 1'000'000'000 * 1'000) + number;
+  // With the same seed, the run without faults is also the control of the first run.
+  scenario.run.first_seed = scenario.run.last_seed =
+      number == 1 ? arguments_.seed : (arguments_.seed % 1'000'000'000 * 1'000) + number;
   if (aimed.patterns.front() == own_faults_pattern) {
     scenario.faults = request_.scenario.faults;
     scenario.swarm = request_.scenario.swarm;
@@ -495,7 +499,9 @@ std::expected<std::optional<FailedRun>, std::string> FaultSearch::run(const Sear
     const Duration left = limits.time_left() + (report_.runs == 0 ? baseline_.extra_time : Duration{});
     if (!*must_finish && (left <= Duration{} || limits.cpu_share() >= 1.08)) break;
     if (limits.cpu_share() >= 0.95 || limits.time_left() <= reserve) *should_end = true;
-    while (running.size() < limits.jobs && (!*should_end || started_ == 0) && choose_next_run()) {
+    // The first run is the likeliest to fail, and the class archives and the second run would then be wasted.
+    const auto jobs = [&] { return running.contains(1) && usual_run > costly_run ? 1 : limits.jobs; };
+    while (running.size() < jobs() && (!*should_end || started_ == 0) && choose_next_run()) {
       auto next = waiting_.extract(waiting_.begin());
       const bool uses_archives = next.key() > 1;  // the first run is the likeliest to fail
       if (uses_archives) create_archives(limits);

@@ -85,7 +85,11 @@ class ApplicationTest {
   }
 
   void show_status(std::string_view text) const {
-    if (!arguments_.json) tools::show_status(text);
+    if (arguments_.verbose) {
+      fmt::print("{}\n", text);
+    } else if (!arguments_.json) {
+      tools::show_status(text);
+    }
   }
 
   int report_error(const std::string& lines) {
@@ -208,10 +212,11 @@ class ApplicationTest {
   }
 
   // The run's failure if it is like `like`. `has_finished` is false if the run was cut short.
-  std::optional<Failure> try_once(const scenarios::Scenario& scenario, const Failure& like, bool& has_finished) const {
+  std::optional<Failure> try_once(const scenarios::Scenario& scenario, const Failure& like, bool& has_finished,
+                                  const std::string& preemptions = "") const {
     ProcessTrials trials{std::chrono::hours{1}, 1};
     trials.stop_when(test_stop_signal);
-    std::optional<Failure> failure = trials.fail(scenario, like.seed, {});
+    std::optional<Failure> failure = trials.fail(scenario, like.seed, {}, preemptions);
     has_finished = failure || (!trials.over() && trials.death().empty());
     return failure && same_failure(*failure, like) ? failure : std::nullopt;
   }
@@ -352,8 +357,9 @@ class ApplicationTest {
   // If so, it replaces `run`.
   bool fails_without_faults(Shrunk& run) const {
     if (run.scenario.faults.empty() && !run.scenario.swarm) return true;
-    show_status("found a failure; trying the run without its faults");
     std::optional<scenarios::Scenario> control = without_any_fault(run.scenario);
+    if (control && is_baseline_a_control(baseline_, *control, run.failure)) return false;
+    show_status("found a failure; trying the run without its faults");
     bool has_finished = false;
     std::optional<Failure> failure = control ? try_once(*control, run.failure, has_finished) : std::nullopt;
     if (!control || !failure) return false;
@@ -390,7 +396,8 @@ class ApplicationTest {
       return reports::text_of(report, "trace") + reports::text_of(report["applications"], "output_hash");
     };
     bool has_finished = false;
-    const std::optional<Failure> again = try_once(run.scenario, run.failure, has_finished);
+    const std::optional<Failure> again = try_once(run.scenario, run.failure, has_finished,
+                                                  reports::text_of(report_of(run.failure)["applications"], "preemptions"));
     if (!has_finished) return {};
     const bool is_identical = again && fingerprint(*again) == fingerprint(run.failure);
     if (is_identical) run.failure.report = again->report;

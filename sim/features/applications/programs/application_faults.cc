@@ -187,7 +187,7 @@ AppliedFault ApplicationFaults::delay_threads(const FaultSpec& spec, Application
   return inject_thread_fault(spec, random, replica.name(), id, replica.thread_faults(),
                              [this, id, &replica](const supervisor::DelayedThread& one) {
                                cluster_.target.fault_statistics().hit(id, cluster_.now());
-                               if (one.length > Duration{}) replica.note_delay(one);
+                               replica.note_delay(one);
                              });
 }
 

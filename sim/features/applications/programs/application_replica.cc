@@ -85,9 +85,7 @@ void ApplicationReplica::note(std::string text) const {
 }
 
 void ApplicationReplica::note_delay(const supervisor::DelayedThread& thread) {
-  constexpr std::size_t delays_max = 1'000;
-  if (delays_.size() == delays_max) delays_.pop_front();
-  delays_.push_back({cluster_.now(), thread});
+  record_delay(delays_, {cluster_.now(), name(), thread});
 }
 
 void ApplicationReplica::set_wanted(bool is_wanted) {

@@ -50,7 +50,7 @@ class ApplicationReplica {
   void lend_to_debugger(const std::function<void(const std::vector<int>&)>& debug) { program_.lend_to_debugger(debug); }
   [[nodiscard]] supervisor::ThreadFaults& thread_faults() { return program_.thread_faults(); }
   void note_delay(const supervisor::DelayedThread& thread);
-  [[nodiscard]] const std::deque<RecordedDelay>& delays() const { return delays_; }
+  [[nodiscard]] const supervisor::RecordedDelays& delays() const { return delays_; }
   void empty_scratch_folder() { program_.empty_scratch_folder(); }
   // Pauses can overlap.
   void pause();
@@ -97,7 +97,7 @@ class ApplicationReplica {
   ApplicationReplicaObserver& observer_;
   CommandWords command_ = spec_.command;
   Variables env_ = spec_.env;
-  std::deque<RecordedDelay> delays_;
+  supervisor::RecordedDelays delays_;
   HostedProgram program_;
   ReadinessProbe readiness_;
   supervisor::Launch launch_;

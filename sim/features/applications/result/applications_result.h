@@ -12,6 +12,7 @@
 
 #include "core/base/time.h"
 #include "sim/programs/host.h"
+#include "sim/programs/recorded_delays.h"
 #include "sim/programs/stacks.h"
 
 namespace squall::scenarios {
@@ -45,11 +46,6 @@ struct ProgramRun {
   supervisor::Exit exit{};  // only for `exited` and `stopped`
 };
 
-struct RecordedDelay {
-  Instant at;
-  supervisor::DelayedThread thread;
-};
-
 struct ReplicaResult {
   std::string application;
   std::string node;
@@ -59,7 +55,7 @@ struct ReplicaResult {
   std::uint64_t output_lines = 0;                 // including those that were not kept
   std::vector<supervisor::ThreadStack> stacks{};  // if it hung, or with --stacks
   bool awaits_port = false;                       // its last process was not ready, because it did not listen
-  std::vector<RecordedDelay> delays{};            // the last ones by `fiber_delay`
+  supervisor::RecordedDelays delays{};
 };
 
 struct ProgramProblem {
@@ -119,6 +115,7 @@ struct ApplicationsResult {
   std::vector<std::string> faults_run;        // the names of the scenario's faults that had an effect
   std::vector<std::string> notes;             // sentences for the report
   std::map<std::string, std::string> inputs;  // `Host::inputs`, if a check failed or with `RunnerOptions::record_inputs`
+  std::string preemptions;                    // `PreemptionPoints::text`, which a replay needs
   int check_exit_code = 0;                    // of the last `check` command; a failed one ends the run
   std::vector<HttpCounts> http;
   std::map<std::string, std::set<std::uint16_t>> listened_ports;  // by application

@@ -140,8 +140,13 @@ Obstacle Obstacles::process(RecordIndex node) const {
   const ServerInspector* const inspected = cluster_.inspect(*server);
   const bool is_loading = inspected != nullptr && inspected->is_loading_logs();
   const Obstacle::Kind kind = is_loading ? Obstacle::Kind::loading_logs : Obstacle::Kind::starting;
-  // The start of a program takes almost no virtual time, unless its threads are held back.
-  const RecordIndex slowdown = inspected == nullptr ? fault_with_trait(node, FaultTrait::slows_process) : not_recorded;
+  // The start of a program takes almost no virtual time, unless it is slowed down.
+  const auto slows_all_threads = [&](const RecordedFault& one) {
+    const auto spec = std::ranges::find(cluster_.plan.faults, one.name, &FaultSpec::name);
+    return inspected == nullptr && one.kind == FaultKind::slow_cpu && one.is_on(node) && spec != cluster_.plan.faults.end() &&
+           spec->value("threads") == Value::word("*");
+  };
+  const RecordIndex slowdown = active_fault(slows_all_threads, cluster_.now() - effect_memory);
   return slowdown == not_recorded ? not_serving(kind, node) : Obstacle{.kind = kind, .node = node, .fault = slowdown};
 }
 

@@ -21,8 +21,7 @@ std::string_view server_program_key_of(const FaultSpec& fault) {
   const bool is_on_application =
       fault.node &&
       (fault.node->is_application() || (fault.node->kind == Selector::Kind::event_node && observes_applications(fault.source)));
-  if (has_trait(fault.kind, FaultTrait::slows_process) && !is_on_application &&
-      fault.value("threads").to_string() != Value::word("*").to_string())
+  if (has_trait(fault.kind, FaultTrait::slows_process) && !is_on_application && fault.value("threads") != Value::word("*"))
     return "threads";
   if (!fault.step.program.empty()) return "program";
   return finalized_release(fault).empty() ? "" : "finalize";

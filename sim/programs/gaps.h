@@ -37,7 +37,8 @@ inline constexpr auto emulation_gaps = std::to_array<EmulationGap>({
      "was slower than on Linux. Check a missed deadline with --time real."},
     {"virtual-time-computation", GapEffect::any,
      "A thread computed for 10 s of CPU time without a system call, so it was preempted at a random instruction. Its process "
-     "then took time to compute, as on Linux. The seed alone may not repeat the run, so replay its bundle."},
+     "then took time to compute: as on Linux for a minute, and 20 times as much after that. The seed alone may not repeat "
+     "the run. A bundle repeats the preemptions of applications, but not those of servers."},
     {"virtual-time-system-call", GapEffect::any,
      "A program used a system call or a feature that virtual time lacks. The run's problems name it. If the program cannot do "
      "without it, use --time real."},

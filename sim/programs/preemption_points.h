@@ -34,7 +34,11 @@ class PreemptionPoints {
     return usual / 2;
   }
 
-  void note_preemption() { text_ += (text_.empty() ? "" : " ") + std::to_string(step_); }
+  void note_preemption() {
+    text_ += (text_.empty() ? "" : " ") + std::to_string(step_);
+    if (!std::ranges::binary_search(recorded_, step_)) recorded_.clear();  // it is another run now
+  }
+
   [[nodiscard]] const std::string& text() const { return text_; }
 
  private:

@@ -99,7 +99,8 @@ open('tree/b', 'w').close(), os.rename('tree', '../out/tree'), os.path.exists('t
 os.rename(os.path.dirname(os.getcwd()), 'backup')
 os.rename('../out/full/.', 'full')
 os.rename('../out/new/', 'new')
-os.mkdir('tree'), os.listdir('tree')""",
+os.mkdir('tree'), os.listdir('tree')
+open('../out/own', 'w').write('own'), os.rename('../out/own', 'back'), open('back').read(), os.path.exists('../out/own')""",
                                      "echo old >old; mkdir -p tree/deep ../out/full; echo a >tree/a; ln -s a tree/deep/link; echo f >../out/full/f")
         self.assertIn("out/new, which outlasts the run", problems(report))
 

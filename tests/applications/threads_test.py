@@ -56,6 +56,10 @@ class Quick(Threads):
         first, again, other = (output(self.complete(["./random"], "--seed", seed)) for seed in "112")
         self.assertTrue(first == again != other)
 
+    @unittest.skipUnless("cpuid_fault" in Path("/proc/cpuinfo").read_text(), "this processor cannot trap CPUID")
+    def test_a_wait_that_queries_the_processor_ends(self):
+        self.assertLess(int(output(self.complete([self.spin_program(), "cpuid"], "--verify"))[0].split()[0]), 500e6)
+
     def test_a_finite_loop_whose_registers_repeat_is_not_taken_for_a_wait(self):
         program = self.spin_program()
         for mode in "memory", "float":

@@ -258,6 +258,12 @@ void Machine::handle_preemption(Thread& thread, TraceStop::Kind kind) {
   // After a minute a computation is taken for an endless loop, which would otherwise cost as much CPU time as the run lasts.
   const Duration slice = time < 1min ? computation_slice : 20 * computation_slice;
   thread.wake_at = now + (is_spinning ? std::clamp<Duration>(time / 8, 20us, 20ms) : slice);
+  // The same code may have waited before, and now count in memory. So a long wait is proved again, less and less often.
+  if (is_spinning && time >= 1s && 2 * (now - thread.loop_proved_at) >= time) {
+    thread.loop_proved_at = now;
+    thread.process.proven_loops.digests.clear();
+    thread.spin_loop.clear();
+  }
   if (time < endless_after || std::exchange(thread.is_reported_as_endless, true)) return;
   const std::vector<ThreadStack> stacks = native_stacks(thread.process.id, true, thread.tracee.id());
   const std::vector<std::string> frames = stacks.empty() ? std::vector<std::string>{} : stacks.front().frames;

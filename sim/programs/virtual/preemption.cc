@@ -51,11 +51,17 @@ TraceStop run_until_preempted(Thread& thread, Duration cpu_max) {
     if (const std::optional<TraceStop> other = steps.other_stop()) return *other;
   }
   Duration used{};
+  // Each one restarts the measurement of CPU time, and this many take about a slice.
+  constexpr int feature_queries_max = 10'000;
+  int feature_queries = 0;
   // A search for a loop costs 25 ms. So the early looks start one only in code that has spun before.
   int early_looks = thread.rests_in_loops == 0 ? 0 : 2;
   for (Duration next = std::min(computation_slice, cpu_max);;) {
     const TraceStop stop = tracee.resume(std::exchange(thread.signal, 0), early_looks > 0 ? Duration{} : next);
-    if (answer_feature_query(thread, stop)) continue;
+    if (answer_feature_query(thread, stop)) {
+      if (++feature_queries == feature_queries_max) return {computing};
+      continue;
+    }
     if (stop.kind != interrupted) return stop;
     if (early_looks == 0) {
       used += next;

@@ -147,6 +147,7 @@ struct Thread {
   SpinLoop spin_loop{};                     // in which it is stopped
   std::optional<Instant> computes_since{};  // it has been preempted, and has made no call since
   std::uint64_t rests_in_loops = 0;
+  Instant loop_proved_at{};
   bool is_reported_as_endless = false;
   ThreadDelay delay{};
 

@@ -24,7 +24,7 @@ ParameterInfo longest_delay(Text fallback) {
   return value("max", duration(), fallback, "longest delay; delays range from 1/64 of it");
 }
 ParameterInfo threads() {
-  return value("threads", any_text(), "*", "only for programs: the names of the affected threads; `*` matches any characters");
+  return value("threads", any_text(), "*", "only for programs: a shell pattern for the names of the affected threads");
 }
 ParameterInfo copy_throttle() {
   return value("throttle", bytes_per_second(), "0", "replication throttle per broker, in bytes per second; 0: none");

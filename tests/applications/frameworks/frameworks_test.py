@@ -35,6 +35,7 @@ def check(name, configuration, options):
     folder = options.out / f"{name}-{configuration}"
     folder.mkdir(parents=True, exist_ok=True)
     extent = [f"--runs={options.runs}"] if options.runs else ["--rounds=1", "--cpu-budget=5m"]
+    extent += [f"--faults={options.faults}"] if options.faults else []
     search = [*extent, "--require-results"] if is_correct else ["--runs=5", f"--faults={row['fault']}"]
     shrinks = "sample" in row and not is_correct
 
@@ -66,6 +67,7 @@ def main():
     parser.add_argument("names", nargs="*", help=f"default: {' '.join(FRAMEWORKS)}")
     parser.add_argument("--only", choices=["correct", "lossy"])
     parser.add_argument("--runs", type=int, help="runs with faults for a correct configuration (default: until each pattern has run, or for five CPU-minutes)")
+    parser.add_argument("--faults", help="the patterns for a correct configuration (default: all)")
     parser.add_argument("--out", type=pathlib.Path, default=install.BUILD / "framework-reports")
     options = parser.parse_args()
     if unknown := set(options.names) - set(FRAMEWORKS):

@@ -60,6 +60,8 @@ int main(int count, char** words) {
       is_set = flag;
       pthread_mutex_unlock(&lock);
     }
+  } else if (strcmp(mode, "cpuid") == 0) {
+    for (unsigned leaf = 0; !flag; leaf = 0) __asm__ volatile("cpuid" : "+a"(leaf) : : "ebx", "ecx", "edx");
   } else if (strcmp(mode, "counting") == 0) {
     for (volatile long rounds = 0; !flag;) ++rounds;
   } else {

@@ -201,7 +201,9 @@ int shrink_command(const ShrinkArguments& arguments) {
     if (!arguments.json && !status.empty() && is_status_due())
       show_status(fmt::format("{} ({:.0f} of {:.0f} s)", status, trials.spent() * seconds, seconds));
   });
-  const std::optional<Failure> failure = trials.fail(scenario, run.seed, run.branches);
+  const std::optional<Failure> failure =
+      trials.fail(scenario, run.seed, run.branches,
+                  source->bundle && source->bundle->programs ? source->bundle->programs->preemptions : "");
   if (!failure) {
     const std::string why = !trials.death().empty() ? trials.death() + ": only a failed check can be shrunk"
                             : trials.over()         ? fmt::format("does not finish in {} s; raise --seconds", seconds)

@@ -272,18 +272,17 @@ std::expected<Baseline, std::string> run_baseline(const TestArguments& arguments
 }
 
 bool is_baseline_a_control(const Baseline& baseline, Scenario control, const scenarios::Failure& failure) {
-  const bool is_longer = control.run.duration > baseline.scenario.run.duration;
   control.run = baseline.scenario.run;
-  if (failure.seed != baseline.result.seed || print_scenario(control) != print_scenario(baseline.scenario)) return false;
-  if (!is_longer) return true;
+  if (failure.check != "outcome_at_least_once" || failure.seed != baseline.result.seed ||
+      print_scenario(control) != print_scenario(baseline.scenario))
+    return false;
   // An input that had its result in the baseline also has it in a longer run.
   const double end = std::chrono::duration<double>{baseline.result.applications->load_ended_at.time_since_epoch()}.count();
   const Json report = report_of(failure);
   for (const JsonView outcome : report["applications"]["outcomes"].elements()) {
     for (const JsonView problem : outcome["problems"].elements()) {
       const auto is_early = [end](JsonView input) { return input["at_s"].real().value_or(end) < end; };
-      if (failure.check == "outcome_at_least_once" && problem["check"].string() == failure.check &&
-          std::ranges::any_of(problem["inputs"].elements(), is_early))
+      if (problem["check"].string() == failure.check && std::ranges::any_of(problem["inputs"].elements(), is_early))
         return true;
     }
   }

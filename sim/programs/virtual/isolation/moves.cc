@@ -37,6 +37,11 @@ int source_error(const Call& call) {
   return access(source.parent->real.c_str(), W_OK) == 0 ? 0 : errno;
 }
 
+bool is_new_file(const SharedState& shared, const FoundFile& file) {
+  const auto times = shared.attribute_times.find(file.identity);
+  return file.type == S_IFREG && times != shared.attribute_times.end() && times->second.created;
+}
+
 // A watcher of the host's directory sees the name, so it is not random.
 std::expected<std::string, int> create_staging_folder(const std::string& directory) {
   for (int number = 0;; ++number) {
@@ -54,7 +59,7 @@ std::optional<CallState> move_across_store(Call& call) {
   if (const int error = source_error(call)) return call.returns(-error);
   // Moving an entry of the host into the store would delete it at the end of the run.
   if (call.is_any(SYS_link, SYS_linkat) || (call.number == SYS_renameat2 && (call[4] & RENAME_EXCHANGE) != 0) ||
-      !source->is_private()) {
+      (!source->is_private() && !is_new_file(shared, *source))) {
     call.machine.report({Problem::Kind::unsupported_call,
                          fmt::format("it could not move or link {} to {}, and got EXDEV", source->path, call.file->path),
                          "keep both in its working directory, $SQUALL_SCRATCH or $SQUALL_SHARED"});

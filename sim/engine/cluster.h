@@ -158,6 +158,7 @@ struct Cluster {
   std::vector<std::string>& node_names;  // of all clusters, by index
   NodeInspector* inspector;              // null if the target has none, and after a failed assert
   Instant begun{};                       // when the topics were there: faults and workloads count from here
+  bool has_apache_kafka = false;         // among its servers
   bool sending = true;                   // workloads go on
   int voter_changes = 0;                 // asked for, and not done
   bool faults_ended = false;             // the heal has started

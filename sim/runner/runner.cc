@@ -104,6 +104,7 @@ class ScenarioRun {
       };
     }
     first_.impact.observe_writes(options.on_write);
+    first_.run.cluster.has_apache_kafka = options.apache_kafka;
     first_.features.applications.observe_output(options.on_output);
     first_.features.applications.repeat_preemptions(options.preemptions);
     first_.features.servers.observe_output(options.on_output);

@@ -386,6 +386,43 @@ TEST_F(GroupChecksTest, OnlyTheCommitOfAnEvictedFormerOwnerIsExemptFromTheOrderO
   EXPECT_THAT(broken(), ElementsAre("commits_kept"));
 }
 
+TEST_F(GroupChecksTest, OnKafkaOnlyTheSameMemberMayCommitInAnEarlierEpoch) {
+  write(30);
+  Instant now{};
+  const auto commit_as = [&](std::string_view member, std::int32_t epoch, std::int64_t offset) {
+    GroupCommit one{billing, first, epoch, offset, now += std::chrono::seconds{1}, member};
+    groups.commits.sent(one);
+    one.at = now += std::chrono::seconds{1};
+    groups.commits.done(history, one);
+  };
+  commit_as("a", 20, 25);
+  commit_as("a", 18, 23);
+  EXPECT_THAT(broken(), IsEmpty());
+  commit_as("b", 21, 27);
+  commit_as("a", 20, 25);
+  EXPECT_THAT(broken(), ElementsAre("commits_kept"));
+}
+
+TEST_F(GroupChecksTest, OnKafkaADelayedCommitMayStandUntilAnotherMemberCommits) {
+  write(30);
+  Instant now{};
+  const auto next = [&] { return now += std::chrono::seconds{1}; };
+  const auto commit_as = [&](std::string_view member, std::int32_t epoch, std::int64_t offset) {
+    GroupCommit one{billing, first, epoch, offset, next(), member};
+    groups.commits.sent(one);
+    one.at = next();
+    groups.commits.done(history, one);
+  };
+  const auto find_delayed = [&] { groups.commits.found(history, {billing, first, 22, 23, next(), next(), now}); };
+  groups.commits.sent({billing, first, 18, 23, next(), "a"});
+  commit_as("a", 20, 25);
+  find_delayed();
+  EXPECT_THAT(broken(), IsEmpty());
+  commit_as("b", 21, 27);
+  find_delayed();
+  EXPECT_THAT(broken(), ElementsAre("commits_kept"));
+}
+
 TEST_F(GroupChecksTest, ACommitOfAGenerationThatIsOverIsNoticed) {
   write(30);
   commit(10, 1, 2, 3);

@@ -214,7 +214,8 @@ class GroupClient final : public client::RebalanceListener {
             .partition = id(one.partition),
             .generation = as.generation,
             .offset = one.offset.value(),
-            .at = cluster_.now()};
+            .at = cluster_.now(),
+            .lenient_member = cluster_.has_apache_kafka && group_.protocol == "consumer" ? std::string_view{as.member_id} : ""};
   }
 
   // A time of the node's clock as one of the simulation, not after it: the clock may run wrong.

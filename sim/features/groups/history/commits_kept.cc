@@ -24,8 +24,11 @@ std::int64_t CommitsKept::highest_sent(std::string_view group, PartitionId parti
 void CommitsKept::sent(const GroupCommit& commit) {
   std::int64_t& highest = highest_sent_[{std::string{commit.group}, commit.partition}];
   highest = std::max(highest, commit.offset);
-  writes_of(commit).push_back(
-      {.generation = commit.generation, .offset = commit.offset, .sent = commit.at, .done = end_of_time});
+  writes_of(commit).push_back({.generation = commit.generation,
+                               .offset = commit.offset,
+                               .sent = commit.at,
+                               .done = end_of_time,
+                               .lenient_member = std::string{commit.lenient_member}});
 }
 
 void CommitsKept::refused(const GroupCommit& commit) {
@@ -45,7 +48,7 @@ void CommitsKept::done(const History& history, const GroupCommit& commit) {
   if (const auto found = under_way(writes, commit); found != writes.end()) {
     found->done = commit.at;
     const auto newer = std::ranges::find_if(writes, [&](const Write& one) {
-      return one.is_ordered && one.sent >= intact_since && one.generation > commit.generation && one.done < found->sent;
+      return one.is_ordered && one.sent >= intact_since && one.fences(*found) && one.done < found->sent;
     });
     if (newer != writes.end() && found->is_ordered) {
       at(commit.at).fail("old_generation", group_subject(history.partition(commit.partition), commit.group),
@@ -94,15 +97,22 @@ void CommitsKept::found(const History& history, const CommitFound& found) {
   const char* const code = writes.empty() ? "commit_invented" : "commit_lost";
   const Instant over = overwritten_until(writes, found.generation, found.asked, intact_since);
   // The latest generation that had committed: what one before it sent was done until then, or refused.
+  const auto counts = [&](const Write& one) {
+    return one.is_ordered && one.sent >= intact_since && one.done < found.asked && one.generation <= found.generation;
+  };
   std::int32_t latest = -1;
   for (const Write& one : writes) {
-    if (one.is_ordered && one.sent >= intact_since && one.done < found.asked && one.generation <= found.generation)
-      latest = std::max(latest, one.generation);
+    if (counts(one)) latest = std::max(latest, one.generation);
   }
+  const auto is_fenced = [&](const Write& old) {
+    return old.generation < latest &&
+           (old.lenient_member.empty() ||
+            std::ranges::any_of(writes, [&](const Write& one) { return counts(one) && one.fences(old); }));
+  };
   const auto expiry = expired_.find({std::string{found.group}, found.partition});
   const bool none_done = latest < 0 || (expiry != expired_.end() && expiry->second >= over);
   const auto may_stand = [&](const Write& one) {
-    return one.done >= over && (one.generation >= latest || !one.is_ordered || one.sent < intact_since);
+    return one.done >= over && (!is_fenced(one) || !one.is_ordered || one.sent < intact_since);
   };
   if (found.offset < 0
           ? none_done

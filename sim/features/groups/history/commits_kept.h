@@ -26,6 +26,9 @@ struct GroupCommit {
   std::int32_t generation = -1;  // under which it was sent
   std::int64_t offset = 0;
   Instant at{};
+  // The member's id, if the coordinator lets it commit in an earlier epoch after its own later commit, as Kafka does
+  // (KIP-1251).
+  std::string_view lenient_member{};
 };
 
 struct CommitFound {
@@ -73,6 +76,11 @@ class CommitsKept final : public Check {
     Instant sent{};
     Instant done{};
     bool is_ordered = true;  // by its generation
+    std::string lenient_member{};
+
+    [[nodiscard]] bool fences(const Write& other) const {
+      return generation > other.generation && (lenient_member.empty() || lenient_member != other.lenient_member);
+    }
   };
   using Register = std::vector<Write>;  // those that may still be read
 

@@ -96,6 +96,12 @@ for name in 'a-loader-with-a-long-name', 'another':
         (self.folder / "s.toml").write_text('title = "t"\n' + fault.replace("application(app)", "broker-1"))
         self.assertIn(".threads: needs server programs", self.squall("run", "s.toml").stderr)
 
+    def test_a_fault_that_matches_no_thread_is_not_blamed(self):
+        fault = 'fault = [{ at = "0s", slow_cpu = { node = "application(app)", threads = "none*", factor = "1000x", for = "9s" } }]\n'
+        command = application(["sh", "-c", "echo ready; sleep 1"], runs="to-completion", check=["false"], **{"ready.output": "ready"})
+        (self.folder / "s.toml").write_text('title = "t"\ncluster.brokers = 1\n' + fault + command)
+        self.assertRegex(self.squall("run", "s.toml", "--time", "virtual").stdout, r'(?s)likely cause no fault had an effect.*no thread whose name matches "none\*"')
+
     def test_a_delay_ends_with_its_fault(self):
         fault = 'fault = [{ at = "0s", fiber_delay = { node = "application(app)", rate = "100%", max = "10m", for = "2s" } }]\n'
         report = self.complete("print('ready'); start = time.time(); time.sleep(1); print(round(time.time() - start))", more=fault,

@@ -158,8 +158,8 @@ class SearchTest(Case):
                                "id", "no-flush").stdout
             return "failed outcome_at_least_once" in text.partition("run 1 (")[2].partition("\n")[0], "without its faults" in text
 
-        self.assertEqual(steps("kill-after-commit"), (True, False))
-        self.assertEqual(steps("connection-reset,leader-moves,kill-in-partial-outage")[1], True)
+        self.assertEqual(steps("kill-with-unsent-records"), (True, False))
+        self.assertEqual(steps("kill"), (False, True))
 
     def test_a_correct_pipeline_survives_every_pattern(self):
         report = self.search(0, "--rounds 1 --budget 9m", "id")

@@ -57,7 +57,9 @@ class FewRunsSearch {
     const Json report = Json::parse(failure().report).value_or(Json{});
     const double cut = std::chrono::duration<double>{scenario().run.duration - candidate.run.duration}.count();
     const double kept = 1 - (cut / std::max(1.0, report["virtual_s"].real().value_or(0)));
-    return 0.9 * report["wall_s"].real().value_or(0) * std::clamp(kept, 0.1, 1.0);
+    // With a slow start, about half of the time does not depend on the duration.
+    const double wall = report["wall_s"].real().value_or(0);
+    return 0.9 * (std::min(wall / 2, 30.0) + (std::max(wall / 2, wall - 30) * std::clamp(kept, 0.0, 1.0)));
   }
 
   // A run that the budget would cut short is not started.

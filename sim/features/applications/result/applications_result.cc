@@ -35,7 +35,9 @@ std::string_view application_remedy(std::string_view check, std::string_view cod
       {"not_completed", "Give each wait a timeout, and retry failed requests. If it is only slow, raise `completion_timeout`."},
       {"no_answer",
        "Give each wait in a handler a timeout, release locks after errors, and replace a failed producer or exit."},
-      {"failed", "If results are missing, store each before its offset is committed. If they repeat, store idempotently."},
+      {"failed",
+       "See why the check command failed. If results are missing, store each before its offset is committed. If they repeat, "
+       "store idempotently."},
       {"timeout", "Make the check command exit, or raise `command_timeout`."},
   });
   if (check != "application_runs" && check != "application_check" && check != "application_answers") return {};

@@ -45,6 +45,11 @@ std::vector<IdleFault> faults_without_effect(const Cluster& cluster, std::span<c
     } else if (found == fired.end()) {
       const bool is_timed = fault.trigger == TriggerKind::at_time;
       idle.push_back({fault.name, is_timed ? "the fault phase ended before its time" : "its trigger never fired"});
+    } else if (has_trait(fault.kind, FaultTrait::slows_process) && fault.value("threads") != Value::word("*")) {
+      idle.push_back(
+          {fault.name, fmt::format("it slowed no thread whose name matches \"{}\"; use the names in /proc/PID/task/*/comm, "
+                                   "which Python sets only from 3.14 on",
+                                   fault.value("threads").to_string())});
     } else {
       const bool had_target = found->second.had_target;
       idle.push_back({fault.name, had_target ? "it affected no request, connection or process" : "it found nothing to change"});

@@ -43,5 +43,7 @@ inline void count_omitted(runtime::MetricPage& page, std::string_view kind, std:
 void collect_control_plane(const MonitoredNode& node, runtime::MetricPage& page);
 void collect_partitions(const MonitoredNode& node, runtime::MetricPage& page);
 void collect_groups(const MonitoredNode& node, LagMonitor& lag, runtime::MetricPage& page);
+// Costs O(replicas + groups + topics).
+[[nodiscard]] runtime::Holdings count_holdings(const MonitoredNode& node);
 
 }  // namespace squall::broker

@@ -88,6 +88,7 @@ void collect_old_transactions(const MonitoredNode& node, runtime::MetricPage& pa
 
 NodeMonitor::NodeMonitor(const MonitoredNode& node)
     : node_{node}, collector_{node.world.metrics().add_collector([this](runtime::MetricPage& page) { collect(page); })} {
+  node.world.declare_holdings(holdings_);
   runtime::Metrics& metrics = node.world.metrics();
   if (node.config.is_broker) {
     for (const std::string& dir : node.config.log_dirs) metrics.watch_directory(dir);

@@ -29,6 +29,8 @@ class NodeMonitor {
   MonitoredNode node_;
   LagMonitor lag_{node_};
   std::shared_ptr<const runtime::Metrics::Collector> collector_;
+  std::shared_ptr<const runtime::HoldingsCounter> holdings_ =
+      std::make_shared<const runtime::HoldingsCounter>([this] { return count_holdings(node_); });
   std::shared_ptr<MetricsServer> server_;  // null: none
 };
 

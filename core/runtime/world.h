@@ -21,6 +21,7 @@
 #include "core/base/time.h"
 #include "core/runtime/event_fields.h"
 #include "core/runtime/fiber_id.h"
+#include "core/runtime/holdings.h"
 #include "core/runtime/io.h"
 #include "core/runtime/metrics.h"
 
@@ -103,6 +104,10 @@ class World {
   // ---- events and metrics ----
   virtual void emit(EventName name, EventFields fields) = 0;
   virtual Metrics& metrics() = 0;
+
+  // ---- memory ----
+  // A no-op in production. The virtual world asks the counter what the process holds, for as long as the counter lives.
+  virtual void declare_holdings(const std::shared_ptr<const HoldingsCounter>& /*counter*/) {}
 
   // ---- cpu ----
   // A no-op in production. In the virtual world it occupies one of the node's virtual cores for the profile's price of

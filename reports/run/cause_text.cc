@@ -13,6 +13,7 @@
 #include "reports/chain/explanations.h"
 #include "reports/run/cluster_report.h"
 #include "sim/analysis/settings.h"
+#include "sim/record/load_fault_names.h"
 
 namespace squall::scenarios {
 namespace {
@@ -38,7 +39,13 @@ std::string listed_faults_text(const std::vector<RecordIndex>& faults, const Run
   if (texts.empty()) return "";
   const std::string_view guess = is_guess ? " (a guess from the timing)" : "";
   if (texts.size() <= described_max) return fmt::format("{}{}", fmt::join(texts, "; "), guess);
-  if (names.size() == 1) return fmt::format("{}; after {}{}", texts.back(), counted(texts.size() - 1, "earlier one"), guess);
+  // These have one cause, so they are no alternatives.
+  const bool are_by_load = std::ranges::all_of(faults, [&](RecordIndex index) {
+    const std::string& name = result.record.faults[index].name;
+    return name == scenarios::collection_fault_name || name == scenarios::out_of_memory_fault_name;
+  });
+  if (names.size() == 1 || are_by_load)
+    return fmt::format("{}; after {}{}", texts.back(), counted(texts.size() - 1, "earlier one"), guess);
   const std::string list =
       fmt::format("{}{}", names.size() > names_max ? fmt::format("{} faults, the latest being ", names.size()) : "",
                   fmt::join(std::span{names}.last(std::min(names.size(), names_max)), ", "));
@@ -107,6 +114,7 @@ std::string origin_text(const HarmCause& cause, const Plan& plan, const RunResul
     case earlier_faults: return std::string{guess};
     case earlier_exit: return "a server's fatal error (a guess from the timing)";
     default:
+      if (!result.record.faults.empty() && result.faults_that_hit == 0) return "no fault had an effect before it";
       return cause.is_of_check ? "no fault was injected before it"
                                : "the load or the settings: no fault was injected before it";
   }

@@ -116,6 +116,7 @@ void add_cluster_json(const ClusterImpact& cluster, Json& impact) {
     for (const char* key : {"rebuild_s", "rebuild_expected_s", "rebuild_progress_ratio", "rebuilds"}) impact.add(key, Json{});
   }
   if (!cluster.starts.empty()) impact.add("starts", Json::array(cluster.starts, server_start_json));
+  if (!cluster.memory.empty()) impact.add("memory", Json::array(cluster.memory, memory_use_json));
   impact.add("ongoing", std::move(ongoing));
   const bool is_measured = !cluster.resources.empty();
   for (const auto& [key, figure] : resource_keys)

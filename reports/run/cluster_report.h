@@ -17,6 +17,8 @@ struct ReportRow {
 
 [[nodiscard]] std::vector<ReportRow> replication_rows(const ClusterImpact& cluster);
 [[nodiscard]] std::vector<ReportRow> resource_rows(const ClusterImpact& cluster);
+[[nodiscard]] std::vector<ReportRow> memory_rows(const ClusterImpact& cluster);
+[[nodiscard]] Json memory_use_json(const MemoryUse& use);
 // Adds members to the `impact` object. A figure that was not measured is null.
 void add_cluster_json(const ClusterImpact& cluster, Json& impact);
 

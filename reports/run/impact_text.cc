@@ -137,7 +137,7 @@ class ImpactPrinter {
 
   void print_cluster() {
     print_lasting_changes();
-    for (const auto& rows : {replication_rows(impact_.cluster), resource_rows(impact_.cluster)}) {
+    for (const auto& rows : {replication_rows(impact_.cluster), resource_rows(impact_.cluster), memory_rows(impact_.cluster)}) {
       for (const ReportRow& one : rows) {
         if (!is_brief() || is_remarkable(one.label)) row(one.label, one.lines);
       }

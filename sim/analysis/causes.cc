@@ -121,7 +121,7 @@ class CauseFinder {
     std::optional<ExposedProducer> first;
     for (const WorkloadPlan& one : plan_.workloads) {
       if (one.kind != WorkloadKind::produce) continue;
-      if (harm == HarmKind::duplicates ? one.idempotence : one.client.retries > few_retries_max) return;
+      if (harm == HarmKind::duplicates ? one.idempotence || one.fleet > 0 : one.client.retries > few_retries_max) return;
       if (!first) first = {kind, one.index};
     }
     cause_.producer = first;
@@ -340,8 +340,19 @@ class CauseFinder {
     return faults;
   }
 
+  // A fault that has slowed no thread, for example because no name matched.
+  [[nodiscard]] bool has_slowed_nothing(RecordIndex index) const {
+    const RecordedFault& fault = record_.faults[index];
+    if (!has_trait(fault.kind, FaultTrait::slows_process) || fault.first_id == 0 || fault.last_id > result_.faults.size())
+      return false;
+    return std::all_of(result_.faults.begin() + fault.first_id - 1,
+                       result_.faults.begin() + std::max(fault.first_id, fault.last_id),
+                       [](const FaultEntry& one) { return one.effects == 0; });
+  }
+
   void guess_from_scope(const HarmScope& scope) {
     cause_.faults = faults_in(scope, result_);
+    std::erase_if(cause_.faults, [this](RecordIndex index) { return has_slowed_nothing(index); });
     cause_.kind = cause_.faults.empty() ? CauseKind::no_fault : CauseKind::earlier_faults;
     cause_.focus_at = cause_.faults.empty() ? scope.until : record_.faults[cause_.faults.back()].begin;
     cause_.focus_subject = scope.main;
@@ -349,6 +360,7 @@ class CauseFinder {
 
   void guess_from_faults_before(Instant time) {
     cause_.faults = faults_during({}, time);
+    std::erase_if(cause_.faults, [this](RecordIndex index) { return has_slowed_nothing(index); });
     if (cause_.faults.empty()) {
       const bool has_exit = !record_.exits.empty() && record_.exits.front().first <= time;
       cause_.kind = has_exit ? CauseKind::earlier_exit : CauseKind::no_fault;
@@ -370,7 +382,7 @@ class CauseFinder {
       const bool has_exited =
           cause_.kind == CauseKind::fatal_error && exit != not_recorded && record_.exits[exit].last >= shortage.at;
       const bool is_only_event =
-          is_space && !cause_.is_of_check && (cause_.kind == CauseKind::no_fault || cause_.kind == CauseKind::earlier_exit);
+          !cause_.is_of_check && (cause_.kind == CauseKind::no_fault || (is_space && cause_.kind == CauseKind::earlier_exit));
       if (!has_exited && !is_only_event && (!cause_.is_measured() || std::ranges::none_of(cause_.faults, is_its_limit)))
         continue;
       cause_.shortage = shortage;

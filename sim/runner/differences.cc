@@ -36,9 +36,23 @@ constexpr Row rows[] = {
     {{"start-time", "Kafka",
       "An outage lasted until a server had started again. Log recovery is simulated, but not the several seconds in which a "
       "JVM "
-      "starts, so the outage is too short. Add that time to the fault's `for`."},
+      "starts, so the outage is too short. Set cluster.start_time, or with server programs add that time to the fault's "
+      "`for`."},
      Part::hardware,
-     waited_for_start},
+     [](const RunFacts& run) {
+       return (run.scenario.cluster.limits.start_time == Duration{} || !run.scenario.cluster.programs.empty()) &&
+              waited_for_start(run);
+     }},
+    {{"heap-model", "Kafka",
+      "A heap was more than 80% full, or had a long collection. The sizes are measured on Kafka, but pause lengths are "
+      "estimates "
+      "for G1. Kafka also has no exit at an OutOfMemoryError unless the JVM has -XX:+ExitOnOutOfMemoryError."},
+     Part::broker,
+     [](const RunFacts& run) {
+       return std::ranges::any_of(run.result.impact.cluster.memory, [](const MemoryUse& one) {
+         return one.heap_bytes > 0 && (one.last_harm || one.live_bytes > one.heap_bytes / 5 * 4);
+       });
+     }},
     {{"restart-within-session", "Kafka",
       "A broker restarted before its old session had expired, and did not replicate until then. Kafka starts its fetchers at "
       "once, so the write outage of the partitions that the broker follows is too long, by at most a session timeout. "
@@ -450,7 +464,8 @@ constexpr Row rows[] = {
      Part::clients,
      [](const RunFacts& run) { return run.hit("client: records are given up that may have been appended"); }},
     {{"scaled-requests", "the exact run",
-      "A scaled run sends fewer and larger requests, so it understates CPU load, request quotas and IOPS limits. The report "
+      "A scaled run sends fewer and larger requests, and a fleet opens fewer connections. So it understates CPU load, request "
+      "quotas and IOPS limits. The report "
       "marks the other figures that scaling distorts. Lower run.scale to confirm them."},
      Part::hardware,
      [](const RunFacts& run) { return run.plan.scale > 1; }},

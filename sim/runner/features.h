@@ -9,6 +9,7 @@
 #include "sim/features/applications/feed/feeds.h"
 #include "sim/features/compaction/compaction_feature.h"
 #include "sim/features/groups/groups_feature.h"
+#include "sim/features/memory/memory_feature.h"
 #include "sim/features/quorum/quorum_feature.h"
 #include "sim/features/records/records_feature.h"
 #include "sim/features/replication/lost_servers.h"
@@ -42,6 +43,7 @@ struct Features {
   SecurityFeature security{run};
   ApiFeature api{run, impact, {run.checks, records.checks(), quorum.durable(), quorum.linearizable()}};
   ServersFeature servers{run, impact, groups.checks(), transactions.checks()};
+  MemoryFeature memory{run, impact};
   Feeds feeds{run, impact};
   ApplicationsFeature applications{run, impact, feeds};
 };

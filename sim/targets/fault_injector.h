@@ -107,6 +107,8 @@ class FaultInjector {
   virtual void heal_network() = 0;
   // Ends the node's pause, and its CPU, clock, disk and delay faults. Does not start its process.
   virtual void heal_node(NodeIndex node) = 0;
+  // The process finishes no work for this long. It is no fault. Only a target with an inspector must implement it.
+  virtual void hold_cores(NodeIndex /*node*/, Duration /*time*/) {}
   // Only a target that calls `TargetSetup::on_disk_filled` must implement it.
   virtual void double_disk_sizes(NodeIndex /*node*/) {}
 };

@@ -10,6 +10,7 @@
 
 #include "broker/zookeeper/wire/types.h"
 #include "core/protocol/api.h"
+#include "core/runtime/holdings.h"
 #include "sim/model/cluster_view.h"
 #include "sim/model/node_index.h"
 #include "sim/targets/clock_history.h"
@@ -93,6 +94,12 @@ struct MachineWork {
     std::optional<Instant> ran_out_at{};
   };
   std::vector<Credits> credits{};
+};
+
+struct ProcessWork {
+  std::int64_t requests = 0;  // only differences are meaningful, as of the next
+  std::int64_t received_bytes = 0;
+  std::int64_t taken_memory = 0;  // by other processes of the machine
 };
 
 struct Leftovers {
@@ -188,6 +195,11 @@ class NodeInspector {
   // The bytes of the batches from `cursor` on that end at or below `until`. Advances the cursor.
   [[nodiscard]] virtual ByteBuffer read_log(NodeIndex node, const std::string& path, LogCursor& cursor, Offset until) = 0;
   [[nodiscard]] virtual MachineWork machine_work(NodeIndex node) const = 0;
+  // These two need a running process. The first costs O(replicas + groups + topics).
+  [[nodiscard]] virtual runtime::Holdings holdings(NodeIndex /*node*/) const { return {}; }
+  [[nodiscard]] virtual ProcessWork process_work(NodeIndex /*node*/) const { return {}; }
+  // The node's process was refused a descriptor because of `cluster.open_files`.
+  virtual void on_descriptor_limit(NodeIndex /*node*/, const std::function<void()>& /*handler*/) {}
   // One element for each disk. Costs O(files).
   [[nodiscard]] virtual std::vector<DiskUse> disk_use(NodeIndex node) const = 0;
   // The resources that the node's last process still held when it exited.

@@ -77,6 +77,11 @@ class VirtualCores {
   void hold(Instant until) {
     for (Instant& core : free_at_) core = core > until ? core : until;
   }
+  // As `hold`, but the cores count as busy meanwhile.
+  void occupy(Instant now, Instant until) {
+    for (const Instant core : free_at_) occupied_ += std::max(until - std::max(core, now), Duration{});
+    hold(until);
+  }
 
  private:
   std::vector<Instant> free_at_;

@@ -14,7 +14,6 @@ namespace squall::sim {
 struct DataScale {
   std::uint32_t factor = 1;
   std::function<bool(std::string_view path)> is_data_file;  // called when a file is created
-  std::uint64_t record_bytes = 1024;                        // mean size, for the CPU cost of appended data
   // False: transfers and reads take the time of their simulated size. Data still takes its real space.
   bool is_timed = true;
 };

@@ -23,11 +23,14 @@ constexpr Duration slow_write = std::chrono::milliseconds{10};
 constexpr Duration slow_writes_last = std::chrono::seconds{1};
 
 // Charges the CPU time for the data that `bytes` appended bytes stand for, apart from these bytes themselves.
+// A follower parses no records, so their number is not derived from the bytes.
 void charge_scaled_append(NodeWorld& world, const DataScale& scale, std::uint64_t bytes) {
+  if (world.scheduler().running() == nullptr) return;
+  const std::uint64_t records = std::exchange(world.scheduler().work().parsed_records, 0);
   if (!scale.is_timed) return;
-  const std::uint64_t omitted = bytes * (scale.factor - 1);
-  world.charge(runtime::Cost::checksummed_byte, omitted);
-  world.charge(runtime::Cost::record, omitted / scale.record_bytes);
+  world.charge(runtime::Cost::checksummed_byte, bytes * (scale.factor - 1));
+  world.charge(runtime::Cost::record, records * (scale.factor - 1));
+  world.scheduler().work().parsed_records = 0;
 }
 
 }  // namespace

@@ -255,10 +255,33 @@ void Node::correct_clock() {
 }
 
 FaultId Node::limit_page_cache(std::uint64_t bytes) {
-  disk().run_flushers();  // under the old dirty limits
-  page_cache_.set_limit(bytes);
+  page_cache_bytes_ = bytes;
+  update_page_cache();
   cache_fault_ = simulation_.inject("page-cache", name());
   return cache_fault_;
+}
+
+FaultId Node::take_memory(std::uint64_t bytes) {
+  cache_fault_ = simulation_.inject("memory-hog", name(), [this](FaultId id) {
+    if (taken_memory_.remove(id)) update_page_cache();
+  });
+  taken_memory_.add(cache_fault_, bytes);
+  update_page_cache();
+  simulation_.hit(cache_fault_);
+  return cache_fault_;
+}
+
+std::uint64_t Node::taken_memory() const {
+  std::uint64_t sum = 0;
+  for (const auto& one : taken_memory_) sum += one.effect;
+  return sum;
+}
+
+void Node::update_page_cache() {
+  constexpr std::uint64_t kept_bytes = 4 << 20;  // Linux kills a process before it evicts the last pages
+  disk().run_flushers();                         // under the old dirty limits
+  page_cache_.set_limit(page_cache_bytes_ -
+                        std::min(taken_memory(), page_cache_bytes_ - std::min(page_cache_bytes_, kept_bytes)));
 }
 
 FaultId Node::drop_caches() {
@@ -312,6 +335,7 @@ void Node::heal() {
   end_timed_faults();
   cpu_percents_.clear();
   update_prices();
+  if (!std::exchange(taken_memory_, {}).empty()) update_page_cache();
   if (!std::exchange(drifts_, {}).empty()) update_drift();
   correct_clock();
 }

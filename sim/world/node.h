@@ -141,6 +141,7 @@ class Node {
 
   // The world of the process that runs, or of the last one. Not before the first start.
   [[nodiscard]] runtime::World& world();
+  [[nodiscard]] const NodeWorld& last_world() const { return *worlds_.back(); }
   // Runs `function` in a new fiber of the running process.
   void spawn(std::string_view name, runtime::FiberFunction function);
 
@@ -156,6 +157,11 @@ class Node {
   void reseed_disks();
   // The page cache holds no more than so much from now on.
   FaultId limit_page_cache(std::uint64_t bytes);
+  // Another process takes this much of the page cache. Such faults add up, and outlive the process.
+  FaultId take_memory(std::uint64_t bytes);
+  [[nodiscard]] std::uint64_t taken_memory() const;
+  // Called whenever `NodeOptions::handles_max` refuses a descriptor.
+  std::function<void()> on_descriptor_limit;
   // Empties the page cache: all reads are cold.
   FaultId drop_caches();
 
@@ -213,6 +219,7 @@ class Node {
   void update_prices();
   void update_drift();
   void update_nic_rate();
+  void update_page_cache();
   [[nodiscard]] LeakReport count_leaks(const NodeWorld& world) const;
 
   Simulation& simulation_;
@@ -253,6 +260,8 @@ class Node {
   ActiveFaults<> pauses_;
   ActiveFaults<std::uint64_t> cpu_percents_;
   ActiveFaults<std::uint64_t> nic_limits_;
+  ActiveFaults<std::uint64_t> taken_memory_;
+  std::uint64_t page_cache_bytes_ = options_.profile.page_cache_bytes;  // without that
   ActiveFaults<std::int64_t> drifts_;
   FaultId clock_fault_ = 0;
   FaultId cache_fault_ = 0;

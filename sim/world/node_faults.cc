@@ -87,7 +87,10 @@ bool Node::has_descriptor(std::size_t open, DescriptorUse use) {
     const std::size_t reserve = std::max(limit / 4, std::min<std::size_t>(64, limit / 2));
     return open < (use == DescriptorUse::accept ? limit - reserve : limit);
   };
-  if (!allows(options_.handles_max)) return false;
+  if (!allows(options_.handles_max)) {
+    if (on_descriptor_limit) on_descriptor_limit();
+    return false;
+  }
   bool allowed = true;
   for (const auto& [id, timed] : faults(TimedFaultKind::descriptor_limit)) {
     if (!timed.active(simulation_.now()) || allows(timed.options.descriptors_max)) continue;

@@ -147,7 +147,11 @@ class NodeWorld final : public runtime::World {
     return false;
   }
 
+  void declare_holdings(const std::shared_ptr<const runtime::HoldingsCounter>& counter) override { holdings = counter; }
+
   ThreadPools pools{*this};
+  std::weak_ptr<const runtime::HoldingsCounter> holdings;
+  std::uint64_t requests = 0;  // that were charged
 
   // Handles that the process holds.
   std::size_t open_files = 0;

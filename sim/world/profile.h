@@ -56,6 +56,7 @@ struct VmProfile {
   std::uint64_t dirty_bytes = 0;
   Duration expire = std::chrono::seconds{30};
   Duration interval = std::chrono::seconds{5};
+  std::uint64_t max_map_count = 0;  // 0: no limit
 };
 
 // Invariant: background < hard.

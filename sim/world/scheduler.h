@@ -88,9 +88,10 @@ class Scheduler {
 
   // What the running fiber computes.
   struct Work {
-    std::uint64_t debt_ps = 0;     // not begun yet, in picoseconds
-    Instant done_at;               // of what was begun
-    std::uint32_t peer = no_peer;  // see usage.h
+    std::uint64_t debt_ps = 0;         // not begun yet, in picoseconds
+    Instant done_at;                   // of what was begun
+    std::uint32_t peer = no_peer;      // see usage.h
+    std::uint64_t parsed_records = 0;  // since its last write of scaled data
   };
   [[nodiscard]] Work& work() {
     const runtime::Fiber* fiber = engine_.running();

@@ -55,6 +55,9 @@ void ThreadPools::run(runtime::Job& job) {
   job.run(costs);
   std::uint64_t work_ps = 0;
   costs.for_each([&](runtime::Cost cost, std::uint64_t count) { work_ps += node.price_ps(cost) * count; });
+  costs.for_each([&](runtime::Cost cost, std::uint64_t count) {
+    if (cost == runtime::Cost::record) world_.scheduler().work().parsed_records += count;
+  });
   node.simulation().hit(node.cpu_faults());
   const Duration work{std::max<std::int64_t>(static_cast<std::int64_t>(work_ps / 1000), 1)};
   if (!job_cores_ || metrics.threads != io_threads()) job_cores_.emplace(io_threads(), node.options().shared_cores);

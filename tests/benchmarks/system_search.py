@@ -11,10 +11,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "applications"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "applications"))
 import install
 
+HERE = Path(__file__).resolve().parent
 TOPICS = "orders", "checked", "paid", "shipped"
 
 

@@ -251,6 +251,14 @@ void add_sweep_options(CLI::App& command, squall::tools::SweepArguments& sweep) 
   squall::tools::add_time_option(command, sweep.time, sweep.date);
   add_target_options(command, sweep.target, sweep.keep);
   add_search_options(command, sweep, "1; with --vary 0, counted per variant");
+  CLI::Option* const limit =
+      command.add_option("--limit", sweep.limit, "KEY=A..B: find the value, from A towards B, at which a seed stops passing");
+  command.add_option("--margin", sweep.margin, "with --limit, fail unless the seeds pass this far from A, such as 30%")
+      ->needs(limit);
+  for (CLI::Option* other : command.get_options()) {
+    constexpr std::array usable{"scenarios", "--seeds", "--jobs", "--json", "--limit", "--margin", "--help"};
+    if (std::ranges::count(usable, other->get_name()) == 0) limit->excludes(other);
+  }
 }
 
 void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {

@@ -41,6 +41,15 @@ struct FaultStatus {
   std::uint64_t effects = 0;
 };
 
+// A pause or a crash of a running server that the load has caused.
+struct LoadFault {
+  FaultKind kind{};
+  NodeIndex node = 0;
+  Duration lasts{};
+  std::string name;
+  std::string description;  // for the timeline
+};
+
 // The links that a link fault affects, each once. They lead from each node in `from` to each node that is only in `to`. If
 // there is no such node, they connect all the nodes.
 [[nodiscard]] std::vector<std::pair<NodeIndex, NodeIndex>> links_between(const std::vector<NodeIndex>& from,
@@ -81,6 +90,8 @@ class FaultScheduler final {
   // The workloads have filled a disk. That is a disturbance until the heal, which doubles the size of all disks.
   // Returns false if it was already full.
   bool disk_filled(NodeIndex node);
+  // In load_faults.cc. Call it outside any fiber, at any time of the run.
+  void inject_by_load(const LoadFault& fault);
   // No fault fires any more, and what can be lifted is: links, disks, clocks' drift, pauses; nodes that are down are started.
   void heal();
   // Operator steps that have started continue after the heal.

@@ -40,6 +40,10 @@ class TopicPreloader {
     if (auto installed = restart_with_files(); !installed) return installed;
     if (!await([this] { return is_loaded(); })) return failure("load the files");
     if (!await([this] { return has_preferred_leaders() && is_loaded(); })) return failure("elect the preferred leaders");
+    // A follower that has asked the wrong leader waits before its next fetch.
+    const Duration backoff = cluster_.servers.front().config->milliseconds("replica.fetch.backoff.ms");
+    run_.driver.run_until("preloading", cluster_.now() + std::min<Duration>(backoff, std::chrono::minutes{1}) + RunDriver::step,
+                          nullptr);
     if (!await_uploads()) return failure("move the old segments to the object store");
     record_history();
     return {};

@@ -8,6 +8,7 @@
 #include "sim/engine/allowances.h"
 #include "sim/engine/client_settings.h"
 #include "sim/engine/client_versions.h"
+#include "sim/features/records/client_fleet.h"
 #include "sim/features/records/omitted_records.h"
 #include "sim/features/records/producer_churn.h"
 #include "sim/features/records/record_clients.h"
@@ -86,10 +87,13 @@ class ProducerClient final : public client::DeliveryListener {
     // Waking for each record is a large part of the cost of a fast producer, whose records wait for their batch anyway.
     Duration tick = std::min<Duration>(plan_.linger / 10, std::chrono::milliseconds{2});
     if (Duration{plan_.interval_ns} >= tick) tick = {};
+    if (plan_.fleet > 0) fleet_.emplace(cluster_, node_, world_, fleet_options(), plan_.fleet);
     std::optional<ProducerChurn> churn;
     if (plan_.churn_interval > Duration{} && effectively_idempotent()) churn.emplace(world_, producer_, plan_.churn_interval);
-    auto omitted =
-        stand_in_for_omitted_records(cluster_, model_, impact_, plan_, producer_, [this] { return keyed_partition(); });
+    const auto stand_in = [this] {
+      return stand_in_for_omitted_records(cluster_, model_, impact_, plan_, producer_, [this] { return keyed_partition(); });
+    };
+    auto omitted = fleet_ ? decltype(stand_in()){} : stand_in();
     std::optional<runtime::Task<void>> expiry_watch;
     if (may_expire_in_flight()) {
       expiry_watch.emplace(runtime::start_task(world_, "expiry-watch", [this] {
@@ -120,6 +124,7 @@ class ProducerClient final : public client::DeliveryListener {
     count_unsent();
     uncounted_from_.reset();
     checks_.availability().stopped(plan_.index, cluster_.now());
+    if (fleet_) fleet_->finish();
     static_cast<void>(producer_.flush(world_.now() + plan_.delivery_timeout));
     omitted = {};
     producer_.close(world_.now() + plan_.request_timeout);
@@ -190,7 +195,16 @@ class ProducerClient final : public client::DeliveryListener {
     impact_.unsent(records);
   }
 
-  [[nodiscard]] bool effectively_idempotent() const { return plan_.idempotence && plan_.acks == "all" && plan_.in_flight <= 5; }
+  // The clients of a fleet have their own producer ids, so their records have no order, and a caller's retry is a duplicate.
+  [[nodiscard]] bool effectively_idempotent() const {
+    return plan_.idempotence && plan_.acks == "all" && plan_.in_flight <= 5 && plan_.fleet == 0;
+  }
+
+  [[nodiscard]] client::ProducerOptions fleet_options() {
+    client::ProducerOptions options = producer_settings(plan_);
+    options.on_error = [this](const client::Error& error) { impact_.error("producer", error); };
+    return options;
+  }
 
   [[nodiscard]] bool may_be_duplicated(const client::Delivery& delivery) const {
     return delivery.retried && (has_resent_in_doubt_ || !effectively_idempotent());
@@ -239,6 +253,7 @@ class ProducerClient final : public client::DeliveryListener {
 
   [[nodiscard]] client::ProducerOptions options() {
     client::ProducerOptions options = producer_settings(plan_);
+    if (plan_.fleet > 0) options.idempotence = false;  // this producer stays idle, and needs no id
     options.on_error = [this](const client::Error& error) {
       impact_.error("producer", error);
       last_error_at_ = cluster_.now();
@@ -323,7 +338,7 @@ class ProducerClient final : public client::DeliveryListener {
     if (added.any()) use_partitions(added.known_to(producer_.cluster(), plan_.topic));
     const std::size_t count = partitions_.size();
     const bool is_librdkafka = plan_.client.profile == ClientProfile::librdkafka;
-    if (choice_ == Choice::random) return random_.below(count);
+    if (choice_ == Choice::random || (fleet_ && !is_hashed(key))) return random_.below(count);
     if (is_hashed(key)) return partition_of_key(key, count);
     if (choice_ == Choice::in_turn || choice_ == Choice::by_key) return turn_++ % count;
     if (is_librdkafka) return sticky_.by_time(count, world_.now(), plan_.client.sticky_linger, loads_, random_);
@@ -419,7 +434,7 @@ class ProducerClient final : public client::DeliveryListener {
     }
     impact_.sent(stream);
     ++model_.tally.records_sent;
-    const auto sent = producer_.send(record, this, slot);
+    const auto sent = fleet_ ? fleet_->send(record, *this, slot) : producer_.send(record, this, slot);
     if (sent) return;
     if (keys != nullptr) keys->resolved(key);
     impact_.rejected(stream, sent.error());
@@ -469,6 +484,7 @@ class ProducerClient final : public client::DeliveryListener {
   client::PartitionLoads loads_ = [this](std::size_t partition) { return producer_.load(plan_.topic, partition); };
   client::Producer producer_;
   WatchedProducer watched_{node_, producer_};
+  std::optional<ClientFleet> fleet_;
 };
 
 }  // namespace

@@ -9,10 +9,19 @@ namespace {
 
 void raise_peak(std::int64_t& peak, std::int64_t value) { peak = std::max(peak, value); }
 
+void note_credits(std::vector<CreditUse>& uses, const MachineWork::Credits& bucket) {
+  auto use = std::ranges::find(uses, bucket.name, &CreditUse::name);
+  if (use == uses.end()) use = uses.insert(use, {std::string{bucket.name}, bucket.left_share});
+  use->lowest_share = bucket.ran_out_at ? 0 : std::min(use->lowest_share, bucket.left_share);
+  if (!use->ran_out) use->ran_out = bucket.ran_out_at;
+}
+
+}  // namespace
+
 // Scaling divides the rate of churn, but keeps every long-lived producer. Those are assumed to write to all partitions.
 ProducerStateSize real_producer_state(const Cluster& cluster, const ServerInspector& process) {
   const ProducerStateSize state = process.producer_state();
-  const auto churns = [](const WorkloadPlan& one) { return one.churn_interval > Duration{}; };
+  const auto churns = [](const WorkloadPlan& one) { return one.churn_interval > Duration{} || one.fleet > 0; };
   if (cluster.plan.scale == 1 || std::ranges::none_of(cluster.plan.workloads, churns)) return state;
   std::map<std::string_view, std::int64_t> per_replica;
   for (const TopicPlan& topic : cluster.plan.topics) per_replica[topic.name] = cluster.healed ? 1 : 0;  // the run's own probe
@@ -28,15 +37,6 @@ ProducerStateSize real_producer_state(const Cluster& cluster, const ServerInspec
   const std::int64_t entries = state.entries + std::max<std::int64_t>(0, churned) * (cluster.plan.scale - 1);
   return {state.replicas, entries, in_proportion(state.bytes, entries, state.entries)};
 }
-
-void note_credits(std::vector<CreditUse>& uses, const MachineWork::Credits& bucket) {
-  auto use = std::ranges::find(uses, bucket.name, &CreditUse::name);
-  if (use == uses.end()) use = uses.insert(use, {std::string{bucket.name}, bucket.left_share});
-  use->lowest_share = bucket.ran_out_at ? 0 : std::min(use->lowest_share, bucket.left_share);
-  if (!use->ran_out) use->ran_out = bucket.ran_out_at;
-}
-
-}  // namespace
 
 void DeviceLoad::sample(const MachineWork::Device& given, Instant now) {
   MachineWork::Device done = done_.back().work;

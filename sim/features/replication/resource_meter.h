@@ -12,6 +12,9 @@
 
 namespace squall::scenarios {
 
+// In real units, also in a scaled run.
+[[nodiscard]] ProducerStateSize real_producer_state(const Cluster& cluster, const ServerInspector& process);
+
 // The load of one device over a sliding window. Work that is queued at once counts as the device gets through it, so the load
 // never exceeds the device's capacity.
 class DeviceLoad {

@@ -6,6 +6,7 @@
 #include "sim/features/compaction/keys/compaction_keys.h"
 #include "sim/features/groups/keys/groups_keys.h"
 #include "sim/features/link/keys/link_keys.h"
+#include "sim/features/memory/keys/memory_keys.h"
 #include "sim/features/quorum/keys/quorum_keys.h"
 #include "sim/features/records/keys/records_keys.h"
 #include "sim/features/security/keys/security_keys.h"
@@ -32,6 +33,7 @@ std::span<const FeatureKeys* const> all_feature_keys() {
       &tiered_feature_keys,
       &servers_feature_keys,
       &applications_feature_keys,
+      &memory_feature_keys,
   };
   // clang-format on
   return list;

@@ -298,6 +298,9 @@ RunEstimate data_cost(const Scenario& scaled) {
       add_cost(total, unit_costs::mirrored_batch, batches);
       add_cost(total, unit_costs::tracked_record, load.records);
     }
+    // A client's life has about as many transfers as this many batches.
+    constexpr std::int64_t transfers_per_client = 30;
+    if (workload.fleet > 0) add_cost(total, unit_costs::batch_transfer, rounded_ratio(load.records, transfers_per_client));
     if (workload.churn) {
       const std::int64_t ids = rounded_ratio(workload.churn->least(), scaled.run.duration.count(), 1'000'000'000'000);
       add_cost(total, unit_costs::producer_id, rounded_ratio(std::min(ids, load.records), topic->replication));

@@ -148,6 +148,7 @@ class Scaler {
     if (workload.rate) divide(*workload.rate);
     for (RateChange& change : workload.rate_changes) change.to = divided(change.to);
     if (workload.churn) divide(*workload.churn);
+    workload.fleet = divided(workload.fleet);
     for (Value* value : {&workload.records, &workload.buffer_records, &workload.request_size}) divide(*value);
     // With room for only a few records, the first one for a failed broker would block the producer.
     constexpr std::int64_t buffered_records_min = 4;
@@ -289,6 +290,8 @@ FactorLimit factor_limit_of(const Scenario& real, WorkloadSpec workload) {
   if (std::ranges::any_of(workload.operations, is_conformance_round)) {
     return {1, "tests exact limits of the API"};
   }
+  if (workload.fleet > 0 && (real.cluster.limits.heap > 0 || real.cluster.limits.open_files > 0))
+    return {1, "would open too few connections to test `heap` or `open_files`"};
   if (workload.kind == WorkloadKind::consume) {
     std::int64_t work = sampled_mean(workload.work);
     for (const auto& [index, own] : workload.partition_work) work = std::max(work, sampled_mean(own));

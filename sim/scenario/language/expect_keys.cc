@@ -50,6 +50,7 @@ std::optional<Value> impact_bound_of(const toml::node& node, const ImpactBoundKe
 
 std::string_view impact_bound_form(const ImpactBoundKey& key) {
   if (key.member == &ImpactBounds::producer_ids_max) return "must be a number of producer ids, such as 100000";
+  if (key.member == &ImpactBounds::heap_max) return R"(must be a size such as "< 4GB", or a share of the heap such as "< 70%")";
   switch (key.form) {
     case BoundForm::count: return R"(must be a number of records, such as 0 or "<= 100")";
     case BoundForm::time: return R"(must be a time above zero, such as "< 5s")";
@@ -220,6 +221,8 @@ void check_impact_bounds(Section expect, const Scenario& scenario) {
     if (!(bounds.*key.member)) continue;
     if (const std::string_view missing = missing_for_bound(key.subject, scenario); !missing.empty()) {
       expect.fail(key.name, fmt::format("has nothing to measure; add {}, or remove this key", missing));
+    } else if (key.member == &ImpactBounds::heap_max && scenario.cluster.limits.heap == 0) {
+      expect.fail(key.name, "has nothing to measure; add cluster.heap, or remove this key");
     } else if (conflicts_with_core(key, scenario)) {
       expect.fail(key.name, "would count the server that run.core isolates as an incident; remove one of the two keys");
     }

@@ -107,6 +107,8 @@ std::vector<HardwareKey> hardware_keys(sim::HardwareProfile& profile) {
        sets_members(vm.expire)},
       {"vm", "dirty_writeback", schema::duration(milliseconds{10}), "interval of the search for such files (default: 5s)",
        sets_members(vm.interval)},
+      {"vm", "max_map_count", schema::count(2), "a broker exits if it has more than half as many segments (default: no limit)",
+       sets_members(vm.max_map_count)},
   };
   add_burst_keys(keys, "disk", disk.byte_burst, disk.io_burst);
   add_burst_keys(keys, "all_disks", profile.all_disks.byte_burst, profile.all_disks.io_burst);
@@ -192,6 +194,7 @@ void describe_hardware_keys(std::vector<KeyTable>& tables) {
 
 sim::HardwareProfile configured_profile(const ClusterSpec& cluster) {
   sim::HardwareProfile profile = *sim::profile_named(cluster.hardware);
+  cluster.limits.apply_to(profile);
   if (cluster.hardware_settings.empty()) return profile;
   if (cluster.disk_size) profile.disk.capacity_bytes = static_cast<std::uint64_t>(cluster.disk_size->least());
   for (const HardwareKey& key : hardware_keys(profile)) {

@@ -34,6 +34,7 @@ struct ImpactBounds {
   std::optional<Value> disk_load_max;     // bytes per second or a share
   std::optional<Value> network_load_max;  // bytes per second or a share
   std::optional<Value> producer_ids_max;
+  std::optional<Value> heap_max;  // bytes or a share
   std::optional<Value> commit_gap_max;
   std::int64_t expired_min = 0;   // with fewer the run is inconclusive
   std::int64_t requests_min = 1;  // likewise, if it has real clients
@@ -67,7 +68,7 @@ struct ImpactBoundKey {
   std::string_view help;
 };
 
-inline constexpr std::array<ImpactBoundKey, 22> impact_bound_keys{{
+inline constexpr std::array<ImpactBoundKey, 23> impact_bound_keys{{
     {"lost_max", &ImpactBounds::lost_max, BoundForm::count, BoundSubject::produced,
      "No more acknowledged records are lost than the scenario allows.",
      "lost acknowledged records; checked when a loss is detected, or for acks = 0 and corruption at the final read"},
@@ -132,6 +133,9 @@ inline constexpr std::array<ImpactBoundKey, 22> impact_bound_keys{{
     {"producer_ids_max", &ImpactBounds::producer_ids_max, BoundForm::count, BoundSubject::broker_internals,
      "No broker keeps the state of more producers than the scenario allows.",
      "producer ids that a broker keeps, summed over its replicas; simulator only"},
+    {"heap_max", &ImpactBounds::heap_max, BoundForm::size_or_share, BoundSubject::broker_internals,
+     "No server keeps more in its heap than the scenario allows.",
+     R"(live heap of a server, such as "4GB", or its share of `cluster.heap`, such as "70%"; simulator only)"},
 }};
 
 }  // namespace squall::scenarios

@@ -77,6 +77,9 @@ void check_client(Section& section, WorkloadSpec& workload) {
                                  (!workload.acks.is_fixed() || workload.acks == Value::word("all"));
   // A workload's `acks` overrides a file's enable.idempotence.
   if (!may_be_idempotent && has("properties")) workload.idempotence = Value::word("false");
+  if (workload.fleet > 0 && workload.churn)
+    section.fail("churn", "has no effect with `fleet`, whose clients are all new; remove it");
+  if (workload.fleet > 0 && !has("rate")) section.fail("fleet", R"(needs `rate`, the new clients per second, such as "200/s")");
   if (workload.churn && !may_be_idempotent) {
     section.fail("churn", R"(needs idempotence = true and acks = "all": other producers have no producer id)");
   }

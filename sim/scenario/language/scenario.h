@@ -22,6 +22,7 @@
 #include "sim/scenario/language/http_spec.h"
 #include "sim/scenario/language/impact_bounds.h"
 #include "sim/scenario/language/link_spec.h"
+#include "sim/scenario/language/machine_limits.h"
 #include "sim/scenario/language/outcome_spec.h"
 #include "sim/scenario/language/schema_spec.h"
 #include "sim/scenario/language/selector.h"
@@ -64,6 +65,7 @@ struct ClusterSpec {
   std::string hardware;
   ConfigEntries costs;              // prices that differ from those of `hardware`; fixed times
   ConfigEntries hardware_settings;  // such as "disk.iops", sorted; see hardware_keys.h
+  MachineLimits limits;
   std::int64_t shared_cores = 0;    // of one host that runs all servers; 0: each has its own machine
   ConfigEntries config;             // of every node
   ConfigEntries broker_config;      // of those with the broker role; wins over `config`
@@ -184,6 +186,7 @@ struct ClientSpec {
 
 struct ProduceSpec {
   std::optional<Value> churn;
+  std::int64_t fleet = 0;                // the most short-lived clients at a time; 0: none
   std::vector<RateChange> rate_changes;  // in time order, not overlapping
   Value records, record_size, keys, headers, partition;
   Value acks, idempotence, first_sequence, in_flight, retries, ack_timeout, delivery_timeout;

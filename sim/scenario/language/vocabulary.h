@@ -38,6 +38,7 @@ enum class FaultKind : std::uint8_t {
   phantom_write,
   wipe,
   page_cache,
+  memory_hog,
   drop_cache,
   clock_drift,
   clock_jump,

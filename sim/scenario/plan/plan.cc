@@ -70,6 +70,8 @@ void plan_produce(const WorkloadSpec& spec, WorkloadPlan& plan) {
   plan.headers = spec.headers.least();
   plan.delivery_timeout = Duration{spec.delivery_timeout.least()};
   if (spec.churn) plan.churn_interval = Duration{client_interval_ns(*spec.churn, plan.clients)};
+  const auto machines = static_cast<std::int64_t>(plan.clients);
+  if (spec.fleet > 0) plan.fleet = std::max<std::int64_t>(spec.fleet / machines, 1);
   plan.records = spec.records.least();
 }
 

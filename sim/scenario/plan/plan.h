@@ -151,6 +151,7 @@ struct ProducePlan {
   Duration delivery_timeout{};
   Duration retry_backoff_max = std::chrono::seconds{1};
   std::int64_t records = 0;
+  std::int64_t fleet = 0;     // the most short-lived clients of each machine at a time; 0: none
   Duration churn_interval{};  // between two new producer ids of one client; 0: none
 };
 

@@ -150,6 +150,9 @@ std::expected<RunResult, LanguageError> run_hosted(const Scenario& scenario, con
   details->platform = identity.platform;
   details->inputs = identity.variables;
   if (scenario.cluster.shared_cores > 0) details->ignored_settings.emplace_back("cluster.shared_cores");
+  for (std::string& key : scenario.cluster.limits.given_keys())
+    details->ignored_settings.push_back(key == "cluster.instance" || key == "cluster.memory" ? "the memory limit of " + key
+                                                                                             : std::move(key));
   add_dropped_properties(scenario, *details);
   add_unused_kafka_settings(scenario.cluster, *programs, *details);
   const auto log_levels = ServerLogLevels::parse(hosted.server_log, identity.has_apache_kafka);

@@ -42,6 +42,7 @@ std::vector<std::string> settings_ignored_by_real_targets(const Scenario& scenar
   if (!cluster.costs.empty()) keys.emplace_back("cluster.costs");
   if (!cluster.hardware_settings.empty()) keys.emplace_back("its changed limits");
   if (cluster.shared_cores > 0) keys.emplace_back("cluster.shared_cores");
+  std::ranges::move(cluster.limits.given_keys(), std::back_inserter(keys));
   if (cluster.disk_size) keys.emplace_back("cluster.disk_size");
   if (cluster.page_cache) keys.emplace_back("cluster.page_cache");
   if (cluster.clock_skew) keys.emplace_back("cluster.clock_skew");

@@ -92,17 +92,6 @@ DataMeter::DataMeter(const Plan& plan, sim::TrafficObserver& next) : next_{next}
   scale_.factor = static_cast<std::uint32_t>(plan.scale);
   scale_.is_timed = plan.outside_clients;  // otherwise the runner sets it
   scale_.is_data_file = [this](std::string_view path) { return is_data_file(path); };
-  constexpr std::int64_t batch_framing_bytes = 70;
-  std::int64_t records = 0;  // in a minute; a producer without a rate counts as 1,000 per second and client
-  std::int64_t bytes = 0;
-  for (const WorkloadPlan& workload : plan.workloads) {
-    if (workload.record_size_max == 0) continue;
-    const std::int64_t interval_ns = workload.interval_ns > 0 ? workload.interval_ns : 1'000'000;
-    const std::int64_t count = 1 + static_cast<std::int64_t>(workload.clients) * 60'000'000'000 / interval_ns;
-    records += count;
-    bytes += count * (sampled_mean(workload.record_size) + batch_framing_bytes);
-  }
-  if (records > 0) scale_.record_bytes = static_cast<std::uint64_t>(bytes / records);
 }
 
 // DIR/TOPIC-INDEX/OFFSET.log. The cleaner adds a suffix to the file, and a move between disks adds `.ID-future` to its folder.

@@ -32,6 +32,7 @@ sim::HardwareProfile hardware_of(const ClusterSpec& cluster) {
   for (const auto& [name, price] : cluster.costs) {
     if (!states_latency || name != "network_hop") sim::set_price(profile, *sim::price_named(name), Duration{price.least()});
   }
+  cluster.limits.apply_quota_to(profile);
   return profile;
 }
 

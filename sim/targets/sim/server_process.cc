@@ -212,6 +212,11 @@ class ServerProcess final : public broker::NodeHost {
 
   void serve() {
     node_.set_stop_handler([this] { request_stop(); });
+    if (const Duration time = setup_.scenario.cluster.limits.start_time; time > Duration{} && node_.incarnation() > 1) {
+      stop_waiter_ = world_.current_fiber();
+      for (const Instant end = world_.now() + time; world_.now() < end && !stop_requested_;) (void)world_.park_until(end);
+      stop_waiter_.reset();
+    }
     (void)broker::run_node(world_, *launch_.config, *this);  // `failed` has reported the error
     setup_.processes.stopped_serving(node_.index());
   }

@@ -36,6 +36,14 @@ AppliedFault limit_page_cache(const FaultSpec& spec, sim::Node& node, Random& ra
   return {{}, node.limit_page_cache(bytes), fmt::format("{} has its page cache limited to {}", node.name(), bytes_text(bytes))};
 }
 
+AppliedFault take_memory(const FaultSpec& spec, sim::Node& node, Random& random) {
+  const std::uint64_t bytes = sample_count(spec, "bytes", random);
+  const Duration lasts = spec.value("for").draw_duration(random);
+  return undone_after(
+      lasts, node, node.take_memory(bytes),
+      fmt::format("another process takes {} of the memory of {} for {}", bytes_text(bytes), node.name(), show(lasts)));
+}
+
 AppliedFault jump_clock(const FaultSpec& spec, sim::Node& node, Random& random) {
   const Duration by = spec.value("by").draw_duration(random);
   return {{}, node.jump_clock(by), fmt::format("the clock of {} jumps by {}", node.name(), show(by))};
@@ -80,6 +88,7 @@ std::optional<AppliedFault> SimulatedFaults::inject_on_node(const FaultSpec& spe
     case FaultKind::slow_cpu: return slow_cpu(spec, machine, random);
     case FaultKind::bandwidth: return limit_bandwidth(spec, machine, random);
     case FaultKind::page_cache: return limit_page_cache(spec, machine, random);
+    case FaultKind::memory_hog: return take_memory(spec, machine, random);
     case FaultKind::drop_cache:
       return AppliedFault{{}, machine.drop_caches(), fmt::format("{} drops its page cache", machine.name())};
     case FaultKind::clock_jump:

@@ -39,6 +39,9 @@ class SimulatedFaults final : public FaultInjector {
   [[nodiscard]] bool is_stopping(NodeIndex node) const override { return nodes_.machine(node).stopping(); }
   void heal_network() override;
   void heal_node(NodeIndex node) override;
+  void hold_cores(NodeIndex node, Duration time) override {
+    nodes_.machine(node).cores().occupy(simulation_.now(), simulation_.now() + time);
+  }
   void double_disk_sizes(NodeIndex node) override;
 
   // A coverage probe was hit for the first time in the run.

@@ -6,6 +6,7 @@
 #include "sim/scenario/plan/node_config.h"
 #include "sim/targets/sim/hardware.h"
 #include "sim/targets/sim/replica_files.h"
+#include "sim/world/node_world.h"
 
 namespace squall::scenarios {
 namespace {
@@ -36,6 +37,8 @@ sim::NodeOptions machine_options(const TargetSetup& setup, const NodeSpec& spec)
   if (plan.page_cache) options.profile.page_cache_bytes = static_cast<std::uint64_t>(*plan.page_cache);
   if (plan.disk_size) options.profile.disk.capacity_bytes = static_cast<std::uint64_t>(*plan.disk_size);
   options.clock.skew = plan.clock_skew;
+  if (const std::int64_t limit = setup.scenario.cluster.limits.open_files; limit > 0)
+    options.handles_max = static_cast<std::size_t>(limit);
   if (spec.role == NodeRole::zookeeper) {
     options.disks.push_back({.mount = std::string{ensemble_mount}});
     return options;
@@ -133,6 +136,17 @@ std::vector<LoggedBatch> SimulatedNodes::logged_batches(NodeIndex node, const st
 
 ByteBuffer SimulatedNodes::read_log(NodeIndex node, const std::string& path, LogCursor& cursor, Offset until) {
   return read_log_files(machine(node), path, cursor, until);
+}
+
+runtime::Holdings SimulatedNodes::holdings(NodeIndex node) const {
+  const auto counter = machine(node).last_world().holdings.lock();
+  return counter ? (*counter)() : runtime::Holdings{};
+}
+
+ProcessWork SimulatedNodes::process_work(NodeIndex node) const {
+  sim::Node& host = machine(node);
+  return {static_cast<std::int64_t>(host.last_world().requests), host.nic_in().work().bytes + host.nic_in().flow_work.bytes,
+          static_cast<std::int64_t>(host.taken_memory())};
 }
 
 MachineWork SimulatedNodes::machine_work(NodeIndex node) const {

@@ -72,6 +72,11 @@ class SimulatedNodes final : public NodeInspector {
   [[nodiscard]] std::vector<StoredBatch> stored_batches(NodeIndex node, const std::string& path) override;
   [[nodiscard]] std::vector<LoggedBatch> logged_batches(NodeIndex node, const std::string& path, PreloadDetail detail) override;
   [[nodiscard]] ByteBuffer read_log(NodeIndex node, const std::string& path, LogCursor& cursor, Offset until) override;
+  [[nodiscard]] runtime::Holdings holdings(NodeIndex node) const override;
+  [[nodiscard]] ProcessWork process_work(NodeIndex node) const override;
+  void on_descriptor_limit(NodeIndex node, const std::function<void()>& handler) override {
+    machine(node).on_descriptor_limit = handler;
+  }
   [[nodiscard]] MachineWork machine_work(NodeIndex node) const override;
   [[nodiscard]] std::vector<DiskUse> disk_use(NodeIndex node) const override;
   [[nodiscard]] Leftovers leftovers(NodeIndex node) const override;

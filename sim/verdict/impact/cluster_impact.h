@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/base/time.h"
+#include "sim/verdict/impact/memory_use.h"
 #include "sim/verdict/partition_increase.h"
 
 namespace squall::scenarios {
@@ -110,6 +111,7 @@ struct ClusterImpact {
   std::optional<std::vector<Rebuild>> rebuilds;  // by start time
   std::vector<ResourcePeaks> resources;
   std::vector<ServerStart> starts{};  // the longest first, without very short ones
+  std::vector<MemoryUse> memory{};
 
   // The unfinished rebuild that will take longest, or else the longest finished one. Null if there is none.
   [[nodiscard]] const Rebuild* worst_rebuild() const;

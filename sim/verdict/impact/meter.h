@@ -64,6 +64,7 @@ class ImpactMeter {
   void add_outside_clients(std::function<void(Impact&)> add) { add_outside_clients_ = std::move(add); }
   // `finish` calls `measure` for the figures of the cluster.
   void measure_cluster_with(std::function<ClusterImpact()> measure) { measure_cluster_ = std::move(measure); }
+  void measure_memory_with(std::function<std::vector<MemoryUse>()> measure) { measure_memory_ = std::move(measure); }
   // `finish` calls `add` first, for the figures and notes of a feature.
   void on_finish(std::function<void(Impact&)> add) { on_finish_.push_back(std::move(add)); }
   void add_note(std::string note) { notes_.push_back(std::move(note)); }
@@ -187,6 +188,7 @@ class ImpactMeter {
   std::map<std::pair<std::size_t, Operation>, OperationMeter> operations_;  // by workload
   std::map<std::size_t, CommittedReads> committed_reads_;                   // likewise
   std::function<ClusterImpact()> measure_cluster_;
+  std::function<std::vector<MemoryUse>()> measure_memory_;
   Instant disturbed_{};               // the last fault, phase, election or rebalance
   std::size_t timeline_entries_ = 0;  // at the last sample
   std::vector<std::function<void(Impact&)>> on_finish_;

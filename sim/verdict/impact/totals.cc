@@ -312,6 +312,7 @@ Impact ImpactMeter::finish() {
   for (auto& [workload, reads] : committed_reads_) reads.close(cluster_.now());
   add_operations(impact);
   if (measure_cluster_) impact.cluster = measure_cluster_();
+  if (measure_memory_) impact.cluster.memory = measure_memory_();
   add_latencies(impact);
   add_brokers(impact);
   add_failures(impact);

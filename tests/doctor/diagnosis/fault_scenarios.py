@@ -78,6 +78,7 @@ FAULTS = {
     "disk_capacity": (f'{NODE}, bytes = "1500kB"', {}),
     "page_cache": (f'{NODE}, bytes = "1MB"', {}),
     "drop_cache": (NODE, {}),
+    "memory_hog": (f'{NODE}, bytes = "1GB", for = "60s"', {}),
     "bit_rot": (f'{NODE}, file = "segment", flips = 5', SCRUBBED),
     "misdirected_write": (f"{NODE}, writes = 20", SCRUBBED),
     "phantom_write": (f"{NODE}, writes = 20", SCRUBBED),

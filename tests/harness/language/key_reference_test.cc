@@ -191,6 +191,9 @@ std::map<std::string_view, PrinterSample> printer_samples() {
   return {
       {"cluster.brokers", {"controllers = 1\n", ""}},
       {"cluster.disk", {"", "{ iops = 7 }"}},
+      {"cluster.instance", {"", "'m5.large'"}},
+      {"cluster.open_files", {"", "700"}},
+      {"producer.fleet", {"rate = '7/s'\n", ""}},
       {"run.date", {"", "2030-01-31T23:59:30Z"}},
       {"cluster.all_disks", {"", "{ iops = 7 }"}},
       {"cluster.network", {"", "{ bandwidth = 7000 }"}},
@@ -300,6 +303,7 @@ TEST(KeyReference, ThePrinterKeepsEveryKey) {
         return parse_scenario(base + after, "x.toml", "x") && some_value_is_printed(base + after, candidates);
       };
       EXPECT_TRUE(is_printed_with("") || is_printed_with(cluster) || is_printed_with(clients) || is_printed_with(secured) ||
+                  is_printed_with("[cluster]\nheap = '1GB'\n") ||
                   is_printed_with("[[application]]\nname = 'a'\ncommand = ['a']\n"))
           << name << ": give its row a writer, or give this test a valid sample for it";
     }

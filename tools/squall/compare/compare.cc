@@ -29,6 +29,7 @@
 #include "tools/squall/host/assert_report.h"
 #include "tools/squall/host/child_runs.h"
 #include "tools/squall/host/exit_codes.h"
+#include "tools/squall/host/memory_limit.h"
 #include "tools/squall/host/output_paths.h"
 #include "tools/squall/host/status_line.h"
 
@@ -383,6 +384,11 @@ int compare_command(const CompareArguments& arguments) {
   const NamedPath profile{"the profile", setup->profile == setup->hardware ? "" : setup->profile};
   const auto writable = check_output_paths({profile}, {{"--csv", arguments.csv}, {"--page", arguments.page}});
   if (!writable) return complain(writable.error(), arguments.json, exit_usage);
+  for (const GridPoint& point : grid->points) {
+    const auto scenario = point.parsed();
+    const auto fits = scenario ? check_run_fits(*scenario, grid->seeds.first) : std::unexpected(scenario.error());
+    if (!fits) return complain(fits.error(), arguments.json, exit_usage);
+  }
   const auto begun = std::chrono::steady_clock::now();
   const std::size_t jobs = arguments.jobs != 0 ? arguments.jobs : std::max(1U, std::thread::hardware_concurrency());
   Comparison comparison{*grid, jobs, !arguments.json, !arguments.page.empty()};

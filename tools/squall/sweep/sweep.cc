@@ -9,6 +9,7 @@
 #include "tools/squall/host/exit_codes.h"
 #include "tools/squall/host/memory_limit.h"
 #include "tools/squall/sweep/differential.h"
+#include "tools/squall/sweep/limit_search.h"
 #include "tools/squall/sweep/scenario_runs.h"
 #include "tools/squall/sweep/sweep_loop.h"
 #include "tools/squall/sweep/sweep_programs.h"
@@ -116,6 +117,7 @@ std::expected<SweepSettings, std::string> settings_of(const SweepArguments& argu
 
 int sweep_command(const SweepArguments& arguments) {
   const auto reject = [&](const std::string& why) { return complain(printable(why), arguments.json, exit_usage); };
+  if (!arguments.limit.empty()) return limit_command(arguments);
   const auto settings = settings_of(arguments);
   if (!settings) return reject(settings.error());
   for (const SweepScenario& one : settings->scenarios) {

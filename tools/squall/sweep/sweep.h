@@ -26,6 +26,8 @@ struct SweepArguments {
   std::string junit;                      // a file
   std::string out;                        // the folder for the files of failed runs; empty: next to `results`
   std::vector<std::string> vary;          // each "KEY=a,b,c"
+  std::string limit;                      // "KEY=A..B"
+  std::string margin;                     // that `limit` must find
   std::string target;                     // the value of --target
   std::string keep;                       // a directory for the logs and data of a real target
   std::string time;                       // of applications

@@ -24,6 +24,9 @@ void add_producer_load_keys(Keys& keys, WorkloadSpec& spec) {
       .reads([](Section& in, KeyName key) { in.know(key); });
   keys.add("churn", &spec.churn, rate(), "",
            R"(new idempotent producers, such as "1000/s"; at most one per record (default: none))");
+  keys.add("fleet", &spec.fleet, count(1, 100'000), "",
+           "each record has a new client, which connects, writes it and exits. Up to this many run at once (default: the "
+           "clients last)");
   keys.add("rate_changes", "",
            "up to 1,000 changes in time order, such as [{ at = \"10s\", to = \"2k/s\", over = \"5s\" }]. The optional `over` "
            "makes a linear ramp. Values must be fixed, and `to` positive")

@@ -23,7 +23,7 @@ void add_delivery_remedies(RemedyList& list, const WorkloadPlan& producer) {
     if (client.retries == 0) settings.push_back({"retries", "2147483647"});
     list.add({duplicates}, std::move(settings));
   }
-  if (producer.idempotence)
+  if (producer.idempotence && producer.fleet == 0)
     list.set_on_servers({duplicates}, "producer.id.expiration.ms", "86400000", "more memory on the brokers");
   if (client.retries < 1'000) list.add({failed_sends}, {{"retries", "2147483647"}});
   const Duration delivery = producer.delivery_timeout;

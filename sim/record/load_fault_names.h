@@ -1,0 +1,11 @@
+// The names of the faults that the load causes, and no scenario has scripted.
+#pragma once
+
+#include <string_view>
+
+namespace squall::scenarios {
+
+inline constexpr std::string_view collection_fault_name = "garbage-collection";
+inline constexpr std::string_view out_of_memory_fault_name = "out-of-memory";
+
+}  // namespace squall::scenarios

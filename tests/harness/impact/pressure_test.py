@@ -1,0 +1,208 @@
+"""Harm that the load causes: memory, machine limits, fleets, and the search for a limit. pressure_test.py SQUALL"""
+
+import json
+import pathlib
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+import unittest
+
+SQUALL = str(pathlib.Path(sys.argv.pop(1)).resolve())
+SMALL_CLEANER = "config.log.cleaner.dedupe.buffer.size = 2000000"
+LEAK = 'produce = "t", rate = "1000/s", churn = "1000/s", clients = 4, record_size = 40'
+
+
+def scenario(cluster, workload, more="", *, duration="10s", topic="partitions = 2"):
+    return (f'title = "t"\ncluster = {{ {cluster} }}\ntopic = [{{ name = "t", {topic} }}]\nworkload = [{{ {workload} }}]\n'
+            f'run.duration = "{duration}"\n{more}\n')
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def squall(self, source, *arguments, code=0):
+        (self.folder / "s.toml").write_text(source)
+        done = subprocess.run([SQUALL, arguments[0], "s.toml", *arguments[1:]], cwd=self.folder, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, code, done.stdout[:1500] + done.stderr)
+        return json.loads(done.stdout) if "--json" in arguments else done.stdout + done.stderr
+
+    def impact(self, source, *arguments):
+        return self.squall(source, "run", "--json", *arguments)["impact"]
+
+
+class Memory(Case):
+    def test_the_heap_holds_what_the_load_creates(self):
+        impact = self.impact(scenario('heap = "1GB"', LEAK, duration="5s"), "--verify")
+        (memory,) = impact["memory"]
+        self.assertAlmostEqual(memory["holders"]["producer ids"] / 486, impact["producer_ids"], delta=100)
+        self.assertEqual((memory["holders"]["replicas"], memory["exits"], memory["outcome"]), (2 * 6040, 0, "none"))
+        self.assertNotIn("memory", self.impact(scenario("brokers = 1", LEAK, duration="1s")))
+
+    def test_a_leak_ends_in_a_crash_loop_unless_the_ids_expire(self):
+        cluster = f'heap = "32MiB", {SMALL_CLEANER}'
+        report = self.squall(scenario(cluster, LEAK, duration="60s"), "run", "--json", code=1)
+        (memory,) = report["impact"]["memory"]
+        self.assertEqual(memory["outcome"], "lasting")
+        self.assertGreater(min(memory["exits"], memory["full_collections"]), 1)
+        self.assertRegex(str(report["answer"]["lines"]), "OutOfMemoryError.*for producer ids")
+        self.assertIn("heap-model", str(report["known_differences"]))
+        expiry = ", config.producer.id.expiration.ms = 5000, config.producer.id.expiration.check.interval.ms = 1000"
+        self.assertEqual(self.impact(scenario(cluster + expiry, LEAK, duration="30s"))["memory"][0]["outcome"], "none")
+
+    def test_another_process_gets_the_server_killed_only_beyond_the_memory(self):
+        def exits(size):
+            fault = f'fault = [{{ at = "2s", memory_hog = {{ bytes = "{size}", for = "3s" }} }}]'
+            return self.impact(scenario('heap = "1GB", memory = "4GB"', 'produce = "t", rate = "10/s"', fault, duration="20s"))["memory"][0]
+
+        self.assertEqual(exits("3GB")["exits"], 0)
+        killed = exits("3.9GB")
+        self.assertEqual((killed["exits"] > 1, killed["outcome"]), (True, "recovered"))
+
+    def test_too_many_segments_exceed_the_mappings(self):
+        source = scenario("vm.max_map_count = 20", 'produce = "t", rate = "10/s"', topic="config.segment.ms = 500")
+        self.assertIn("exceed vm.max_map_count = 20", self.squall(source, "run", code=1))
+
+    def test_a_limit_of_memory_alone_has_kafkas_default_heap(self):
+        source = scenario('memory = "2GB", config.log.cleaner.dedupe.buffer.size = 1020000000', LEAK)
+        self.assertIn("ran out of its heap of 1.07GB", self.squall(source, "run", code=1))
+
+    def test_a_bound_needs_a_heap(self):
+        self.assertIn("add cluster.heap", self.squall(scenario("brokers = 1", LEAK, 'expect.heap_max = "50%"'), "run", code=2))
+
+
+class Machine(Case):
+    def test_a_quota_slows_the_processor_in_proportion(self):
+        def busy(keys):
+            source = scenario(f'hardware = "kafka-jvm", costs.request = "1ms", {keys}', 'produce = "t", rate = "100/s", linger = "0s"', duration="12s")
+            return self.impact(source)["cpu_busy_ratio"]
+
+        one = busy("cores = 1")
+        self.assertAlmostEqual(busy("cores = 4") / one, 0.25, delta=0.03)
+        self.assertAlmostEqual(busy("cores = 4, cpu_quota = 0.5") / one, 2, delta=0.2)
+
+    def test_an_instance_type_has_its_network(self):
+        impact = self.impact(scenario('instance = "m5.large"', 'produce = "t", rate = "10MB/s", record_size = "100KB"', duration="12s"))
+        self.assertAlmostEqual(impact["network_bytes_per_second"] / impact["network_busy_ratio"], 750e6 / 8, delta=5e6)
+
+    def test_a_start_takes_its_time(self):
+        def run(keys):
+            return self.squall(scenario(keys, 'produce = "t", rate = "20/s"', 'fault = [{ at = "2s", crash = { for = "1s" } }]'), "run", "--json")
+
+        quick, slow = run("brokers = 1"), run('start_time = "40s"')
+        self.assertAlmostEqual(slow["impact"]["outage_s"] - quick["impact"]["outage_s"], 40, delta=1.5)
+        self.assertEqual(["start-time" in str(one["known_differences"]) for one in (quick, slow)], [True, False])
+
+    def test_a_slow_start_fails_neither_a_quiet_check_nor_a_step(self):
+        cluster, topic = 'brokers = 3, controllers = 1, start_time = "5m"', "replication = 3"
+        for fault, duration in ('crash = { node = "broker-1", for = "1s" }', "8m"), ("rolling_restart = {}", "10s"):
+            with self.subTest(fault):
+                source = scenario(cluster, 'produce = "t", rate = "2/s"', f'fault = [{{ at = "2s", {fault} }}]', duration=duration, topic=topic)
+                self.assertEqual(self.impact(source)["records_lost"], 0)
+
+    def test_connections_exceed_the_open_files(self):
+        source = scenario("open_files = 64", 'produce = "t", rate = "100/s", clients = 50, stop = "5s", max_block = "2s"')
+        self.assertIn("ran out of file descriptors", self.squall(source, "run"))
+
+
+class Fleets(Case):
+    FLEET = 'produce = "t", client = "java", rate = "50/s", fleet = 100'
+
+    def test_each_record_has_its_own_producer_id(self):
+        impact = self.impact(scenario("brokers = 1", self.FLEET), "--verify")
+        self.assertAlmostEqual(impact["records_acked"], 500, delta=10)
+        self.assertAlmostEqual(impact["producer_ids"], 500, delta=10)
+
+    def test_callers_pile_up_behind_a_silent_server(self):
+        # The topic is on the other brokers, so only the bootstrap reaches it.
+        fault = 'fault = [{ at = "2s", partition = { from = "all.clients", to = "broker.3", for = "20s" } }]'
+        topic = 'config = { replica.assignment = "1:2" }, replication = 2'
+        source = scenario("brokers = 3, controllers = 1", self.FLEET, fault, duration="25s", topic=topic)
+        self.assertIn("QUEUE_FULL", str(self.impact(source)["errors"]))
+        self.assertEqual(self.impact(source, "--set", "fleet=1000")["records_failed"], 0)
+
+    def test_a_crash_of_their_machine_ends_all_callers(self):
+        fault = 'fault = [{ at = "2s", pause = { for = "3s" } }, { at = "3s", kill_client = { node = "any.client", for = "1s" } }]'
+        self.assertEqual(self.impact(scenario("brokers = 1", self.FLEET, fault))["records_lost"], 0)
+
+
+class Loops(Case):
+    """Each example names its control and its remedy in comments."""
+
+    def check(self, name, code, shows_loop):
+        source = (pathlib.Path(__file__).resolve().parents[3] / f"examples/pressure/{name}.toml").read_text()
+        self.assertTrue(shows_loop(self.squall(source, "run", "--json", code=code)["impact"]))
+        for label in "Control", "Remedy":
+            with self.subTest(label):
+                self.assertFalse(shows_loop(self.impact(source, *shlex.split(re.search(f"# {label}: (.*)", source)[1]))))
+
+    def test_collections_expire_sessions(self):
+        self.check("gc_spiral", 0, lambda impact: impact["outage_s"] > 1 and max(one["full_collections"] for one in impact["memory"]) > 0)
+
+    def test_a_crash_spreads(self):
+        self.check("spreading_crash", 0, lambda impact: sum(one["exits"] > 0 for one in impact["memory"]) == 3)
+
+    def test_retries_keep_a_broker_overloaded(self):
+        self.check("connection_storm", 1, lambda impact: impact["outage_s"] > 30)
+
+    def test_lagging_consumers_evict_the_page_cache(self):
+        self.check("page_cache", 1, lambda impact: any(one["lag_s"] > 30 for one in impact["consumers"] if one["consumer"] != "replay"))
+
+
+class FalseHarms(Case):
+    def test_a_preloaded_cluster_starts_without_an_outage(self):
+        source = scenario('brokers = 3, controllers = 3, emulate = "kafka"', 'produce = "t", client = "java", rate = "100/s", keys = "uniform(1, 1000)"',
+                          duration="3s", topic='partitions = 6, replication = 3, preload = "10MB"')
+        self.assertLess(self.impact(source)["produce_latency"]["max_s"], 0.2)
+
+    def test_scaling_keeps_the_load_of_a_processor(self):
+        source = scenario('brokers = 2, controllers = 1, emulate = "kafka", costs.record = "100us"',
+                          'produce = "t", client = "librdkafka", rate = "14000/s", acks = 1, clients = 2', duration="12s", topic="partitions = 4, replication = 2")
+        self.assertAlmostEqual(self.impact(source, "--set", "run.scale=20")["cpu_busy_ratio"], 0.7, delta=0.05)
+
+    def test_compare_checks_the_memory(self):
+        command = f"ulimit -v 8000000; exec {SQUALL} compare --faults controller-crash --partitions 1M --brokers 12 --seeds 1..1"
+        done = subprocess.run(["sh", "-c", command], capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual((done.returncode, "of memory" in done.stderr), (2, True), done.stderr)
+
+
+class Limits(Case):
+    LINK = scenario('network.bandwidth = "1MB/s"', 'produce = "t", rate = "100KB/s", record_size = "10KB"', 'expect.latency_p99_max = "< 1s"', duration="30s")
+
+    def limit(self, source, *arguments, code=0):
+        return self.squall(source, "sweep", "--seeds", "1..2", "--limit", *arguments, code=code)
+
+    def test_the_limit_of_a_link_is_its_bandwidth(self):
+        found = self.limit(self.LINK, "rate=500KB/s..4MB/s", "--json")
+        self.assertAlmostEqual(float(found["passes_at"].removesuffix("KB/s")), 1000, delta=100)
+        self.assertEqual(found["answer"]["cause"]["kind"], "overload")
+        self.assertEqual(subprocess.run(found["replay"], shell=True, cwd=self.folder, capture_output=True, check=False).returncode, 1)
+
+    def test_a_range_can_fall_and_a_margin_can_be_required(self):
+        search = "cluster.network.bandwidth=200KB/s..50KB/s", "--margin"
+        self.assertRegex(self.limit(self.LINK, *search, "40%"), r"(?s)passes down to .*#### .*passed: the margin from 200KB/s is [45]\d%")
+        self.assertIn("60% is required", self.limit(self.LINK, *search, "60%", code=1))
+
+    def test_the_required_margin_is_tried_itself(self):
+        source = scenario("brokers = 1", 'produce = "t", rate = "2000/s", churn = "2000/s", records = 1000', "expect.producer_ids_max = 1400", duration="2s")
+        found = self.limit(source, "records=1000..2000", "--json")
+        self.assertGreater(int(found["fails_at"]), int(found["passes_at"]) + 1)
+        self.assertEqual(self.limit(source, "records=1000..2000", "--json", "--margin", f"{(int(found['passes_at']) - 999.5) / 10}%")["passes_at"],
+                         str(int(found["passes_at"]) + 1))
+
+    def test_the_ends_of_the_range(self):
+        self.assertIn("passes over the whole range, to rate = 110KB/s", self.limit(self.LINK, "rate=100KB/s..110KB/s"))
+        self.assertIn("fails at the start of the range", self.limit(self.LINK, "rate=2MB/s..3MB/s", code=1))
+
+    def test_bad_usage_names_the_remedy(self):
+        for arguments, message in [(["rate"], "is not KEY=A..B"), (["rate=0..5"], "above 0"), (["rate=1s..2MB"], "same unit"), (["rate=1..1"], "equal ends"),
+                                   (["speed=1..2"], "speed"), (["rate=1/s..2/s", "--margin", "3"], "a percentage"),
+                                   (["rate=1/s..2/s", "--margin", "300%"], "widen"), (["rate=1/s..2/s", "--vary", "acks=1"], "excludes")]:
+            with self.subTest(arguments):
+                self.assertIn(message, self.limit(self.LINK, *arguments, code=2))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -24,9 +24,14 @@ def link_fault(kind, keys, lasts="1h"):
     return f'{{ at = "0s", {kind} = {{ from = "clients(far)", to = "all.brokers", {keys}, for = "{lasts}" }} }}'
 
 
+def loaded_seconds(result):
+    """The time without the cluster's start and its preload."""
+    return result["virtual_s"] - next(one["at_s"] for one in result["timeline"] if one["text"] == "the workloads start")
+
+
 def read_rate(name, pick=sum):
     """MB/s of the members of a workload. A preloaded record takes 1,010 bytes."""
-    return lambda result: pick(one["records"] for one in result["impact"]["members"] if one["consumer"] == name) * 1010e-6 / result["virtual_s"]
+    return lambda result: pick(one["records"] for one in result["impact"]["members"] if one["consumer"] == name) * 1010e-6 / loaded_seconds(result)
 
 
 def reads(name, method, expected, cluster, workloads, figure, faults="", *, seconds=30, scale=1000, unit="MB/s"):
@@ -60,7 +65,7 @@ def linux(name, expected, *, simulated=100, scale=100, **path):
                     'compression = "none", request_timeout = "30m", delivery_timeout = "1h" }')
 
     def figure(result):
-        return (1000 * read_rate("far")(result) + result["impact"]["records_acked"] * size / 1000 / result["virtual_s"]) / count
+        return (1000 * read_rate("far")(result) + result["impact"]["records_acked"] * size / 1000 / loaded_seconds(result)) / count
 
     text = scenario(cluster, f'partitions = {count if size > 16 * KIB else 1}, preload = "10GB"', workload, faults, seconds=simulated, scale=scale)
     measure = functools.partial(linux_link.measure, **path)

@@ -141,7 +141,9 @@ def uncovered_kinds(squall):
     # The target rejects a [store], a [link] and dynamic voters. Kafka does not reload the certificates of [security].
     rejection = r"this target cannot|\[store\]|\[link\]|dynamic|\[security\]"
     text = scenario("any", "brokers", []) + '[[fault]]\nat = "1s"\n'
-    return [kind for kind in sorted(others) if not re.search(rejection, run(squall, f"{text}{kind} = {{}}", "--target", "squall-sim").stderr)]
+    keys = {"memory_hog": 'bytes = "1GB"'}
+    return [kind for kind in sorted(others)
+            if not re.search(rejection, run(squall, f"{text}{kind} = {{ {keys.get(kind, '')} }}", "--target", "squall-sim").stderr)]
 
 
 def main():

@@ -25,6 +25,7 @@ namespace squall::broker {
 // ---- composition ----
 
 std::shared_ptr<BrokerNode> BrokerNode::create(runtime::World& world, BrokerConfig config, NodeObserver* observer) {
+  config.cluster_id = std::make_shared<std::string>();
   auto node = std::make_shared<BrokerNode>(world, std::move(config), observer);
   node->status_.set_owner(node);
   return node;
@@ -117,6 +118,7 @@ std::expected<void, StartError> BrokerNode::start_subsystems() {
   auto opened = storage_.open(identity_.cluster_id);
   is_loading_logs_ = false;
   if (!opened) return opened;
+  *config_.cluster_id = identity_.cluster_id;
   if (auto bound = bind_listeners(); !bound) return bound;
   return control_->join_cluster();
 }

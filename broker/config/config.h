@@ -106,6 +106,8 @@ class BrokerConfig {
   // `controller_listener_name`. Null means plaintext.
   std::shared_ptr<client::Security> inter_broker_security;
   std::shared_ptr<client::Security> controller_security;
+  // Likewise, so that a peer can reject a misrouted connection. Empty until the node has opened its storage.
+  std::shared_ptr<std::string> cluster_id;
 
  private:
   friend struct ConfigBuilder;

@@ -69,7 +69,9 @@ client::Result<client::Connection*> BrokerChannel::Lease::connect(Instant deadli
     return open.get();
   }
   slot_->connection.reset();
-  auto opened = channel_.connector_.open(endpoint, channel_.options_, deadline);
+  client::ConnectionOptions options = channel_.options_;
+  options.expected = {channel_.config_.cluster_id, broker_};
+  auto opened = channel_.connector_.open(endpoint, options, deadline);
   if (!opened) return std::unexpected(opened.error());
   if (channel_.stopped_) return failed(client::Failure::closed, "the broker is stopping");
   slot_->connection = std::move(*opened);

@@ -160,7 +160,9 @@ ControllerResult<std::shared_ptr<client::Connection>> ControllerChannel::State::
   if (connection) connection->close();
   connection.reset();
   const Instant patience = std::min(deadline, world.now() + options.connect_timeout);
-  auto opened = connector.open(endpoint, options.connection, patience);
+  client::ConnectionOptions to_leader = options.connection;
+  to_leader.expected.id = leader.id;
+  auto opened = connector.open(endpoint, to_leader, patience);
   // Another may lead since, and who does not lead any more may be as good as dead.
   const auto leads_now = quorum.leader();
   if (!opened || stopped || !leads_now || leads_now->epoch != leader.epoch) return std::unexpected(ErrorCode::not_controller);

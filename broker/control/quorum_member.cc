@@ -429,6 +429,7 @@ std::unique_ptr<ControllerChannel> QuorumMember::open_channel(Duration request_t
   options.connection.request_timeout = request_timeout;
   if (!setup_.config.boolean("squall.connect.early.retry.enable")) options.connection.handshake_timeout = request_timeout;
   options.connection.security = setup_.config.controller_security;
+  options.connection.expected.cluster_id = setup_.config.cluster_id;
   options.serve = [this](ByteView request, const Principal& principal, ByteView client_address, Instant) {
     return setup_.host.serve_forwarded(request, principal, client_address);
   };

@@ -53,6 +53,7 @@ Names query_damage(runtime::World& world, const BrokerConfig& config, const Brok
   client::ConnectionOptions options;
   options.client_id = fmt::format("broker-{}-scrubber", config.node_id);
   options.security = config.inter_broker_security;
+  options.expected = {config.cluster_id, broker->id};
   const auto connection = client::Connection::open(world, {.host = address->host, .port = address->port}, options, deadline);
   if (!connection) return {};
   const auto response = (*connection)->call(request, deadline).value_or(protocol::ListOffsetsResponse{});

@@ -83,7 +83,8 @@ bool CompactionPoller::connect(NodeId id, Peer& peer) {
   }
   const client::ConnectionOptions options{.client_id = fmt::format("broker-{}-cleaner", manager_.options_.self),
                                           .request_timeout = manager_.options_.socket_timeout,
-                                          .security = manager_.options_.security};
+                                          .security = manager_.options_.security,
+                                          .expected = {manager_.options_.cluster_id, id}};
   peer.connection = connector_.open(endpoint, options).value_or(nullptr);
   return peer.connection != nullptr;
 }

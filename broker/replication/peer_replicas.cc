@@ -162,6 +162,7 @@ std::shared_ptr<client::Connection> PeerConnections::connect(NodeId peer) {
   options.client_id = fmt::format("broker-{}-scrubber", config_.node_id);
   options.request_timeout = config_.milliseconds("replica.socket.timeout.ms");
   options.security = config_.inter_broker_security;
+  options.expected = {config_.cluster_id, peer};
   return connections_[peer] = client::Connection::open(world_, endpoint, options).value_or(nullptr);
 }
 

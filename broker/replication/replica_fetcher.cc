@@ -129,6 +129,7 @@ bool ReplicaFetcher::connect() {
   options.client_id = fmt::format("broker-{}-fetcher-{}", manager_.options_.self, source_.fetcher);
   options.request_timeout = manager_.options_.socket_timeout;
   options.security = manager_.options_.security;
+  options.expected = {manager_.options_.cluster_id, source_.broker};
   options.buffers.receive = manager_.options_.receive_buffer_bytes;
   auto opened = connector_.open(endpoint, options);
   if (!opened) return false;

@@ -56,7 +56,8 @@ struct ReplicaManagerOptions {
   Duration alter_timeout = std::chrono::seconds{30};   // until an AlterPartition counts as lost
   std::int64_t receive_buffer_bytes = -1;              // replica.socket.receive.buffer.bytes
   ThrottleWindow follower_throttle;
-  std::shared_ptr<client::Security> security{};  // of connections to leaders; null means plaintext
+  std::shared_ptr<client::Security> security{};     // of connections to leaders; null means plaintext
+  std::shared_ptr<const std::string> cluster_id{};  // see `client::ExpectedNode`
   // Where brokers reach a broker, as metadata has it now: good until the next wait. Null: it is not there.
   std::function<const raft::BrokerEndpointImage*(NodeId)> endpoint_of;
   // This broker's registration, as metadata has it now.

@@ -92,6 +92,7 @@ RemoteResult<ReplicaRestorer::Found> ReplicaRestorer::find(const PartitionRef& p
   connection.client_id = fmt::format("broker-{}-restorer", options.self);
   connection.request_timeout = options.socket_timeout;
   connection.security = options.security;
+  connection.expected = {options.cluster_id, partition->fetches_from()};
   const auto leader = client::Connection::open(world, endpoint, connection);
   if (!leader) return std::unexpected{query_error(leader.error())};
 

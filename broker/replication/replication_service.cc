@@ -76,6 +76,7 @@ ReplicaManagerOptions ReplicationService::manager_options() {
   options.receive_buffer_bytes = config.integer("replica.socket.receive.buffer.bytes");
   options.socket_timeout = config.milliseconds("replica.socket.timeout.ms");
   options.security = config.inter_broker_security;
+  options.cluster_id = config.cluster_id;
   options.follower_throttle = replication_throttle(config);
   options.endpoint_of = [this](NodeId id) {
     return endpoint_among_brokers(metadata_.image(), config_.inter_broker_listener, id);

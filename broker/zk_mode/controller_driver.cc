@@ -21,7 +21,8 @@ ControllerDriver::ControllerDriver(runtime::World& world, ControllerDriverOption
              .life = options_.life,
              .on_znode = [this](zookeeper::ZnodeAnswered answer) { post(std::move(answer)); },
              .on_broker = [this](zookeeper::BrokerAnswered answer) { post(std::move(answer)); },
-             .security = options_.security}} {}
+             .security = options_.security,
+             .cluster_id = options_.cluster_id}} {}
 
 ControllerDriver::~ControllerDriver() = default;
 

@@ -25,6 +25,7 @@ struct ControllerDriverOptions {
   std::function<std::shared_ptr<void>()> life;
   zookeeper::ControllerObserver* observer = nullptr;  // optional; outlives the driver
   std::shared_ptr<client::Security> security{};       // of connections to brokers; null means plaintext
+  std::shared_ptr<const std::string> cluster_id{};    // see `client::ExpectedNode`
 };
 
 class ControllerDriver {

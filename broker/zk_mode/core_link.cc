@@ -47,7 +47,8 @@ void CoreLink::send(zookeeper::ControlRequest request, const std::map<NodeId, zo
     auto life = endpoint == endpoints.end() ? nullptr : options_.life();
     if (life == nullptr) return;
     const client::ConnectionOptions connection{.client_id = fmt::format("controller-{}", options_.node_id),
-                                               .security = options_.security};
+                                               .security = options_.security,
+                                               .expected = {options_.cluster_id, request.broker}};
     sender = senders_
                  .emplace(key, std::make_unique<ControlSender>(world_, std::move(life),
                                                                runtime::Endpoint{endpoint->host, endpoint->port}, connection,

@@ -33,7 +33,8 @@ class CoreLink {
     // Neither may wait.
     std::function<void(zookeeper::ZnodeAnswered)> on_znode;
     std::function<void(zookeeper::BrokerAnswered)> on_broker;
-    std::shared_ptr<client::Security> security{};  // of `listener`; null means plaintext
+    std::shared_ptr<client::Security> security{};     // of `listener`; null means plaintext
+    std::shared_ptr<const std::string> cluster_id{};  // see `client::ExpectedNode`
   };
 
   CoreLink(runtime::World& world, Options options);

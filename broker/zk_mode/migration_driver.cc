@@ -59,7 +59,8 @@ CoreLink::Options MigrationDriver::link_options() {
           .life = [this] { return life(); },
           .on_znode = [this](zookeeper::ZnodeAnswered answer) { post(std::move(answer)); },
           .on_broker = [](const zookeeper::BrokerAnswered&) {},
-          .security = config_.inter_broker_security};
+          .security = config_.inter_broker_security,
+          .cluster_id = config_.cluster_id};
 }
 
 SessionKeeper::Options MigrationDriver::session_options() {

@@ -146,6 +146,7 @@ std::shared_ptr<client::Connection> ZnodePlane::connection_to(NodeId broker, Ins
   client::ConnectionOptions options;
   options.client_id = "broker-" + std::to_string(setup_.config.node_id.value());
   options.security = setup_.config.inter_broker_security;
+  options.expected = {setup_.config.cluster_id, broker};
   const Instant patience = std::min(deadline, runtime::deadline_in(setup_.world, controller_connect_max));
   auto opened = connector_.open({endpoint->host, endpoint->port}, options, patience);
   if (!opened || stopped_) return nullptr;

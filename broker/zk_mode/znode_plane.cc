@@ -91,6 +91,7 @@ ControllerDriverOptions ZnodePlane::driver_options() {
                         .rebalance_interval = saturated_duration<std::chrono::seconds>(
                             config.integer("leader.imbalance.check.interval.seconds"))};
   options.security = config.inter_broker_security;
+  options.cluster_id = config.cluster_id;
   if (setup_.observer != nullptr) options.observer = &setup_.observer->znode_controller();
   options.life = [this] { return life(); };
   return options;

@@ -342,6 +342,10 @@ Result<std::shared_ptr<Connection>> Cluster::dial(Link& link, const runtime::End
   options.request_timeout = request_timeout;
   if (options_.setup_timeout_max > options.setup_timeout)
     options.setup_timeout = Backoff{options.setup_timeout, options_.setup_timeout_max}.after(link.failures, random_);
+  // Java checks from 4.4 on (metadata.cluster.check.enable).
+  const auto node = std::ranges::find_if(nodes_, [&](const auto& one) { return one.second.endpoint == endpoint; });
+  if (is(Library::java) && options_.rebootstraps && options.version_limits.empty() && node != nodes_.end())
+    options.expected = {std::make_shared<const std::string>(cluster_id_), node->first};
   auto connection = Connection::open(world_, endpoint, options, deadline);
   if (connection) {
     link.failures = 0;

@@ -333,11 +333,15 @@ void Connection::reauthenticate(const std::shared_ptr<State>& state) {
 // KIP-511: whoever does not know our version answers in version 0, with UNSUPPORTED_VERSION and what it does know.
 Result<void> Connection::negotiate(Instant deadline) {
   using protocol::ApiVersionsRequest;
-  const ApiVersionsRequest request{
-      .client_software_name = "squall", .client_software_version = "0.1", .cluster_id = std::nullopt};
+  ApiVersionsRequest request{.client_software_name = "squall", .client_software_version = "0.1", .cluster_id = std::nullopt};
+  const ExpectedNode& expected = state_->options.expected;
+  if (expected.is_known()) {
+    request.cluster_id = *expected.cluster_id;
+    request.node_id = expected.id.value();
+  }
   ResponseBody body;
-  // Version 5 adds only the expected cluster and node, which this client does not send. Older brokers would cost a round trip.
-  constexpr std::int16_t preferred = 4;
+  // Version 5 adds only the expected cluster and node, and costs a round trip with an older broker.
+  const std::int16_t preferred = expected.is_known() ? 5 : 4;
   for (std::int16_t version = preferred;;) {
     Waiter waiter{*this, body};
     if (auto sent = send(request, version, &waiter, deadline); !sent) return sent;
@@ -350,6 +354,8 @@ Result<void> Connection::negotiate(Instant deadline) {
     if (auto decoded = decode(reader, stepped_down ? std::int16_t{0} : version, response); !decoded) {
       return std::unexpected{malformed(decoded.error())};
     }
+    if (code == protocol::ErrorCode::rebootstrap_required)
+      return std::unexpected{Error{.failure = Failure::disconnected, .code = code, .detail = "another node has this address"}};
     if (!stepped_down && code != protocol::ErrorCode::none) return std::unexpected{refused_with(code, "ApiVersions")};
     if (!stepped_down) {
       const std::vector<VersionLimit>& limits = state_->options.version_limits;

@@ -20,6 +20,7 @@
 
 #include "core/base/bytes.h"
 #include "core/base/time.h"
+#include "core/base/types.h"
 #include "core/client/error.h"
 #include "core/client/versions.h"
 #include "core/protocol/reader.h"
@@ -29,6 +30,19 @@
 namespace squall::client {
 
 class Security;  // security.h
+
+// Null, or empty while the id is not known. A node shares it among its subsystems, some of which exist before it is known.
+using SharedClusterId = std::shared_ptr<const std::string>;
+
+// KIP-1242: a stale name may lead to another node that has taken over the address. That node then rejects the connection.
+struct ExpectedNode {
+  SharedClusterId cluster_id{};
+  NodeId id = no_node;
+
+  [[nodiscard]] bool is_known() const { return cluster_id != nullptr && !cluster_id->empty() && id >= NodeId{0}; }
+};
+
+[[nodiscard]] inline bool is_misrouted(const Error& error) { return error.code == protocol::ErrorCode::rebootstrap_required; }
 
 struct ConnectionOptions {
   std::string client_id = "squall";
@@ -40,6 +54,7 @@ struct ConnectionOptions {
   std::vector<VersionLimit> version_limits{};  // to behave like an older client
   std::shared_ptr<Security> security{};        // TLS and SASL; null means plaintext
   runtime::SocketBuffers buffers{};
+  ExpectedNode expected{};  // checked if it is known, by a server that supports it
 };
 
 // The bytes of one answer, after its header, and the memory that holds them. Reuse one for many answers: its memory is kept.

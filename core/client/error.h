@@ -29,7 +29,7 @@ enum class Failure : std::uint8_t {
 
 struct Error {
   Failure failure = Failure::invalid;
-  protocol::ErrorCode code{};  // with `refused`; otherwise 0
+  protocol::ErrorCode code{};  // with `refused`, or for a misrouted connection; otherwise 0
   std::string_view detail{};   // a literal, or empty
 
   [[nodiscard]] std::string to_string() const;

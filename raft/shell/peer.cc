@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/base/overloaded.h"
+#include "core/base/reached.h"
 #include "core/client/connector.h"
 #include "core/runtime/condition.h"
 #include "core/runtime/deadline.h"
@@ -48,6 +49,7 @@ struct Peer::State : std::enable_shared_from_this<State> {
 
   runtime::World& world;
   PeerOptions options;
+  bool is_single_use = false;  // `connection` leads to another node or cluster
   std::function<void(PeerReply)> on_reply;
   runtime::Condition work;
   runtime::Gate fibers;
@@ -114,21 +116,31 @@ void Peer::State::serve(std::uint64_t its_turn) {
 }
 
 std::shared_ptr<client::Connection> Peer::State::connect(const runtime::Endpoint& endpoint, std::uint64_t its_turn) {
-  if (connection != nullptr && !connection->broken() && connection->endpoint() == endpoint) return connection;
+  if (connection != nullptr && !connection->broken() && connection->endpoint() == endpoint && !is_single_use) return connection;
   if (auto old = std::exchange(connection, nullptr)) old->close();
   client::ConnectionOptions how;
   how.client_id = options.client_id;
   how.security = options.security;
   (options.reconnects_early ? how.setup_timeout : how.handshake_timeout) = options.request_timeout;
   how.request_timeout = options.request_timeout + options.fetch_wait_max;
+  how.expected = {std::make_shared<const std::string>(options.cluster_id), options.node};
   connecting = endpoint;
   auto opened = connector.open(endpoint, how);
+  // Only the response to a request tells another cluster from another node. The connection must not outlast that request,
+  // because the name may lead to the right node by the next one.
+  const bool is_misrouted = !opened && client::is_misrouted(opened.error());
+  if (is_misrouted && turn == its_turn) {
+    reached<"quorum: a connection reaches another node">();
+    how.expected = {};
+    opened = client::Connection::open(world, endpoint, how);
+  }
   if (turn != its_turn) return nullptr;
   connecting.reset();
   refused_at = !opened && opened.error().failure == client::Failure::disconnected ? world.now() : Instant::min();
   if (!opened) unreachable(endpoint, opened.error().to_string());
   if (!opened) return nullptr;
   connection = *std::move(opened);
+  is_single_use = is_misrouted;
   return connection;
 }
 

@@ -68,8 +68,7 @@ std::string application_text(const ApplicationReport& report) {
   for (const ApplicationFinding& finding : std::span{report.findings}.first(std::min(report.findings.size(), findings_max))) {
     const FindingKindInfo& info = info_of(finding.kind);
     const std::string application = finding.source.is_known() ? culprit_of(finding) + ", " : "";
-    const bool is_of_process = finding.kind == FindingKind::crashed || finding.kind == FindingKind::crashed_at_stop ||
-                               finding.kind == FindingKind::exited_with_error;
+    const bool is_of_process = is_about_process(finding.kind);
     text += fmt::format(
         "  {:<8} {}, {}: {}\n", to_string(finding.level), info.name,
         is_of_process ? culprit_of(finding) : fmt::format("{}client \"{}\"", application, printable(finding.client_id)),

@@ -199,6 +199,9 @@ void add_programs_json(const Scenario& scenario, const RunResult& result, const 
                     {"idle_faults", Json::array(programs.idle_faults, idle_json)},
                     {"notes", Json::array(programs.notes)},
                     {"outcomes", programs.outcomes ? Json::array(programs.outcomes->declared, outcome_json) : Json::array()}});
+  Json errors_met = Json::object();
+  for (const auto& [fault, errors] : programs.errors_met) errors_met.add(fault, Json::array(errors));
+  json.add("errors_met", std::move(errors_met));
   const auto has_check = [](const ApplicationSpec& one) { return !one.check.empty(); };
   json.add({{"faults_run", Json::array(programs.faults_run)},
             {"time_name", time_mode_name(programs)},

@@ -35,6 +35,10 @@ std::string feedback_loop_text(const FeedbackLoop& loop, const WaitReport& repor
     case controller_saturation:
       return fmt::format("controller saturation: {} timed out while they waited for {}, and the clients sent more",
                          counted(loop.steps, "admin request"), report.resource_text(loop.resource));
+    case probe_loop:
+      return fmt::format("a probe loop: the liveness probe stopped a server before it had started, {}{}",
+                         counted(loop.steps, "time"),
+                         loop.effects == 0 ? "" : fmt::format(", {} of them while it loaded its logs", loop.effects));
     case page_cache:
       return fmt::format("a page-cache spiral: {} missed the page cache, and waited for each other's reads from {}",
                          counted(loop.steps, "workload"), report.resource_text(loop.resource));
@@ -76,7 +80,7 @@ std::string recovery_text(const Recovery& recovery, const WaitReport& report) {
 Json recovery_json(const Recovery& recovery) {
   constexpr std::array states{"recovered", "unknown", "lasting"};
   constexpr std::array loops{"controller-storm", "spreading-crash",       "crash-loop", "gc-spiral",
-                             "connection-storm", "controller-saturation", "page-cache"};
+                             "connection-storm", "controller-saturation", "page-cache", "probe-loop"};
   return Json::object({{"state", states.at(std::to_underlying(recovery.state))},
                        {"trigger_ended_s", recovery.trigger_ended ? seconds_json(*recovery.trigger_ended) : Json{}},
                        {"harm_ended_s", seconds_json(recovery.harm_ended)},

@@ -165,6 +165,13 @@ std::optional<WaitPart> overloaded_part(const RunRecord& record, WaitSubject::Ki
 std::optional<FeedbackLoop> find_loop(const Plan& plan, const RunResult& result, Instant from, Instant until) {
   using enum FeedbackLoop::Kind;
   const RunRecord& record = result.record;
+  // One stop is no loop: the next start may be quicker.
+  if (const auto stops = std::ranges::count_if(record.probe_stops, [from](const ProbeStop& one) { return one.at >= from; });
+      stops > 1) {
+    return FeedbackLoop{probe_loop, stops, std::ranges::count_if(record.probe_stops, [from](const ProbeStop& one) {
+                          return one.at >= from && one.was_loading_logs;
+                        })};
+  }
   if (const auto loop = find_server_loop(plan, result, from)) return loop;
   const std::int64_t calls = record.count_since(Repeated::call, from);
   const std::int64_t retries = record.count_since(Repeated::caller_retry, from);

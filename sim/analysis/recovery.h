@@ -21,6 +21,7 @@ struct FeedbackLoop {
     connection_storm,
     controller_saturation,
     page_cache,
+    probe_loop,
   };
 
   Kind kind{};

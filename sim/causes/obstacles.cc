@@ -118,7 +118,8 @@ Obstacle Obstacles::last_stop(RecordIndex node, Instant since) const {
 
 RecordIndex Obstacles::cause_of_catch_up(RecordIndex node) const {
   if (node == not_recorded) return not_recorded;
-  const RecordIndex step = active_fault([](const RecordedFault& one) { return one.kind == FaultKind::rolling_restart; });
+  const RecordIndex step = active_fault(
+      [](const RecordedFault& one) { return one.kind == FaultKind::rolling_restart || one.kind == FaultKind::drain; });
   if (step != not_recorded && cluster_.target.incarnation(node) > 1) return step;
   return nodes_.at(node).is_back_in_sync ? not_recorded : nodes_.at(node).last_stop;
 }

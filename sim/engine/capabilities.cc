@@ -62,6 +62,8 @@ std::optional<LanguageError> find_missing_capability(const Scenario& scenario, c
   if (!simulates_clients && !plan.applications.empty()) {
     return missing(plan.applications.front().place, "application", "run applications");
   }
+  if (scenario.kubernetes && target.simulated_world() == nullptr)
+    return missing(scenario.kubernetes->place, "kubernetes", "change addresses");
   if (!can_inspect && plan.store) return missing(plan.store->place, "store", "provide an object store");
   if (!can_inspect && plan.link) return missing(plan.link->place, "link", "run a second cluster");
   if (const auto topic = std::ranges::find_if(scenario.topics, &TopicSpec::is_preloaded);

@@ -187,6 +187,8 @@ struct Cluster {
   std::function<bool(const std::function<std::int32_t(const std::string& topic)>& announced)> lacks_partitions;
   // Called when a fault wipes or corrupts the disk of a ZooKeeper server.
   std::function<void(NodeIndex, bool is_corrupt)> on_ensemble_damage;
+  // Called when a server or its machine is about to be restarted, and not only its process. May be empty.
+  std::function<void(NodeIndex)> on_pod_deletion;
 
   [[nodiscard]] Instant now() const { return target.now(); }
   [[nodiscard]] const ClusterView& view() const { return target.view(); }

@@ -129,6 +129,10 @@ struct Launch {
   const ThreadFaults* thread_faults = nullptr;  // virtual time only; they may change, and outlive the command
   // Virtual time only: the limit that its cgroup shows, or 0. The host's user enforces it.
   std::int64_t memory_max = 0;
+  std::optional<std::uint32_t> ip{};  // virtual time only: replaces the one of `Host::add_program`
+  // Virtual time only: the directory of this machine that it sees as "/", or empty. It never changes that directory.
+  std::string root{};
+  std::map<std::string, std::string> mounts{};  // with a `root`: files and directories of this machine, by their paths in it
 };
 
 // One command at a time, with all processes that it starts. It can be started again once it has ended.
@@ -194,6 +198,7 @@ struct HostOptions {
   std::vector<std::string> private_directories{};
   // Virtual time only: the host names that resolve, besides localhost.
   std::map<std::string, std::uint32_t> host_names{};
+  std::map<std::string, std::optional<std::uint32_t>> dns_records{};  // see `Host::set_dns_record`
   // Virtual time only: the CPU time without a system call after which a thread is preempted in any code, and the time for which
   // it may be blocked in the kernel.
   Duration spin_limit = std::chrono::seconds{10};
@@ -220,6 +225,8 @@ class Host {
                                                              ProgramListener& listener) = 0;
   // Adds to `HostOptions::host_names`.
   virtual void add_host_name(const std::string& /*name*/, std::uint32_t /*ip*/) {}
+  // Virtual time only: from now on the name server has this name, and /etc/hosts does not. Without an `ip` it does not resolve.
+  virtual void set_dns_record(const std::string& /*name*/, std::optional<std::uint32_t> /*ip*/) {}
   // A port for a program to listen on: `wanted` in virtual time, and a free one in real time.
   [[nodiscard]] virtual std::uint16_t listen_port(std::uint16_t wanted) = 0;
 

@@ -44,6 +44,13 @@ struct RecordedExit {
   std::int64_t count = 1;
 };
 
+// A liveness probe has stopped a server that was still starting.
+struct ProbeStop {
+  RecordIndex node = 0;
+  Instant at{};
+  bool was_loading_logs = false;  // never set for a server program, which cannot be inspected
+};
+
 // The times of a group's events: the latest, or all in order.
 struct RecordedGroup {
   Instant rebalance_began{};
@@ -116,6 +123,7 @@ struct RunRecord {
 
   std::vector<RecordedFault> faults;  // by their begin
   std::vector<RecordedExit> exits;
+  std::vector<ProbeStop> probe_stops;
   std::map<std::string, RecordedGroup, std::less<>> groups;
   std::map<RecordIndex, Instant> disk_full_at;  // by server: when it last reported that
   std::vector<Shortage> shortages;

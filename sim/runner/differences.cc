@@ -43,6 +43,16 @@ constexpr Row rows[] = {
        return (run.scenario.cluster.limits.start_time == Duration{} || !run.scenario.cluster.programs.empty()) &&
               waited_for_start(run);
      }},
+    {{"name-cache", "Kafka",
+      "A server got a new address. Simulated servers and clients look a name up for each connection, but a JVM keeps an "
+      "address "
+      "for 30 s and a failed look-up for 10 s, so the outage may be too short. Add that time to kubernetes.dns_delay, or use "
+      "server programs and applications."},
+     Part::clients,
+     [](const RunFacts& run) {
+       return run.hit("kubernetes: a server gets a new address") &&
+              (run.scenario.cluster.programs.empty() || !run.plan.workloads.empty());
+     }},
     {{"heap-model", "Kafka",
       "A heap was more than 80% full, or a server had a long collection or ran out of memory. The heap's sizes are measured on "
       "Kafka, but the JVM's other memory and pause lengths are "

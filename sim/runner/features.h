@@ -9,6 +9,7 @@
 #include "sim/features/applications/feed/feeds.h"
 #include "sim/features/compaction/compaction_feature.h"
 #include "sim/features/groups/groups_feature.h"
+#include "sim/features/kubernetes/kubernetes_feature.h"
 #include "sim/features/memory/memory_feature.h"
 #include "sim/features/quorum/quorum_feature.h"
 #include "sim/features/records/records_feature.h"
@@ -44,6 +45,7 @@ struct Features {
   ApiFeature api{run, impact, {run.checks, records.checks(), quorum.durable(), quorum.linearizable()}};
   ServersFeature servers{run, impact, groups.checks(), transactions.checks()};
   MemoryFeature memory{run, impact};
+  KubernetesFeature kubernetes{run};
   Feeds feeds{run, impact};
   ApplicationsFeature applications{run, impact, feeds};
 };

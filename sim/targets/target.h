@@ -33,6 +33,10 @@ namespace squall::broker {
 class GroupObserver;
 }
 
+namespace squall::sim {
+class Simulation;
+}
+
 namespace squall::scenarios {
 
 class DiskLoader;
@@ -176,6 +180,8 @@ class Target {
   [[nodiscard]] virtual NodeInspector* inspector() { return nullptr; }
   [[nodiscard]] virtual MachineInspector* machines() { return nullptr; }
   [[nodiscard]] virtual ServerPrograms* server_programs() { return nullptr; }
+  // For the addresses of simulated machines. A node's index is the same there.
+  [[nodiscard]] virtual sim::Simulation* simulated_world() { return nullptr; }
   [[nodiscard]] virtual DiskLoader* disk_loader() { return nullptr; }
   [[nodiscard]] virtual std::optional<HardwareCosts> hardware_costs() const { return std::nullopt; }
   // A target for another cluster, with the same clock, network, object store and node numbers. It lives as long as this one.

@@ -181,7 +181,8 @@ Stream& Network::open_stream(NodeWorld& client, Node& server, ListenerState& lis
 }
 
 // One attempt of a connect that reached a machine which answers: connected, refused, or (value null) no answer.
-Result<std::unique_ptr<runtime::Connection>> Network::knock(NodeWorld& world, Node& server, std::uint16_t port, Instant limit) {
+Result<std::unique_ptr<runtime::Connection>> Network::knock(NodeWorld& world, Node& server, const Node& named,
+                                                            std::uint16_t port, Instant limit) {
   ListenerState* listener = listener_at(server, port);
   const Instant answered = simulation_.now() + link(server, world.node()).draw_latency();
   if (listener == nullptr) {
@@ -192,6 +193,7 @@ Result<std::unique_ptr<runtime::Connection>> Network::knock(NodeWorld& world, No
   Stream& stream = open_stream(world, server, *listener);
   stream.pipes[1].last_arrival = answered;
   stream.connector = world.current_fiber();
+  if (&named != &server) stream.intended = &named;
   auto connection = std::make_unique<SimConnection>(*this, world, stream, 0);
   const std::uint64_t serial = stream.serial;
   world.wait_full(std::min(answered, limit));
@@ -201,36 +203,47 @@ Result<std::unique_ptr<runtime::Connection>> Network::knock(NodeWorld& world, No
   return connection;
 }
 
+// One attempt of a connect, which the network may drop. The value is null if there is no response.
+Result<std::unique_ptr<runtime::Connection>> Network::send_syn(NodeWorld& world, Node& server, const Node& named,
+                                                               std::uint16_t port, Instant limit) {
+  Link& out = link(world.node(), server);
+  Link& back = link(server, world.node());
+  for (const Link* way : {&out, &back}) {
+    if (way->partition() != PartitionKind::refuse) continue;
+    simulation_.hit(way->blocks);
+    world.wait_full(std::min(simulation_.now() + out.latency, limit));
+    return std::unexpected{IoError::connection_refused};
+  }
+  const bool lost = sample_loss(out);
+  simulation_.hit(out.blocks);
+  if (lost || out.blocked()) return nullptr;
+  world.wait_full(std::min(simulation_.now() + out.draw_latency(), limit));
+  if (simulation_.now() >= limit) return std::unexpected{IoError::timed_out};
+  simulation_.hit(back.blocks);
+  if (!server.powered() || back.blocked()) return nullptr;
+  return knock(world, server, named, port, limit);
+}
+
 Result<std::unique_ptr<runtime::Connection>> Network::connect(NodeWorld& world, const runtime::Endpoint& endpoint,
                                                               Instant deadline) {
   const auto fail = [&world](IoError error) { return std::unexpected{world.failed(Crossing::connect, error)}; };
   if (!world.has_descriptor()) return fail(IoError::too_many_open);
-  Node* server = resolve(world, endpoint);
-  if (server == nullptr) return fail(IoError::name_not_resolved);
+  const Node* const named = resolve(world, endpoint);
+  if (named == nullptr && endpoint.host != silent_host) return fail(IoError::name_not_resolved);
   const Instant limit = world.node().clock().to_world(deadline);
   if (const auto found = suffer_look_up_faults(world, limit); !found) return fail(found.error());
-  Link& out = link(world.node(), *server);
-  Link& back = link(*server, world.node());
+  const std::optional<AddressBook::Address> address = named == nullptr ? std::nullopt : look_up(world.node(), *named);
+  if (named != nullptr && !address) {
+    world.wait_full(std::min(now() + world.node().options().profile.network.latency * 2, limit));
+    return fail(IoError::name_not_resolved);
+  }
   Duration retry = options_.connect_retry_first;
   for (std::uint32_t attempt = 0; attempt < connect_attempts_max; ++attempt, retry *= 2) {
     const Instant next = simulation_.now() + retry;
-    for (const Link* way : {&out, &back}) {
-      if (way->partition() != PartitionKind::refuse) continue;
-      simulation_.hit(way->blocks);
-      world.wait_full(std::min(simulation_.now() + out.latency, limit));
-      return fail(IoError::connection_refused);
-    }
-    const bool lost = sample_loss(out);
-    simulation_.hit(out.blocks);
-    if (!lost && !out.blocked()) {
-      world.wait_full(std::min(simulation_.now() + out.draw_latency(), limit));
-      if (simulation_.now() >= limit) return fail(IoError::timed_out);
-      simulation_.hit(back.blocks);
-      if (server->powered() && !back.blocked()) {
-        auto connection = knock(world, *server, endpoint.port, limit);
-        if (!connection) return fail(connection.error());
-        if (*connection) return connection;
-      }
+    if (Node* const server = address ? holder_of(*address) : nullptr) {
+      auto connection = send_syn(world, *server, *named, endpoint.port, limit);
+      if (!connection) return fail(connection.error());
+      if (*connection) return connection;
     }
     world.wait_full(std::min(next, limit));
     if (simulation_.now() >= limit) return fail(IoError::timed_out);

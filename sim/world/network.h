@@ -19,6 +19,7 @@
 //   delay, stall      of one direction of one connection, from any byte on: a frame may stop halfway, and a request may arrive
 //                     after its retry on a newer connection. A stall also blocks the writer, like a peer that stops reading.
 //   name look-ups     slow, failing, or with a first address that does not respond.
+//   new address       a node's old address is silent or belongs to another node, and its name resolves late.
 //   send_file         the bytes are read when they arrive, so a truncation or overwrite after the call changes them.
 //   bandwidth limit   on a link or on a node's NIC: queues grow, latency with them; replication and clients compete.
 //   connect           refused (no listener, the machine is up), black hole (partition, power off, backlog full: the caller
@@ -36,7 +37,10 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,6 +49,7 @@
 #include "core/base/time.h"
 #include "core/runtime/io.h"
 #include "core/runtime/metrics.h"
+#include "sim/world/address_book.h"
 #include "sim/world/data_scale.h"
 #include "sim/world/fair_share.h"
 #include "sim/world/ledger.h"
@@ -72,6 +77,15 @@ struct NetworkOptions {
 
 enum class Ways : std::uint8_t { both, one };  // one: only what `from` sends to `to`
 enum class Traffic : std::uint8_t { both, incoming, outgoing };
+
+// What programs see of an address of the network: 198.19.0.1 and up, a range for tests (RFC 2544).
+[[nodiscard]] constexpr std::uint32_t ip_of(AddressBook::Address address) { return 0xC613'0001 + address; }
+[[nodiscard]] constexpr std::optional<AddressBook::Address> address_with_ip(std::uint32_t ip) {
+  return ip >= ip_of(0) && ip >> 16U == ip_of(0) >> 16U ? std::optional{ip - ip_of(0)} : std::nullopt;
+}
+
+// A host name for an address that no node has. A connection to it gets no response.
+inline constexpr std::string_view silent_host = "silent.invalid";
 
 class Network {
  public:
@@ -104,6 +118,19 @@ class Network {
   // slow links included.
   void heal(Node& from, Node& to, Ways ways = Ways::both);
   void heal_all();
+
+  // ---- addresses (network_addresses.cc); a heal changes none of this ----
+  // For a node without a process. Connections that miss it from now on count as effects of `fault`.
+  void move(Node& node, AddressBook::MoveOptions options, FaultId fault);
+  void publish(const Node& node);
+  [[nodiscard]] const AddressBook& addresses() const { return addresses_; }
+  // For a program that connects to an address itself: the host name of the node that has it now, or `silent_host`.
+  [[nodiscard]] std::string host_at(AddressBook::Address address);
+  // The host names that this node connects to always lead to their nodes.
+  void bypass_names(std::uint32_t node) { bypassing_names_.insert(node); }
+  // Both observers may be called on a fiber, and must not wait.
+  void on_name_change(std::function<void(const Node&)> observer) { name_observers_.push_back(std::move(observer)); }
+  void on_process_end(std::function<void(Node&)> observer) { exit_observer_ = std::move(observer); }
 
   // Of connections that are made from now on. One at most, who outlives the network; null: nobody.
   void observe_traffic(TrafficObserver* observer) { observer_ = observer; }
@@ -165,6 +192,10 @@ class Network {
   // ---- for nodes ----
   // The process is gone: its connections are reset (its machine is up) or fall silent, its listeners vanish.
   void process_gone(NodeWorld& world, bool silently);
+  // Call after `process_gone`.
+  void process_ended(Node& node) const {
+    if (exit_observer_) exit_observer_(node);
+  }
   // Some node has a connection_delay or connection_stall until then.
   void expect_connection_faults(Instant until);
   // Ends the delays and stalls of the node's connections.
@@ -206,8 +237,10 @@ class Network {
   // Held bytes go on: at once, or with the sender's next retransmission.
   void unblock(Link& link, bool at_once = false);
   void release_held(Stream& stream, std::size_t direction, bool at_once);
-  runtime::Result<std::unique_ptr<runtime::Connection>> knock(NodeWorld& world, Node& server, std::uint16_t port,
-                                                              Instant limit);
+  runtime::Result<std::unique_ptr<runtime::Connection>> send_syn(NodeWorld& world, Node& server, const Node& named,
+                                                                 std::uint16_t port, Instant limit);
+  runtime::Result<std::unique_ptr<runtime::Connection>> knock(NodeWorld& world, Node& server, const Node& named,
+                                                              std::uint16_t port, Instant limit);
 
   // Nothing that the stream sends in this direction passes now.
   [[nodiscard]] static bool is_blocked(const Stream& stream, std::size_t direction) {
@@ -217,6 +250,11 @@ class Network {
   [[nodiscard]] Instant now() const;
   [[nodiscard]] Random link_random(const Node& from, const Node& to) const;
   [[nodiscard]] Node* resolve(const NodeWorld& world, const runtime::Endpoint& endpoint) const;
+  // Empty if the node's name does not resolve.
+  [[nodiscard]] std::optional<AddressBook::Address> look_up(const Node& client, const Node& server);
+  // Null if no node has the address.
+  [[nodiscard]] Node* holder_of(AddressBook::Address address);
+  void hit_move_of(std::optional<std::uint32_t> node);
   [[nodiscard]] ListenerState* listener_at(const Node& node, std::uint16_t port) const;
   Stream& open_stream(NodeWorld& client, Node& server, ListenerState& listener);
   void release(Stream& stream);
@@ -253,6 +291,13 @@ class Network {
   std::vector<std::unique_ptr<Stream>> streams_;           // by slot; null: free
   std::vector<std::uint32_t> free_streams_;
   std::vector<std::unique_ptr<ListenerState>> listeners_;
+  static constexpr AddressBook::Address first_new_address = 32'768;
+  static constexpr AddressBook::Address new_addresses = 32'000;
+  AddressBook addresses_{first_new_address, new_addresses};
+  std::map<std::uint32_t, FaultId> last_moves_;  // by node
+  std::set<std::uint32_t> bypassing_names_;
+  std::vector<std::function<void(const Node&)>> name_observers_;
+  std::function<void(Node&)> exit_observer_;
   Instant connection_faults_until_;
   std::uint64_t heals_ = 0;
   std::uint64_t next_serial_ = 1;

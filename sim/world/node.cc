@@ -163,6 +163,7 @@ void Node::end_process(NodeState next) {
   blocking_fiber_ = nullptr;
   simulation_.network().process_gone(world, next == NodeState::powered_off);
   simulation_.scheduler().unwind(world);
+  simulation_.network().process_ended(*this);
 }
 
 FaultId Node::crash() {

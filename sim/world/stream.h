@@ -123,6 +123,7 @@ struct StreamSide {
 struct Stream {
   std::uint64_t serial = 0;
   std::uint32_t slot = 0;
+  const Node* intended = nullptr;                // set if a stale name has led the client to another node than this one
   FaultId forgotten = 0;                         // by what lies between the two, by this fault: nothing of it passes any more
   std::unique_ptr<ConnectionObserver> observer;  // null: nobody
   std::array<Pipe, 2> pipes;

@@ -116,9 +116,19 @@ class Strimzi(Case):
 
     def test_the_suite_fails_only_for_a_topic_with_too_few_replicas(self):
         self.imported(KAFKA + TOPIC % 3)
-        self.assertIn("passed: 5 of 5", self.squall(0, "sweep", "out", "--failures", "0"))
+        self.assertIn("passed: 6 of 6", self.squall(0, "sweep", "out", "--failures", "0"))
         self.imported(KAFKA + TOPIC % 2)
         self.assertRegex(self.squall(1, "run", "out/zone-loss.toml"), r"(?s)loss of a zone must not stop writes.*outage_max.*orders/\d")
+
+    def test_pods_keep_their_grace_period_and_lose_ephemeral_volumes(self):
+        pool = "{replicas: 3, roles: [broker], storage: {type: ephemeral}, template: {pod: {terminationGracePeriodSeconds: 120}}}"
+        resources = [("Kafka", "k", "{kafka: {livenessProbe: {initialDelaySeconds: 5}}}"), ("KafkaNodePool", "b", pool),
+                     ("KafkaNodePool", "c", "{replicas: 3, roles: [controller]}"), ("KafkaTopic", "t", "{partitions: 3, replicas: 1}")]
+        report = self.imported("\n---\n".join(f"{{apiVersion: kafka.strimzi.io/v1, kind: {kind}, metadata: {{name: {name}}}, spec: {spec}}}"
+                                              for kind, name, spec in resources))
+        self.assertRegex(report, r"(?s)ignored\n.*livenessProbe")
+        self.assertEqual(self.scenario("node-drain")["kubernetes"], {"grace_period": "120s", "volumes": "ephemeral", "dns_delay": "5s"})
+        self.assertIn("lost_max", self.squall(1, "run", "out/rolling-update.toml", "--set", "expect.outage_max=10m"))
 
     def test_without_rack_awareness_a_zone_can_hold_two_replicas(self):
         six = KAFKA + TOPIC % 3 + "---\n{apiVersion: kafka.strimzi.io/v1, kind: KafkaNodePool, metadata: {name: more}, spec: {replicas: 3, roles: [broker]}}"

@@ -198,7 +198,7 @@ CLI::App* add_test_command(CLI::App& app, squall::tools::TestArguments& test) {
   command
       ->add_option("--faults", test.faults,
                    "use only these patterns or families: kill, stop, pause, scale, request, broker, outage, service, http, "
-                   "load, threads")
+                   "load, threads, routine. `default` stands for all of those; bad-input runs only if it is named")
       ->delimiter(',')
       ->allow_extra_args(false);
   command->add_option("--skip-faults", test.skipped_faults, "leave out these patterns or families")
@@ -271,7 +271,7 @@ void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {
   command.add_option(
       "--focus", fuzz.focus,
       "generate only scenarios with this feature: storage, compaction, transactions, tiered, link, security, groups, quorum, "
-      "replication, zookeeper or large; or search only components, or one component:NAME (default: all)");
+      "replication, zookeeper, kubernetes or large; or search only components, or one component:NAME (default: all)");
   command.add_flag("--no-components", fuzz.no_components, "give the whole budget to clusters, and none to component searches");
   command.add_flag("--no-feedback", fuzz.no_feedback,
                    "with a budget, run only new seeds: no corpus, and nothing derived from earlier runs");

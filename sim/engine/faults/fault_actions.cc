@@ -274,6 +274,8 @@ void FaultScheduler::go_down(const FaultSpec& spec, NodeIndex node, Random& rand
   ServerNode* server = cluster_.server_at(node);
   if (was_down && !is_between_processes(cluster_, node)) return;
   cluster_.settle_clients();
+  if (spec.kind != FaultKind::crash && cluster_.client_at(node) == nullptr && cluster_.on_pod_deletion)
+    cluster_.on_pod_deletion(node);
   if (harm == Harm::stored && (server == nullptr || server->plan->is_controller)) model_.quiet.metadata_wiped();
   std::optional<FaultId> power_cut;
   if (server != nullptr) {

@@ -41,13 +41,14 @@ struct FaultStatus {
   std::uint64_t effects = 0;
 };
 
-// A pause or a crash of a running server that the load has caused.
+// A pause, a crash or a wipe of a server that the scenario has not scripted.
 struct LoadFault {
   FaultKind kind{};
   NodeIndex node = 0;
   Duration lasts{};
   std::string name;
   std::string description;  // for the timeline
+  bool is_by_load = true;   // false if it is a part of a restart that the scenario has asked for
 };
 
 // The links that a link fault affects, each once. They lead from each node in `from` to each node that is only in `to`. If
@@ -92,6 +93,8 @@ class FaultScheduler final {
   bool disk_filled(NodeIndex node);
   // In load_faults.cc. Call it outside any fiber, at any time of the run.
   void inject_by_load(const LoadFault& fault);
+  // Likewise. Records that the name of a new pod does not lead to it for this long.
+  void record_late_name(NodeIndex node, Duration lasts, std::string description);
   // Its description; empty if there was none.
   [[nodiscard]] const std::string& last_load_crash() const { return last_load_crash_; }
   // No fault fires any more, and what can be lifted is: links, disks, clocks' drift, pauses; nodes that are down are started.
@@ -172,6 +175,8 @@ class FaultScheduler final {
   void storm(const FaultSpec& spec, Random& random, Injected& into);
   // Schedules the fault's `undo`, if it has one.
   void add_injected(AppliedFault fault, Injected& into);
+  // load_faults.cc
+  [[nodiscard]] FaultId kill_unscripted(const FaultSpec& spec, NodeIndex node);
   // voter_changes.cc
   void change_voters(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into);
   void lose_voter_disk(ServerNode& server, Duration lasts, Injected& into);

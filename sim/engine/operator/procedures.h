@@ -20,6 +20,15 @@ namespace squall::scenarios {
 [[nodiscard]] StepResult finalize_features(RunningStep& step, const std::string& release);
 [[nodiscard]] StepResult run_rolling_restart(RunningStep& step, std::span<const NodeIndex> targets, Random& random);
 
+// The step without a link. `on_deleted` is called before the topic is created again.
+[[nodiscard]] StepResult run_recreate_topic(RunningStep& step, Duration pause,
+                                            const std::function<void(const std::string&)>& on_deleted);
+// Deletes the step's topic, which has this id, calls `between` unless it is empty, and creates the topic again.
+[[nodiscard]] StepResult replace_topic(RunningStep& step, Uuid id, std::int32_t partitions,
+                                       const std::function<void()>& between = {});
+// Repeats a request that changes a topic. `repeated` is the error that a retry gets if an earlier attempt has succeeded.
+[[nodiscard]] StepResult change_topic(RunningStep& step, const std::string& what, protocol::ErrorCode repeated,
+                                      const std::function<client::Result<client::Outcome>(Instant)>& send);
 // Sets the throttle, reassigns the partitions, waits for them, and removes the throttle.
 [[nodiscard]] StepResult move_replicas(RunningStep& step, const ReplicaMoves& moves, std::int64_t throttle);
 // Requests them from the controller: in ZooKeeper mode, other brokers' metadata does not show reassignments.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "sim/engine/operator/procedures.h"
+#include "sim/engine/operator/strimzi_order.h"
 #include "sim/engine/supervisor.h"
 #include "sim/scenario/language/program_keys.h"
 #include "sim/scenario/plan/program_settings.h"
@@ -111,6 +112,7 @@ StepResult stop_for(RunningStep& step, NodeIndex node, Duration down) {
     cluster.ensemble_at(node)->wanted = false;
   }
   step.note(fmt::format("{} stops for {}{}", step.cluster.node_names[node], show(down), replace_program(step, node)), down);
+  if (cluster.on_pod_deletion) cluster.on_pod_deletion(node);
   const auto release = cluster.start_holds.hold(node, 0);
   const std::uint32_t incarnation = cluster.target.incarnation(node);
   while (cluster.target.has_process(node) && cluster.target.incarnation(node) == incarnation) {
@@ -143,14 +145,15 @@ StepResult run_rolling_restart(RunningStep& step, std::span<const NodeIndex> tar
     if (auto edited = edit_properties(step.cluster, server, settings); !edited) return edited;
   }
   replace_future_programs(step, targets);
-  for (NodeIndex node : targets) {
-    if (node != targets.front()) step.sleep(step.spec.value("pause").draw_duration(random));
+  for (std::vector<NodeIndex> left{targets.begin(), targets.end()}; !left.empty();) {
+    if (left.size() < targets.size()) step.sleep(step.spec.value("pause").draw_duration(random));
     if (wait == "isr") await_full_isr(step);
+    const NodeIndex node = wait == "strimzi" ? await_strimzi_choice(step, left) : left.front();
+    left.erase(std::ranges::find(left, node));
     if (auto stopped = stop_for(step, node, step.spec.value("for").draw_duration(random)); !stopped) return stopped;
     if (wait == "started") await_process(step, node);
-    if (wait != "isr") continue;
-    await_serving(step, node);
-    await_full_isr(step);
+    if (wait == "isr" || wait == "strimzi") await_serving(step, node);
+    if (wait == "isr") await_full_isr(step);
   }
   for (NodeIndex node : targets) await_serving(step, node);
   step.shared.settings.commit(change);

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/features/applications/programs/probe_review.h"
 #include "sim/features/applications/programs/steady_watch.h"
 #include "sim/verdict/phase_names.h"
 
@@ -71,8 +72,9 @@ void ApplicationPhases::stop_hung_replicas() {
   for (const TrafficSource& hung : traffic_.stalled_sources()) {
     for (Deployment& one : deployments_) {
       for (ApplicationReplica& replica : one.replicas()) {
-        if (hung.replica.empty() ? hung.application == one.spec().name : hung.replica == replica.name())
-          replica.stop_with_stacks(run_.driver);
+        if (hung.replica.empty() ? hung.application != one.spec().name : hung.replica != replica.name()) continue;
+        report_if_probe_missed_hang(replica, traffic_);
+        replica.stop_with_stacks(run_.driver);
       }
     }
   }

@@ -12,10 +12,12 @@
 
 #include "core/base/assert.h"
 #include "core/base/text.h"
+#include "sim/engine/operator/procedures.h"
 #include "sim/features/applications/application_phases.h"
 #include "sim/features/applications/episode_sequence.h"
 #include "sim/features/applications/http/http_traffic.h"
 #include "sim/features/applications/programs/application_faults.h"
+#include "sim/features/applications/programs/probe_review.h"
 #include "sim/features/applications/programs/share_group_setup.h"
 #include "sim/features/applications/programs/start_date.h"
 #include "sim/features/applications/programs/temporary_files.h"
@@ -24,6 +26,7 @@
 #include "sim/features/applications/topics/leader_logs.h"
 #include "sim/features/applications/traffic/application_report.h"
 #include "sim/features/applications/traffic/idle_faults.h"
+#include "sim/scenario/language/fault_episodes.h"
 #include "sim/verdict/phase_names.h"
 
 namespace squall::scenarios {
@@ -42,8 +45,25 @@ class TargetTimer final : public supervisor::Timer {
   Target& target_;
 };
 
-TrafficSource traffic_source_of(const ApplicationReplica& replica) {
-  return {replica.spec().name, replica.name(), static_cast<std::uint32_t>(replica.runs().size())};
+// The errors that a fault causes can arrive this long after its end. In an episode, all errors until the next one count.
+constexpr Duration fault_aftermath = std::chrono::seconds{10};
+
+std::map<std::string, std::set<std::string>> errors_met_by_fault(const Cluster& cluster, const TrafficWatch& traffic) {
+  const auto episode = [&](const RecordedFault& fault) {
+    const auto spec = std::ranges::find(cluster.plan.faults, fault.name, &FaultSpec::name);
+    return spec == cluster.plan.faults.end() ? 0 : episode_of(*spec);
+  };
+  std::map<std::int64_t, Instant> episode_starts;
+  for (const RecordedFault& fault : cluster.record.faults) episode_starts.try_emplace(episode(fault), fault.begin);
+  std::map<std::string, std::set<std::string>> errors;
+  for (const RecordedFault& fault : cluster.record.faults) {
+    const std::int64_t number = episode(fault);
+    const auto next = episode_starts.upper_bound(number);
+    Instant until = std::min(fault.end, cluster.now()) + fault_aftermath;
+    if (number > 0) until = next == episode_starts.end() ? end_of_time : next->second;
+    errors[fault.name].merge(traffic.errors_met(fault.begin, until));
+  }
+  return errors;
 }
 
 ProcessEnd process_end_of(const ProgramRun& run) {
@@ -65,6 +85,13 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
     run.hooks.on(RunStage::healed, [this] { checks_.healed(); });
     run.hooks.on(RunStage::clients_recover, [this] { phases_.await_steady_work(is_virtual()); }, Turn::late);
     run.hooks.on(RunStage::drain, [this] { finish(); }, Turn::late);
+    run.faults.steps().add_procedure(
+        FaultKind::recreate_topic, [this, &feeds](RunningStep& step, auto /*targets*/, Random& random) {
+          return run_recreate_topic(step, step.spec.value("pause").draw_duration(random), [&](const std::string& topic) {
+            traffic_.topic_deleted(topic);
+            feeds.topic_deleted(topic);
+          });
+        });
     const bool has_input =
         !cluster_.plan.workloads.empty() || !cluster_.scenario.feeds.empty() || !cluster_.scenario.http_feeds.empty();
     run.is_load_over = [this, has_input] { return episodes_.is_over() || (!has_input && all_finished()); };
@@ -88,6 +115,9 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
       if (std::ranges::count(idle, fault.name, &IdleFault::name) == 0) result_.faults_run.push_back(fault.name);
     }
     if (is_virtual()) result_.date = start_date(cluster_.scenario);
+    result_.errors_met = errors_met_by_fault(cluster_, traffic_);
+    if (!is_virtual() && cluster_.scenario.kubernetes)
+      result_.notes.emplace_back("applications see changed addresses only in virtual time");
     if (!is_virtual() && cluster_.scenario.run.date) result_.notes.emplace_back("the date can be set only in virtual time");
     if (host_ && records_inputs) result_.inputs = host_->inputs();
     result_.preemptions = preemptions_->text();
@@ -237,6 +267,8 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
     }
   }
 
+  void probed(const ApplicationReplica& replica) override { probes_.probed(replica); }
+
   void printed(const ApplicationReplica& replica, supervisor::OutputStream stream, std::string_view text) override {
     outcomes_.output(replica.name(), stream == supervisor::OutputStream::error, text);
     if (stream == supervisor::OutputStream::out)
@@ -303,6 +335,7 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
   HttpTraffic http_{run_};
   Outcomes outcomes_{run_, outcome_access()};
   ProgramChecks checks_{cluster_, run_.checks};
+  ProbeReview probes_{cluster_, traffic_};
   OutputLog output_{nullptr};
   std::map<std::pair<std::string, std::string>, std::uint64_t> writes_;  // by application and path
   std::shared_ptr<supervisor::PreemptionPoints> preemptions_ = std::make_shared<supervisor::PreemptionPoints>();

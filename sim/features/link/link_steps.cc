@@ -11,6 +11,7 @@
 #include "core/base/reached.h"
 #include "core/protocol/messages/delete_topics.h"
 #include "raft/metadata/links.h"
+#include "sim/engine/operator/procedures.h"
 #include "sim/features/groups/history/group_checks.h"
 #include "sim/features/link/destination_audit.h"
 #include "sim/features/records/record_clients.h"
@@ -422,59 +423,15 @@ SourceTopicShape await_source_topic(RunningStep& step) {
   }
 }
 
-// `repeated` is the error that a retry gets if an earlier attempt has succeeded.
-StepResult change_source_topic(RunningStep& step, const std::string& what, protocol::ErrorCode repeated,
-                               const std::function<client::Result<client::Outcome>(Instant)>& send) {
-  while (true) {
-    bool is_repeat = false;
-    const client::Outcome outcome = step.request(what, [&](Instant deadline) {
-      auto result = send(deadline);
-      is_repeat = result && result->code == repeated;
-      return is_repeat ? client::Outcome{} : result;
-    });
-    if (outcome.done()) return {};
-    if (outcome.code != protocol::ErrorCode::invalid_replication_factor) return std::unexpected(error_text(outcome));
-    step.wait("enough brokers");
-  }
-}
-
 StepResult add_source_partitions(RunningStep& step, Random& random) {
   const std::string& topic = step.spec.step.topic;
   const std::int64_t count = step.spec.value("count").draw(random);
   step.begin(fmt::format("add {} to {}", counted(count, "partition"), topic), {"brokers"});
   const auto total = static_cast<std::int32_t>(await_source_topic(step).partitions + count);
-  StepResult result =
-      change_source_topic(step, "the new partitions", protocol::ErrorCode::invalid_partitions,
-                          [&](Instant deadline) { return step.admin().create_partitions(topic, total, deadline); });
+  StepResult result = change_topic(step, "the new partitions", protocol::ErrorCode::invalid_partitions,
+                                   [&](Instant deadline) { return step.admin().create_partitions(topic, total, deadline); });
   if (result) write_to_source_topic(step, total, step.spec.value("records").draw(random));
   return result;
-}
-
-// A broker may still forward an attempt that has timed out. A deletion by name would then delete the topic's successor.
-StepResult delete_source_topic(RunningStep& step, Uuid id) {
-  const auto is_deleted = [&] { return step.image()->find(id) == nullptr; };
-  const client::Outcome outcome = step.request("the deletion", [&](Instant deadline) -> client::Result<client::Outcome> {
-    if (is_deleted()) return client::Outcome{};
-    protocol::DeleteTopicsRequest request;
-    request.timeout_ms = static_cast<std::int32_t>(to_ms(link_request_timeout));
-    auto& topic = request.topics.emplace_back();
-    topic.name.reset();
-    topic.topic_id = id;
-    const auto connection = step.admin().cluster().controller_connection(deadline);
-    if (!connection) return std::unexpected(connection.error());
-    const auto response = (*connection)->call(request, deadline);
-    if (!response) {
-      (*connection)->close();
-      return std::unexpected(response.error());
-    }
-    const auto& result = response->responses.at(0);
-    return client::Outcome{.name = step.spec.step.topic,
-                           .code = protocol::error_from_wire(result.error_code),
-                           .message = result.error_message.value_or("")};
-  });
-  if (!outcome.done()) return std::unexpected(error_text(outcome));
-  step.wait_until("the deletion", is_deleted);
-  return {};
 }
 
 StepResult recreate_source_topic(RunningStep& step, Random& random) {
@@ -484,23 +441,7 @@ StepResult recreate_source_topic(RunningStep& step, Random& random) {
   const auto [id, partitions] = await_source_topic(step);
   write_to_source_topic(step, partitions, records);
   step.sleep(step.spec.value("pause").draw_duration(random));
-  const auto only = [](const client::Result<std::vector<client::Outcome>>& outcomes) -> client::Result<client::Outcome> {
-    if (!outcomes) return std::unexpected(outcomes.error());
-    return outcomes->front();
-  };
-  StepResult result = delete_source_topic(step, id);
-  if (!result) return result;
-  const std::array again{client::NewTopic{
-      .name = plan.name, .partitions = partitions, .replication_factor = plan.replication, .configs = plan.config}};
-  // ZooKeeper mode reports that the topic exists until its deletion is complete.
-  while (result && (step.image()->find(plan.name) == nullptr || step.image()->find(id) != nullptr)) {
-    // A server that was still replaying its metadata may have made the topic look deleted.
-    if (step.image()->find(id) != nullptr) result = delete_source_topic(step, id);
-    if (!result) break;
-    result = change_source_topic(step, "the new topic", protocol::ErrorCode::topic_already_exists,
-                                 [&](Instant deadline) { return only(step.admin().create_topics(again, deadline)); });
-    step.wait("the new topic");
-  }
+  StepResult result = replace_topic(step, id, partitions);
   // The new log is longer, so that its offsets alone do not reveal the change.
   if (result) write_to_source_topic(step, partitions, 2 * records);
   return result;

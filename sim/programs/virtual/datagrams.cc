@@ -10,6 +10,7 @@
 
 #include "sim/programs/gaps.h"
 #include "sim/programs/virtual/interfaces.h"
+#include "sim/programs/virtual/name_server.h"
 #include "sim/programs/virtual/socket_options.h"
 #include "sim/programs/virtual/transfer.h"
 
@@ -19,16 +20,6 @@ namespace {
 constexpr std::size_t datagram_bytes_max = 65507;
 // Linux charges about this much to the receive buffer for each datagram, besides its bytes.
 constexpr std::size_t datagram_overhead = 768;
-
-// RFC 1035, 4.1: a header of 12 bytes, then labels with their lengths.
-std::string queried_name(ByteView query) {
-  std::string name;
-  for (std::size_t at = 12; at < query.size() && query[at] != 0 && at + query[at] < query.size(); at += query[at] + 1U) {
-    if (!name.empty()) name += '.';
-    name += as_text(query.subspan(at + 1, query[at]));
-  }
-  return name;
-}
 
 void report_outside(Machine& machine, std::string what) {
   machine.report({Problem::Kind::outside_connection, std::move(what),
@@ -90,6 +81,11 @@ int send_udp(Machine& machine, EmulatedSocket& socket, Address to, const ByteBuf
   if (to.ip == 0) to.ip = loopback_ip;
   if ((to.ip | network_mask) == UINT32_MAX && socket_option(socket, SOL_SOCKET, SO_BROADCAST) == 0) return -EACCES;
   if (machine.sockets.bind_implicitly(socket) != 0) return -EAGAIN;
+  if (const auto response =
+          to.port == dns_port && is_loopback(to.ip) ? dns_response(machine.shared.options, bytes) : std::nullopt) {
+    queue_datagram(socket, to, *response);
+    return 0;
+  }
   if (deliver_datagram(machine, socket, to, bytes)) return 0;
   if (to.port == dns_port) report_look_up(machine, queried_name(bytes));
   if (!is_loopback(to.ip) && (to.ip & network_mask) != (machine.name.ip & network_mask)) {

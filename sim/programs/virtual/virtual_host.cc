@@ -18,6 +18,7 @@
 #include "sim/programs/host.h"
 #include "sim/programs/virtual/call.h"
 #include "sim/programs/virtual/core_pin.h"
+#include "sim/programs/virtual/name_server.h"
 #include "sim/programs/virtual/storage_calls.h"
 #include "sim/programs/virtual/watchdog.h"
 
@@ -42,6 +43,7 @@ class VirtualProgram final : public Program {
 
   std::expected<void, std::string> start(const Launch& launch) override {
     SQUALL_ASSERT(machine_ == nullptr, "a program runs one command at a time");
+    name_.ip = launch.ip.value_or(name_.ip);
     auto first = launch_traced(*shared_.files, launch, name_.host_name, shared_.options);
     if (!first) return std::unexpected(std::move(first.error()));
     // For applications, the report's time mode says so.
@@ -299,6 +301,10 @@ class VirtualHost final : public Host {
   }
 
   void add_host_name(const std::string& name, std::uint32_t ip) override { shared_.options.host_names[name] = ip; }
+  void set_dns_record(const std::string& name, std::optional<std::uint32_t> ip) override {
+    shared_.options.host_names.erase(name);
+    shared_.options.dns_records[canonical_host_name(name)] = ip;
+  }
   std::uint16_t listen_port(std::uint16_t wanted) override { return wanted; }
   [[nodiscard]] const std::string& run_directory() const override { return run_directory_; }
   [[nodiscard]] std::string outer_path(const std::string& path) const override { return shared_.files->outer_path(path); }

@@ -6,6 +6,7 @@
 #include "sim/features/api/generator/api_generator.h"
 #include "sim/features/compaction/generator/compaction_generator.h"
 #include "sim/features/groups/generator/groups_generator.h"
+#include "sim/features/kubernetes/generator/kubernetes_generator.h"
 #include "sim/features/link/generator/link_generator.h"
 #include "sim/features/quorum/generator/quorum_generator.h"
 #include "sim/features/records/generator/records_generator.h"
@@ -61,6 +62,7 @@ constexpr auto features = std::to_array<Feature>({
     {"settings", add_free_settings},
     {"large", add_large_load},
     {"existing data", add_existing_data},
+    {"kubernetes", add_kubernetes},
 });
 
 // By the value of Mode.

@@ -13,7 +13,7 @@ namespace squall::generator {
 // The values of `Recipe::required`.
 inline constexpr auto required_feature_names =
     std::to_array<std::string_view>({"all", "storage", "compaction", "transactions", "tiered", "link", "security", "groups",
-                                     "quorum", "replication", "zookeeper", "large"});
+                                     "quorum", "replication", "zookeeper", "large", "kubernetes"});
 
 struct GeneratedScenario {
   std::string name;             // one of scenario_names()

@@ -5,6 +5,7 @@
 #include "sim/features/applications/keys/applications_keys.h"
 #include "sim/features/compaction/keys/compaction_keys.h"
 #include "sim/features/groups/keys/groups_keys.h"
+#include "sim/features/kubernetes/keys/kubernetes_keys.h"
 #include "sim/features/link/keys/link_keys.h"
 #include "sim/features/memory/keys/memory_keys.h"
 #include "sim/features/quorum/keys/quorum_keys.h"
@@ -34,6 +35,7 @@ std::span<const FeatureKeys* const> all_feature_keys() {
       &servers_feature_keys,
       &applications_feature_keys,
       &memory_feature_keys,
+      &kubernetes_feature_keys,
   };
   // clang-format on
   return list;

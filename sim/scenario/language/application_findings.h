@@ -33,6 +33,9 @@ enum class FindingKind : std::uint8_t {
   crashed,
   crashed_at_stop,
   exited_with_error,
+  killed_by_probe,
+  needless_kill,
+  probe_missed_hang,
 };
 
 // Only an error fails a run by default. Correct applications cause `info` too.
@@ -46,7 +49,7 @@ struct FindingKindInfo {
 };
 
 // In the order of FindingKind.
-inline constexpr std::array<FindingKindInfo, 24> finding_kinds{{
+inline constexpr std::array<FindingKindInfo, 27> finding_kinds{{
     {"acknowledged_records_lost", FindingLevel::error, FindingLevel::error},
     {"retry_duplicates", FindingLevel::error, FindingLevel::warning},
     {"commit_past_fetched", FindingLevel::error, FindingLevel::error},
@@ -71,9 +74,19 @@ inline constexpr std::array<FindingKindInfo, 24> finding_kinds{{
     {"crashed", FindingLevel::error, FindingLevel::error},
     {"crashed_at_stop", FindingLevel::error, FindingLevel::error},
     {"exited_with_error", FindingLevel::warning, FindingLevel::warning},
+    {"killed_by_probe", FindingLevel::info, FindingLevel::info},
+    {"needless_kill", FindingLevel::warning, FindingLevel::warning},
+    {"probe_missed_hang", FindingLevel::warning, FindingLevel::warning},
 }};
 
 [[nodiscard]] constexpr const FindingKindInfo& info_of(FindingKind kind) { return finding_kinds.at(std::to_underlying(kind)); }
+
+// Whether the finding is about a process, and not about one of its Kafka clients.
+[[nodiscard]] constexpr bool is_about_process(FindingKind kind) {
+  using enum FindingKind;
+  return kind == crashed || kind == crashed_at_stop || kind == exited_with_error || kind == killed_by_probe ||
+         kind == needless_kill || kind == probe_missed_hang;
+}
 
 [[nodiscard]] constexpr std::string_view to_string(FindingLevel level) {
   return std::array<std::string_view, 3>{"error", "warning", "info"}.at(std::to_underlying(level));

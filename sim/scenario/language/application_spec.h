@@ -11,6 +11,7 @@
 
 #include "core/base/time.h"
 #include "sim/scenario/language/error.h"
+#include "sim/scenario/language/kubernetes_spec.h"
 #include "sim/scenario/language/value.h"
 
 namespace squall::scenarios {
@@ -72,6 +73,10 @@ struct ApplicationSpec {
   std::vector<std::pair<std::string, Place>> places;  // of its keys
   std::vector<std::string> share_groups;
   std::int64_t memory = 0;  // the limit of each replica; 0: none
+  std::optional<ProbeSpec> liveness;
+  std::string image;  // a saved container image, relative to `Scenario::directory`; empty: the program is on this machine
+  Variables mounts;   // with an image: a file or directory of this machine, by its path in the image
+  Variables hosts;    // further host names, each with "kafka" or the application that it stands for
 
   [[nodiscard]] bool runs_to_completion() const { return runs == "to-completion"; }
   [[nodiscard]] bool runs_until_stopped() const { return runs == "until-stopped"; }

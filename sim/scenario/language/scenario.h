@@ -424,7 +424,8 @@ struct UserSpec {
 struct SecuritySpec {
   SecuritySpec();
   std::string protocol;
-  std::string mechanism;  // of all users but the super user
+  std::string mechanism;      // of all users but the super user
+  Duration token_lifetime{};  // of the OAuth tokens of applications; 0: their libraries' default
   std::vector<UserSpec> users;
   Place place;
 
@@ -500,6 +501,7 @@ struct Scenario {
   std::optional<MigrationSpec> migration;
   std::optional<SecuritySpec> security;
   std::optional<StoreSpec> store;
+  std::optional<KubernetesSpec> kubernetes;
   std::optional<ComponentSpec> component;  // it replaces the cluster
   ExpectSpec expect;
   RunSpec run;

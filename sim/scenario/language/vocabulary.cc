@@ -296,9 +296,10 @@ void add_operator_faults(Faults& faults) {
   faults.add(FaultKind::rolling_restart, "rolling_restart", Harm::none, {operator_step},
              "an operator restarts servers one by one",
              {server("all.brokers", "the servers to restart"), down("1s"),
-              value("wait", words({"isr", "started", "none"}), "isr",
+              value("wait", words({"isr", "started", "none", "strimzi"}), "isr",
                     "when the next server stops: isr (the previous one serves and no partition is under-replicated), started "
-                    "(its process has started) or none (its process has exited)"),
+                    "(its process has started), none (its process has exited) or strimzi (the order and the conditions of "
+                    "Strimzi's operator)"),
               value("pause", duration(), "0s", "extra delay after that condition holds"),
               own_syntax("config", "server.properties settings to restart with (default: unchanged)"),
               own_syntax("program", "the server program to restart with, as in [cluster] (default: unchanged)"),

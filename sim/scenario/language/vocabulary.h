@@ -90,6 +90,8 @@ enum class FaultKind : std::uint8_t {
   lose_broker,
   replace_broker,
   http_error,
+  drain,
+  bad_input,
 };
 
 // What a fault may cost, when no other replica holds what the node that it strikes held. The atlas turns it into what the

@@ -52,6 +52,7 @@ void HostedTarget::attach(TargetSetup setup) {
       return client_security(world, spec, super_user, first_password_of(spec, super_user));
     });
   }
+  simulation().network().on_name_change(std::bind_front(&HostedTarget::copy_name, this));
   const InboundLayers inbound{harness_->plan, request_faults(), tls_.get()};
   cluster_ = std::make_unique<HostedCluster>(HostedCluster{*harness_, *host_, layout_, java_, polled_, *observer_, inbound,
                                                            log_levels_, std::bind_front(&HostedTarget::abort, this)});
@@ -65,11 +66,17 @@ void HostedTarget::shut_down() {
 
 NodeIndex HostedTarget::add_node(const NodeSpec& spec) {
   const NodeIndex node = SimulatorTarget::add_node(spec);
-  host_->add_host_name(spec.name, hosted_ip(node));
+  host_->add_host_name(spec.name, hosted_ip(simulation().node(node)));
   if (spec.role == NodeRole::client) return node;
+  simulation().network().bypass_names(node);  // the program looks them up itself
+  if (harness_->scenario.kubernetes) copy_name(simulation().node(node));
   const NodeLayout& layout = *layout_.find(spec.name);
   servers_.try_emplace(node, *cluster_, simulation().node(node), layout, programs_.first_launcher_of(layout));
   return node;
+}
+
+void HostedTarget::copy_name(const sim::Node& machine) {
+  host_->set_dns_record(machine.name(), simulation().network().addresses().look_up(machine.index()).transform(sim::ip_of));
 }
 
 void HostedTarget::start_server(NodeIndex node) {

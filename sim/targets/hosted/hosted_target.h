@@ -49,6 +49,8 @@ class HostedTarget final : public SimulatorTarget, private ServerPrograms, priva
   [[nodiscard]] Target* add_cluster() override { return nullptr; }
 
  private:
+  // To the name server of the programs.
+  void copy_name(const sim::Node& machine);
   [[nodiscard]] WallTime wall_start() override { return simulation().options().wall_start; }
   [[nodiscard]] const ClockHistory& clocks() override { return SimulatorTarget::inspector()->clocks(); }
   void replace(NodeIndex server, const std::string& program) override;

@@ -12,7 +12,7 @@ NodeProgram::NodeProgram(sim::Node& machine, supervisor::Host& host, std::functi
                          const InboundLayers* inbound)
     : machine_{machine},
       on_output_{std::move(on_output)},
-      program_{host.add_program(machine.host(), hosted_ip(machine.index()), *this)},
+      program_{host.add_program(machine.host(), hosted_ip(machine), *this)},
       network_{machine, *program_, inbound} {
   program_->use_timer(*this);
 }

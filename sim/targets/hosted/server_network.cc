@@ -8,6 +8,10 @@
 
 namespace squall::scenarios {
 
+std::uint32_t hosted_ip(sim::Node& machine) {
+  return sim::ip_of(machine.simulation().network().addresses().address_of(machine.index()));
+}
+
 void ServerNetwork::listening(std::uint16_t port, bool is_open) {
   if (const auto earlier = acceptors_.extract(port)) world_.cancel(*earlier.mapped());
   if (!is_open) return;
@@ -26,8 +30,8 @@ void ServerNetwork::listening(std::uint16_t port, bool is_open) {
 
 void ServerNetwork::pass_to_program(std::uint16_t port, std::unique_ptr<runtime::Connection> connection) {
   const runtime::Endpoint peer = connection->peer();
-  const sim::Node* const from = machine_.simulation().find_node(peer.host);
-  const auto id = program_.connect(port, {from == nullptr ? supervisor::loopback_ip : hosted_ip(from->index()), peer.port});
+  sim::Node* const from = machine_.simulation().find_node(peer.host);
+  const auto id = program_.connect(port, {from == nullptr ? supervisor::loopback_ip : hosted_ip(*from), peer.port});
   if (!id) return;
   auto layer = inbound_ == nullptr ? std::make_unique<RelayLayer>() : inbound_->create(machine_, port, from);
   add_relay(*id, std::move(layer))->adopt(std::move(connection));
@@ -35,10 +39,10 @@ void ServerNetwork::pass_to_program(std::uint16_t port, std::unique_ptr<runtime:
 
 void ServerNetwork::connecting(supervisor::ConnectionId connection, supervisor::Address to) {
   sim::Simulation& simulation = machine_.simulation();
-  const std::uint32_t node = to.ip == supervisor::loopback_ip ? machine_.index() : to.ip - hosted_ip(0);
-  if (node >= simulation.node_count()) return program_.refuse(connection, ENETUNREACH);
+  const auto address = sim::address_with_ip(to.ip == supervisor::loopback_ip ? hosted_ip(machine_) : to.ip);
+  if (!address) return program_.refuse(connection, ENETUNREACH);
   add_relay(connection, std::make_unique<RelayLayer>())
-      ->connect({simulation.node(node).host(), to.port}, supervisor::TimeMode::virtual_time);
+      ->connect({simulation.network().host_at(*address), to.port}, supervisor::TimeMode::virtual_time);
 }
 
 std::shared_ptr<ByteRelay> ServerNetwork::relay(supervisor::ConnectionId connection) const {

@@ -14,8 +14,7 @@
 
 namespace squall::scenarios {
 
-// From 198.19.0.1 on, a range for tests (RFC 2544).
-[[nodiscard]] constexpr std::uint32_t hosted_ip(std::uint32_t node) { return 0xC613'0001 + node; }
+[[nodiscard]] std::uint32_t hosted_ip(sim::Node& machine);
 
 // Lives within one process of the machine. No method waits.
 class ServerNetwork {

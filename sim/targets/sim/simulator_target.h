@@ -57,6 +57,7 @@ class SimulatorTarget : public Target {
   void add_wan(const std::vector<NodeIndex>& near, const std::vector<NodeIndex>& far, Duration latency,
                std::uint64_t bytes_per_second) override;
 
+  [[nodiscard]] sim::Simulation* simulated_world() override { return &simulation_; }
   // See sim::DataScale::is_timed.
   void set_data_timed(bool is_timed) {
     if (all_.data) all_.data->scale().is_timed = is_timed;

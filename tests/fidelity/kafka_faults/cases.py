@@ -123,7 +123,7 @@ EXPLAINED = {
 }
 
 # These kinds test an [[application]], and no server. tests/hosted/error_rows_test.py runs the last two on Kafka.
-APPLICATION_STEPS = {"deploy", "scale", "http_error", "kafka_error", "idle_close"}
+APPLICATION_STEPS = {"deploy", "scale", "bad_input", "http_error", "kafka_error", "idle_close"}
 
 
 def start_times(cases, first_s):

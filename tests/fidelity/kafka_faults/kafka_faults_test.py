@@ -139,7 +139,8 @@ def uncovered_kinds(squall):
     used = "".join(scenario(series, "brokers", cases) for series, cases in SERIES.items())
     others = {one["name"] for one in listed if f"\n{one['name']} = {{" not in used} - APPLICATION_STEPS
     # The target rejects a [store], a [link] and dynamic voters. Kafka does not reload the certificates of [security].
-    rejection = r"this target cannot|\[store\]|\[link\]|dynamic|\[security\]"
+    # tests/harness/faults/kubernetes_test.py runs the faults that need [kubernetes] on Kafka.
+    rejection = r"this target cannot|\[kubernetes\]|\[store\]|\[link\]|dynamic|\[security\]"
     text = scenario("any", "brokers", []) + '[[fault]]\nat = "1s"\n'
     keys = {"memory_hog": 'bytes = "1GB"'}
     return [kind for kind in sorted(others)

@@ -258,6 +258,7 @@ TEST(FaultPairs, EveryKindWithADurationHasACase) {
   // The last two never overlap their own kind on one node. mixed_kinds_test.cc pairs them with a crash.
   std::vector<std::string> tested{"swizzle", "replace_voter", "rolling_restart"};
   tested.emplace_back("http_error");    // see tests/applications/http_test.py
+  tested.emplace_back("drain");         // see kubernetes_test.py
   tested.emplace_back("deploy");        // see application/program_runs_test.cc
   tested.emplace_back("kafka_error");   // see tests/hosted/error_rows_test.py
   tested.emplace_back("message_hold");  // see message_hold_test.cc

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,7 @@ struct StrimziMachine {
   std::int64_t memory = 0;
   std::int64_t heap = 0;
   double cpu_limit = 0;
+  std::optional<std::int64_t> grace_period_s{};
 
   bool operator==(const StrimziMachine&) const = default;
 };

@@ -84,7 +84,10 @@ class StrimziReader {
     if (!kafka_)
       cluster_.source.fail("this Kafka resource has no spec.kafka; if it is a patch, import the output of `kubectl kustomize`");
     result_.note_other_keys(cluster_.source["spec"], "Kafka " + cluster_.name, " kafka zookeeper ");
-    result_.note_other_keys(kafka_, "spec.kafka", " replicas config storage resources jvmOptions rack template ");
+    result_.note_other_keys(kafka_, "spec.kafka", " replicas config storage resources jvmOptions rack template livenessProbe ");
+    if (kafka_["livenessProbe"])
+      result_.note(ignored, kafka_["livenessProbe"],
+                   "livenessProbe, because Strimzi's probe passes during a log recovery and a pause");
     read_nodes(pools);
     read_zones(pools);
     read_settings();
@@ -158,12 +161,15 @@ class StrimziReader {
   }
 
   StrimziMachine machine_of(const Yaml& spec) {
+    constexpr std::int64_t grace_period_s_max = 3'600;  // as in a scenario; a shutdown is far shorter
     constexpr std::int64_t default_heap_max = std::int64_t{5} << 30U;
     StrimziMachine machine;
     const Yaml storage = inherited(spec, "storage");
     const std::vector<Yaml> volumes = storage["type"].text() == "jbod" ? storage["volumes"].items() : std::vector{storage};
     machine.disks = std::max<std::int64_t>(std::ssize(volumes), 1);
     for (const Yaml& volume : volumes) add_volume(volume, machine);
+    if (const Yaml grace = inherited(spec, "template")["pod"]["terminationGracePeriodSeconds"])
+      machine.grace_period_s = std::min(grace.integer("terminationGracePeriodSeconds", 0, INT32_MAX), grace_period_s_max);
     const Yaml limits = inherited(spec, "resources")["limits"];
     if (limits["memory"]) machine.memory = size_of(limits["memory"]);
     if (limits["cpu"]) machine.cpu_limit = cores_of(limits["cpu"]);
@@ -204,7 +210,7 @@ class StrimziReader {
     for (const Yaml& spec : specs) {
       result_.note_other_keys(spec["template"], "template", " pod ");
       const Yaml pod = spec["template"]["pod"];
-      result_.note_other_keys(pod, "template.pod", " affinity topologySpreadConstraints ");
+      result_.note_other_keys(pod, "template.pod", " affinity topologySpreadConstraints terminationGracePeriodSeconds ");
       is_spread = is_spread || is_spread_over_zones(pod);
       add_required_zones(pod, named);
     }

@@ -29,6 +29,7 @@ struct WhatIf {
   std::string faults{};
   std::int64_t seconds = 0;
   bool doubles_traffic = false;
+  bool is_planned = false;  // each server is stopped gracefully
 };
 
 std::string timed_fault(std::int64_t at, std::string_view action, std::string_view node, std::int64_t seconds) {
@@ -43,22 +44,14 @@ WhatIf with_turns(WhatIf question, std::string_view action, std::string_view pre
   return question;
 }
 
-WhatIf rolling_update(const StrimziCluster& cluster) {
+// All servers restart one by one. The step goes on after the heal, if it needs longer.
+WhatIf with_restarts(WhatIf question, const StrimziCluster& cluster, std::string_view action, std::string_view keys) {
   constexpr std::int64_t restart_s = 30;
-  WhatIf question{"rolling-update", "A rolling update must not stop writes",
-                  "The quorum's servers and then the brokers restart one by one. Each waits until all replicas are in sync."};
-  const auto step = [&](std::string_view nodes) {
-    return fmt::format("rolling_restart = {{ node = \"{}\", for = \"{}s\" }}\n", nodes, restart_s);
-  };
-  question.faults = fmt::format("\n[[fault]]\nat = \"{}s\"\n", first_fault_s);
-  std::int64_t servers = 0;
-  if (!cluster.is_combined) {
-    servers = cluster.voters;
-    question.faults += step(cluster.uses_zookeeper ? "all.zookeepers" : "all.controllers");
-    question.faults += fmt::format("\n[[fault]]\nat = \"{}s\"\n", first_fault_s + (servers * (restart_s + 15)));
-  }
-  question.faults += step("all.brokers");
-  question.seconds = first_fault_s + ((servers + cluster.brokers) * (restart_s + 15));
+  question.faults = fmt::format("\n[[fault]]\nat = \"{}s\"\n{} = {{ node = \"all.servers\", for = \"{}s\"{} }}\n",
+                                first_fault_s, action, restart_s, keys);
+  const std::int64_t servers = cluster.brokers + (cluster.is_combined ? 0 : cluster.voters);
+  question.seconds = first_fault_s + (servers * (restart_s + 15));
+  question.is_planned = true;
   return question;
 }
 
@@ -80,11 +73,16 @@ std::vector<WhatIf> questions_about(const StrimziCluster& cluster, Imported& res
   } else {
     result.note(NoteKind::ignored, cluster.source, "the loss of a disk, because a quorum of fewer than three cannot spare one");
   }
-  all.push_back(rolling_update(cluster));
+  all.push_back(with_restarts(
+      {"rolling-update", "A rolling update must not stop writes", "Strimzi's operator replaces the pods one by one."}, cluster,
+      "rolling_restart", R"(, wait = "strimzi")"));
+  all.push_back(
+      with_restarts({"node-drain", "Draining the nodes must not stop writes",
+                     "Each pod is evicted as soon as the last one is ready, whether or not its replicas are in sync."},
+                    cluster, "drain", ""));
   if (is_ephemeral) {
     result.note(NoteKind::question, cluster.source,
-                "Can you afford to lose the data? The storage is ephemeral, so each new pod starts empty. Restarts in these "
-                "scenarios keep it.");
+                "Can you afford to lose the data? The storage is ephemeral, so each new pod starts empty.");
   }
   if (cluster.voters < 3) {
     result.note(NoteKind::question, cluster.source,
@@ -110,6 +108,13 @@ std::string cluster_lines(const StrimziCluster& cluster) {
   if (machine.memory > 0) text += fmt::format("memory = \"{}\"\n", size_text(machine.memory));
   if (machine.cpu_limit > 0) text += fmt::format("cpu_quota = {}\n", machine.cpu_limit);
   return text + tools::settings_table("cluster.config", cluster.settings);
+}
+
+std::string kubernetes_lines(const StrimziMachine& machine) {
+  std::string text = "\n[kubernetes]\n";
+  if (machine.grace_period_s) text += fmt::format("grace_period = \"{}s\"\n", *machine.grace_period_s);
+  if (machine.is_ephemeral) text += "volumes = \"ephemeral\"\n";
+  return text + "dns_delay = \"5s\"  # assumed\n";
 }
 
 // The placement of a cluster without `broker.rack`, if its brokers' order happens to follow the zones.
@@ -175,6 +180,8 @@ void write_strimzi_suite(const StrimziCluster& cluster, const std::string& folde
   }
   result.note(NoteKind::assumed, cluster.source,
               "Java clients with their defaults, including acks=all; no TLS; the hardware profile cloud-ssd");
+  result.note(NoteKind::assumed, cluster.source,
+              "the name of a new pod gives its old address for 5 s, which is CoreDNS's default TTL");
   result.note(NoteKind::question, cluster.source,
               "What are the topics' rates and record sizes? Replace the lines marked `assumed`. Until then, the suite tests "
               "availability and not capacity.");
@@ -188,11 +195,12 @@ void write_strimzi_suite(const StrimziCluster& cluster, const std::string& folde
       text += "lost_max = 0\nlatency_p99_max = \"< 1s\"\nlag_max = \"< 10s\"\n";
     } else {
       // A restart is shorter than that bound.
-      const bool is_restart = question.name == "rolling-update";
-      text += is_restart ? "lost_max = 0\noutage_max = \"< 20s\"\n"
-                         : "lost_max = 0\noutage_max = \"< 2m\"  # Java's delivery.timeout.ms, after which sends fail\n";
+      text += question.is_planned
+                  ? "lost_max = 0\noutage_max = \"< 20s\"\n"
+                  : "lost_max = 0\noutage_max = \"< 2m\"  # Java's delivery.timeout.ms, after which sends fail\n";
     }
-    text += cluster_lines(cluster) + question.faults + topic_lines(cluster, question, loaded);
+    text +=
+        cluster_lines(cluster) + kubernetes_lines(cluster.machine) + question.faults + topic_lines(cluster, question, loaded);
     result.files.push_back({folder + question.name + ".toml", std::move(text), cluster.source});
   }
 }

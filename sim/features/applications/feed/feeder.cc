@@ -22,11 +22,18 @@ constexpr Duration feed_patience = std::chrono::days{20};
 constexpr Duration feed_request_timeout = std::chrono::seconds{5};
 constexpr Duration feed_pause = std::chrono::milliseconds{100};
 
+}  // namespace
+
 protocol::NullableBytes fed_bytes(const std::optional<std::string>& text) {
   return text ? protocol::NullableBytes{as_bytes(*text)} : std::nullopt;
 }
 
-}  // namespace
+std::vector<protocol::RecordHeader> fed_headers(const UserRecord& record) {
+  std::vector<protocol::RecordHeader> headers;
+  headers.reserve(record.headers.size());
+  for (const auto& [name, value] : record.headers) headers.push_back({name, fed_bytes(value)});
+  return headers;
+}
 
 std::uint32_t fed_record_digest(const UserRecord& record) {
   const std::string text = fmt::format("{}/{}/", record.key.value_or(""), record.value.value_or(""));
@@ -43,6 +50,7 @@ Feeder::Feeder(Cluster& cluster, ImpactMeter& impact, FeedSpec spec, std::size_t
   const auto topic = std::ranges::find(cluster.plan.topics, spec_.topic, &TopicPlan::name);
   SQUALL_ASSERT(topic != cluster.plan.topics.end(), "the topic of a feed is declared");
   partitions_ = topic->partitions;
+  keeps_latest_ = std::ranges::count(cluster.plan.faults, FaultKind::bad_input, &FaultSpec::kind) > 0;
 }
 
 std::string Feeder::name() const {
@@ -74,6 +82,16 @@ void Feeder::slow_down(std::int64_t rate, Duration time) {
     postponed_ += time - time / spec_.rate.least() * rate;
 }
 
+// A broker may acknowledge a write until it learns of the deletion.
+void Feeder::topic_deleted() { deleted_until_ = cluster_.now() + feed_request_timeout; }
+
+void Feeder::keep_latest(UserRecord record, std::int32_t partition) {
+  constexpr std::size_t latest_max = 100;  // the largest `count` of bad_input
+  record.partition = partition;
+  latest_.push_back(std::move(record));
+  if (latest_.size() > latest_max) latest_.pop_front();
+}
+
 // Returns false if the feed ends first. When the run ends, a feed with a known number of records sends the rest at once.
 bool Feeder::await_turn(runtime::World& world) const {
   const std::int64_t interval_ns = std::int64_t{1'000'000'000'000} / spec_.rate.least();
@@ -94,9 +112,7 @@ bool Feeder::send(runtime::World& world, Producer& producer) {
     ++failed_;
     return true;
   }
-  std::vector<protocol::RecordHeader> headers;
-  headers.reserve(record->headers.size());
-  for (const auto& [name, value] : record->headers) headers.push_back({name, fed_bytes(value)});
+  const std::vector<protocol::RecordHeader> headers = fed_headers(*record);
   const protocol::NullableBytes key = fed_bytes(record->key);
   const auto image = cluster_.newest_image();
   if (const auto topic = image == nullptr ? nullptr : image->find(spec_.topic))
@@ -114,6 +130,7 @@ bool Feeder::send(runtime::World& world, Producer& producer) {
     return true;
   }
   in_flight_[tag] = {partition, -1, fed_record_digest(*record), std::ssize(record->value.value_or("")), begun};
+  if (keeps_latest_) keep_latest(*record, partition);
   outages_.try_emplace(partition, Duration{}).first->second.sent(begun);
   return true;
 }

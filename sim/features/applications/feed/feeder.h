@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <string>
 #include <vector>
@@ -16,6 +17,9 @@ struct Cluster;
 class ImpactMeter;
 
 [[nodiscard]] std::uint32_t fed_record_digest(const UserRecord& record);
+// Both refer to their argument.
+[[nodiscard]] protocol::NullableBytes fed_bytes(const std::optional<std::string>& text);
+[[nodiscard]] std::vector<protocol::RecordHeader> fed_headers(const UserRecord& record);
 
 class Feeder final : private client::DeliveryListener {
  public:
@@ -38,12 +42,17 @@ class Feeder final : private client::DeliveryListener {
 
   // See `Feeds::slow_down`.
   void slow_down(std::int64_t rate, Duration time);
+  // The records that were sent so far need not be in the topic any more.
+  void topic_deleted();
 
   [[nodiscard]] const FeedSpec& spec() const { return spec_; }
   [[nodiscard]] std::string name() const;
   [[nodiscard]] const std::string& file_note() const { return records_.note(); }
   // Not those of aborted transactions.
   [[nodiscard]] const std::vector<Acknowledged>& acknowledged() const { return acknowledged_; }
+  [[nodiscard]] bool is_deleted(const Acknowledged& record) const { return record.at <= deleted_until_; }
+  // The last records that were sent, with their partitions, oldest first. Kept only for a scenario with `bad_input`.
+  [[nodiscard]] const std::deque<UserRecord>& latest() const { return latest_; }
   [[nodiscard]] std::map<std::int32_t, WriteOutages>& outages() { return outages_; }
   [[nodiscard]] std::int64_t deliveries() const { return deliveries_; }
   [[nodiscard]] std::int64_t failed() const { return failed_; }
@@ -51,6 +60,7 @@ class Feeder final : private client::DeliveryListener {
 
  private:
   void write(runtime::World& world, std::int64_t last, bool is_paced);
+  void keep_latest(UserRecord record, std::int32_t partition);
   void write_transactions(runtime::World& world, std::int64_t last, bool is_paced);
   [[nodiscard]] client::ClusterOptions connection_options() const;
   [[nodiscard]] client::ProducerOptions producer_options();
@@ -74,6 +84,9 @@ class Feeder final : private client::DeliveryListener {
   std::int64_t failed_ = 0;
   std::string last_error_;
   Duration postponed_{};
+  Instant deleted_until_ = Instant::min();
+  bool keeps_latest_ = false;
+  std::deque<UserRecord> latest_;
 };
 
 }  // namespace squall::scenarios

@@ -9,6 +9,7 @@
 
 #include "core/base/plural.h"
 #include "sim/engine/cluster_run.h"
+#include "sim/features/applications/feed/bad_input.h"
 #include "sim/features/applications/feed/feeder.h"
 #include "sim/features/applications/topics/topic_copies.h"
 #include "sim/scenario/plan/freeze.h"
@@ -97,7 +98,8 @@ struct Feeds::State {
     for (const Feeder& feeder : feeders) {
       const auto topic = logs.topics().find(feeder.spec().topic);
       for (const Feeder::Acknowledged& record : feeder.acknowledged()) {
-        if (topic == logs.topics().end() || record.partition >= std::ssize(topic->second)) continue;
+        if (feeder.is_deleted(record) || topic == logs.topics().end() || record.partition >= std::ssize(topic->second))
+          continue;
         const TopicCopies::Partition& log = topic->second[static_cast<std::size_t>(record.partition)];
         const UserRecord* const stored = log.copy.find(record.offset);
         const bool is_replaced = stored != nullptr && fed_record_digest(*stored) != record.digest;
@@ -161,6 +163,10 @@ Feeds::Feeds(ClusterRun& run, ImpactMeter& impact) {
         state.audit();
       },
       Turn::early);
+  run.faults.steps().add_procedure(FaultKind::bad_input, [&state](RunningStep& step, auto /*targets*/, Random& random) {
+    const auto has_topic = [&](const Feeder& one) { return one.spec().topic == step.spec.step.topic; };
+    return run_bad_input(step, *std::ranges::find_if(state.feeders, has_topic), random);
+  });
   impact.on_finish([&state](Impact& total) { state.add_to(total); });
 }
 
@@ -169,6 +175,13 @@ Feeds::~Feeds() = default;
 void Feeds::slow_down(std::int64_t rate, Duration time) {
   if (!state_) return;
   for (Feeder& feeder : state_->feeders) feeder.slow_down(rate, time);
+}
+
+void Feeds::topic_deleted(const std::string& topic) {
+  if (!state_) return;
+  for (Feeder& feeder : state_->feeders) {
+    if (feeder.spec().topic == topic) feeder.topic_deleted();
+  }
 }
 
 }  // namespace squall::scenarios

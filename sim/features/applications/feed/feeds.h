@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "core/base/time.h"
 
@@ -22,6 +23,8 @@ class Feeds {
 
   // Postpones the feeds without an end, as if they had run at no more than `rate` (in thousandths per second) for `time`.
   void slow_down(std::int64_t rate, Duration time);
+  // An operator has deleted it, so its records are not lost.
+  void topic_deleted(const std::string& topic);
 
  private:
   struct State;

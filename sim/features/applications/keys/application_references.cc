@@ -77,6 +77,10 @@ class ApplicationReferences {
     }
     if (fault.at_launch && is_operator_step(fault.kind)) fail("at", R"(an operator step needs a time, such as "0s")");
     if (is_application_step(fault.kind)) check_step(fault);
+    if (fault.kind == FaultKind::bad_input && std::ranges::count(scenario_.feeds, fault.step.topic, &FeedSpec::topic) == 0)
+      fail("bad_input", fmt::format("needs a [[workload]] with feed = \"{}\"; add one", fault.step.topic));
+    if (fault.kind == FaultKind::recreate_topic && !scenario_.outcomes.empty())
+      fail("recreate_topic", "deletes records, so no [[outcome]] can be judged; remove one of them");
     if (!observes_applications(fault.source)) return;
     if (scenario_.applications.empty()) return fail("on", std::string{needs_application});
     for (const auto& [field, text] : fault.where) {

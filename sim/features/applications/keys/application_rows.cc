@@ -7,6 +7,7 @@
 
 #include "core/base/config_text.h"
 #include "sim/features/applications/keys/applications_keys.h"
+#include "sim/features/applications/keys/probe_keys.h"
 #include "sim/scenario/language/client_apis.h"
 #include "sim/scenario/language/parse_internal.h"
 
@@ -96,6 +97,9 @@ void validate_application(Section& in, ApplicationSpec& spec) {
     in.fail("name", "must start with a letter, and have at most 48 letters, digits, - and _");
   }
   if (spec.ready.port && spec.port == 0) in.fail("ready", "waits for a port; add one to the application, such as port = 8080");
+  if (spec.liveness && spec.liveness->command.empty() && spec.liveness->port == 0 && spec.port == 0)
+    in.fail("liveness", "needs a `command` or a `port`, or a `port` of the application");
+  if (spec.liveness && spec.restart == "never") in.fail("liveness", R"(restarts the program; remove restart = "never")");
   if (!spec.runs_to_completion()) return;
   if (spec.restart == "always") in.fail("restart", R"(would start a completed program again; use "on-failure")");
   if (spec.service.value_or(false)) in.fail("service", "cannot run to completion; remove `service` or `runs`");
@@ -199,6 +203,7 @@ schema::Keys schema::keys_of(ApplicationSpec& spec) {
         if (const toml::table* table = in.table(key)) keys_of(spec.ready).read(Section{*table, in.path_of(key), in.errors()});
       })
       .writes([&](Table& out, KeyName key) { write_unless_empty(out, key, keys_of(spec.ready)); });
+  add_liveness_key(keys, spec.liveness, R"(a liveness probe, such as { http = "/health" } (default: none))");
   keys.add("runs", &spec.runs, words({"either", "until-stopped", "to-completion"}), "either",
            "until-stopped (it must keep running), to-completion (it must exit with code 0) or either");
   keys.add("completion_timeout", &spec.completion_timeout, duration(1ms, 24h), "10m", "time to complete after the heal");

@@ -1,6 +1,7 @@
 #include "sim/features/applications/keys/applications_keys.h"
 
 #include "sim/features/applications/keys/http_keys.h"
+#include "sim/features/applications/keys/probe_keys.h"
 #include "sim/scenario/language/fault_rows.h"
 #include "sim/scenario/language/parse_internal.h"
 
@@ -14,6 +15,11 @@ void read_deploy_step(Section& section, StepSpec& step) {
   step.command = parse_command_words(section, "command");
   step.env = parse_variables(section, "env");
   read_step_application(section, step);
+}
+
+void read_input_topic(Section& section, StepSpec& step) {
+  step.topic = section.text("topic").value_or("");
+  if (step.topic.empty()) section.fail("topic", "must name the topic of a feed");
 }
 
 void add_application_steps(Faults& faults) {
@@ -39,6 +45,14 @@ void add_application_steps(Faults& faults) {
               value("status", count(400, 599), "503", "the status; 429 comes with Retry-After"),
               value("recorded", flag(), "false", "the stub records the request before it fails, except with refuse"),
               value("count", count(), "0", "number of requests; 0: all"), lasts("5s")});
+  faults.add(FaultKind::bad_input, "bad_input", Harm::none, {operator_step},
+             "an operator writes records that a consumer may not expect to the topic of a feed",
+             {own_syntax("topic", "the topic"),
+              value("kind", words({"repeated", "malformed", "tombstone", "unknown_schema"}), "repeated",
+                    "repeated (the feed's latest records again), malformed (half of a value, and bytes that are no UTF-8), "
+                    "tombstone, or unknown_schema (a schema id that the registry lacks)"),
+              value("count", count(1, 100), "1", "number of records")},
+             read_input_topic);
 }
 
 }  // namespace
@@ -85,6 +99,7 @@ void sample_application_tables(Scenario& scenario, const Random& root) {
 void describe_application_tables(std::vector<KeyTable>& tables) {
   describe_keys<ApplicationSpec>(tables, keys_of);
   describe_keys<ReadinessSpec>(tables, keys_of);
+  describe_keys<ProbeSpec>(tables, keys_of);
   describe_keys<SteadySpec>(tables, keys_of);
   describe_keys<FeedSpec>(tables, keys_of);
   describe_keys<SchemaSpec>(tables, keys_of);

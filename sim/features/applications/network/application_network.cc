@@ -13,9 +13,13 @@
 #include "sim/engine/cluster_run.h"
 #include "sim/features/applications/network/client_credentials.h"
 #include "sim/features/applications/network/kafka_tap.h"
+#include "sim/features/applications/network/pod_addresses.h"
 #include "sim/features/applications/network/routes.h"
+#include "sim/features/applications/traffic/traffic_watch.h"
 #include "sim/programs/gaps.h"
 #include "sim/scenario/language/application_spec.h"
+#include "sim/scenario/language/met_errors.h"
+#include "sim/world/simulation.h"
 
 namespace squall::scenarios {
 namespace {
@@ -51,6 +55,7 @@ struct ApplicationNetwork::State {
   std::map<std::string, std::set<std::uint16_t>> listened_ports{};
   std::vector<const Member*> members{};
   CallObserver observe_calls{};
+  std::unique_ptr<PodAddresses> pods{};  // only with [kubernetes], in virtual time
 };
 
 class ApplicationNetwork::Member final : public ProgramNetwork {
@@ -64,6 +69,7 @@ class ApplicationNetwork::Member final : public ProgramNetwork {
         replica_{state.replicas[{options_.application, options_.replica}]},
         routed_{state.routes.add({options_.node, options_.application, options_.replica, options_.is_replica})} {
     state.members.push_back(this);
+    if (cluster_.scenario.kubernetes) cluster_.target.simulated_world()->network().bypass_names(options_.node);
     if (application_.port == 0) return;
     if (replica_.listen_port == 0) replica_.listen_port = state.host.listen_port(application_.port);
     if (options_.is_replica)
@@ -89,6 +95,7 @@ class ApplicationNetwork::Member final : public ProgramNetwork {
     if (const auto routed = route_applications(variables); !routed) return std::unexpected(routed.error());
     if (const auto routed = state_.services.add_variables(program_, variables); !routed) return std::unexpected(routed.error());
     if (options_.is_replica) ++replica_.starts;
+    if (options_.is_replica && state_.pods) state_.pods->started(options_.application, options_.replica);
     // In real time the host cannot tell when a program listens.
     if (options_.is_replica && application_.port != 0 && is_real_time()) listening(application_.port, true);
     return variables;
@@ -107,6 +114,22 @@ class ApplicationNetwork::Member final : public ProgramNetwork {
     return probe.has_value();
   }
 
+  [[nodiscard]] std::uint32_t ip() const override {
+    return state_.pods ? state_.pods->ip_of(options_.application, options_.replica)
+                       : ip_of(options_.application, options_.replica);
+  }
+
+  void replace_pod() override {
+    if (state_.pods) state_.pods->replace(options_.application, options_.replica);
+  }
+
+  [[nodiscard]] std::optional<supervisor::ConnectionId> connect_locally(std::uint16_t port) override {
+    if (is_real_time()) return program_.connect(port == application_.port ? replica_.listen_port : port, {});
+    constexpr std::uint16_t first_ephemeral_port = 32'768;
+    const auto from = static_cast<std::uint16_t>(first_ephemeral_port + (local_connections_++ % 28'000));
+    return program_.connect(port, {routed_ip(options_.application + 1, kubelet_member), from});
+  }
+
   void listening(std::uint16_t port, bool is_open) override {
     RoutedPort& routed = state_.routes.port_of(routed_, port);
     if (std::exchange(routed.is_open, is_open) == is_open) return;
@@ -121,7 +144,12 @@ class ApplicationNetwork::Member final : public ProgramNetwork {
 
   void connecting(supervisor::ConnectionId connection, supervisor::Address to) override {
     if (!cluster_.target.has_process(options_.node)) return program_.refuse(connection, ENETUNREACH);
-    const RouteTable::Route route = state_.routes.find(routed_, to);
+    const auto [fixed, has_changed_hands] = state_.pods ? state_.pods->destination_of(to) : PodAddresses::Destination{to};
+    if (has_changed_hands && options_.is_replica) state_.traffic.met_error(met::new_address);
+    if (!fixed)
+      return add_relay(connection, std::make_unique<RelayLayer>())
+          ->connect({std::string{sim::silent_host}, to.port}, state_.host.mode());
+    const RouteTable::Route route = state_.routes.find(routed_, *fixed);
     if (const auto* broker = std::get_if<RouteTable::ToBroker>(&route)) {
       const ServerNode& server = cluster_.servers.at(broker->index);
       const auto relay = add_relay(connection, tap_for(server));
@@ -195,6 +223,7 @@ class ApplicationNetwork::Member final : public ProgramNetwork {
       const auto address = program_.route({.port = static_cast<std::uint16_t>(first_routed_broker_port + brokers_.size())});
       if (!address) return std::unexpected(address.error());
       brokers_.push_back({server.plan->id, server.name, address->port});
+      if (state_.pods) brokers_.back() = {server.plan->id, server.name, first_routed_broker_port, server.name};
       if (!server.absent || server.lost || (replaces && server.plan->added))
         bootstrap += (bootstrap.empty() ? "" : ",") + address->to_string();
     }
@@ -273,7 +302,7 @@ class ApplicationNetwork::Member final : public ProgramNetwork {
   // The socket that has connected, if it is on this machine or has named this replica. Any other peer appears as 127.0.0.1, as
   // behind a proxy. Services such as PostgreSQL and Redis trust only that address by default.
   [[nodiscard]] const supervisor::SocketState* direct_peer(const runtime::Connection& accepted) const {
-    const std::uint32_t own_ip = ip_of(options_.application, options_.replica);
+    const std::uint32_t own_ip = ip();
     for (const Member* const member : state_.members) {
       if (cluster_.node_names.at(member->options_.node) != accepted.peer().host) continue;
       for (const auto& [id, relay] : member->relays_) {
@@ -311,16 +340,32 @@ class ApplicationNetwork::Member final : public ProgramNetwork {
   std::map<supervisor::ConnectionId, std::shared_ptr<ByteRelay>> relays_;  // those that are open at the program's end
   std::map<std::uint16_t, std::weak_ptr<Acceptor>> acceptors_;             // Invariant: one for each open port
   std::set<std::string> problems_;
+  std::uint32_t local_connections_ = 0;
 };
 
 ApplicationNetwork::ApplicationNetwork(ClusterRun& run, supervisor::Host& host, std::vector<NetworkApplication> applications,
                                        TrafficWatch& traffic)
-    : state_{std::make_unique<State>(State{run, host, std::move(applications), traffic})} {
+    : state_{std::make_shared<State>(State{run, host, std::move(applications), traffic})} {
   const Plan& plan = run.cluster.plan;
+  if (run.cluster.scenario.kubernetes && host.mode() == supervisor::TimeMode::virtual_time)
+    state_->pods = std::make_unique<PodAddresses>(run.cluster, host);
   if (!plan.security) return;
   const std::string directory = host.run_directory() + "/credentials";
   state_->credentials = std::make_unique<ClientCredentials>(plan, *plan.security, directory);
   state_->credential_files = state_->credentials->write_files(host.outer_path(directory));
+  // In real time, a program could read a half-written file.
+  if (plan.security->token_lifetime > Duration{} && host.mode() == supervisor::TimeMode::virtual_time)
+    renew_tokens(host.outer_path(directory));
+}
+
+// As the kubelet renews a projected token, long before it expires.
+void ApplicationNetwork::renew_tokens(const std::string& outer_directory) {
+  Cluster& cluster = state_->run.cluster;
+  state_->credentials->write_tokens(outer_directory, cluster.control_world().wall_now());
+  cluster.target.after(std::max<Duration>(cluster.plan.security->token_lifetime / 4, std::chrono::milliseconds{250}),
+                       [this, outer_directory, alive = std::weak_ptr{state_}] {
+                         if (!alive.expired()) renew_tokens(outer_directory);
+                       });
 }
 
 ApplicationNetwork::~ApplicationNetwork() = default;

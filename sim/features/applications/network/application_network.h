@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -74,6 +75,12 @@ class ProgramNetwork {
   virtual void ended() = 0;
   // Whether the program accepts connections on its declared port.
   [[nodiscard]] virtual bool is_listening() = 0;
+  // Its address in virtual time.
+  [[nodiscard]] virtual std::uint32_t ip() const = 0;
+  // Call it after `ended`. With [kubernetes], the replica gets a new address.
+  virtual void replace_pod() = 0;
+  // Connects to a port of the program from its own machine, as a kubelet does. Empty if it does not listen there.
+  [[nodiscard]] virtual std::optional<supervisor::ConnectionId> connect_locally(std::uint16_t port) = 0;
 
   // Forward these calls of the `supervisor::ProgramListener`.
   virtual void listening(std::uint16_t port, bool is_listening) = 0;
@@ -114,7 +121,9 @@ class ApplicationNetwork {
   struct State;
   class Member;
 
-  std::unique_ptr<State> state_;
+  void renew_tokens(const std::string& outer_directory);
+
+  std::shared_ptr<State> state_;  // timers have weak pointers
 };
 
 }  // namespace squall::scenarios

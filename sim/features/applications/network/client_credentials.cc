@@ -33,9 +33,10 @@ std::string client_properties_text(const std::map<std::string, std::string>& pro
   return text;
 }
 
-// It expires in 2100.
-std::string unsigned_token_of(const std::string& user) {
-  const std::string claims = fmt::format(R"({{"sub":"{}","iat":1,"exp":4102444800}})", user);
+constexpr std::chrono::seconds year_2100{4'102'444'800};
+
+std::string unsigned_token_of(const std::string& user, std::chrono::seconds expires = year_2100) {
+  const std::string claims = fmt::format(R"({{"sub":"{}","iat":1,"exp":{}}})", user, expires.count());
   return fmt::format("{}.{}.", protocol::sasl::to_base64url(as_bytes(R"({"alg":"none"})")),
                      protocol::sasl::to_base64url(as_bytes(claims)));
 }
@@ -65,6 +66,17 @@ std::string ClientCredentials::path_of(const std::string& user, std::string_view
   return fmt::format("{}/{}.{}", directory_, user, file);
 }
 
+std::string ClientCredentials::lifetime_option(fmt::format_string<std::int64_t> form) const {
+  if (security_.token_lifetime == Duration{}) return {};
+  return fmt::format(form, std::chrono::ceil<std::chrono::seconds>(security_.token_lifetime).count());
+}
+
+void ClientCredentials::write_tokens(const std::string& outer_directory, WallTime now) const {
+  const auto end = std::chrono::ceil<std::chrono::seconds>(now.time_since_epoch() + security_.token_lifetime);
+  for (const UserSpec& user : users_)
+    std::ofstream{std::filesystem::path{outer_directory} / (user.name + ".token")} << unsigned_token_of(user.name, end);
+}
+
 ClientCredentials::Properties ClientCredentials::java_properties(const std::string& user) const {
   Properties properties{{"security.protocol", security_.protocol}};
   const auto add_store = [&](const std::string& prefix, const std::string& path) {
@@ -79,7 +91,8 @@ ClientCredentials::Properties ClientCredentials::java_properties(const std::stri
   }
   const std::string module =
       security_.mechanism == "OAUTHBEARER"
-          ? "oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=" + jaas_quoted(user)
+          ? "oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=" + jaas_quoted(user) +
+                lifetime_option(" unsecuredLoginLifetimeSeconds=\"{}\"")
           : fmt::format("{}LoginModule required username={} password={}",
                         security_.uses_scram() ? "scram.Scram" : "plain.Plain", jaas_quoted(user),
                         jaas_quoted(first_password_of(security_, user)));
@@ -99,7 +112,7 @@ ClientCredentials::Properties ClientCredentials::librdkafka_properties(const std
   properties["sasl.mechanism"] = security_.mechanism;
   if (security_.mechanism == "OAUTHBEARER") {
     properties["enable.sasl.oauthbearer.unsecure.jwt"] = "true";
-    properties["sasl.oauthbearer.config"] = "principal=" + user;
+    properties["sasl.oauthbearer.config"] = "principal=" + user + lifetime_option(" lifeSeconds={}");
   } else {
     properties["sasl.username"] = user;
     properties["sasl.password"] = first_password_of(security_, user);
@@ -120,7 +133,8 @@ std::map<std::string, std::string> ClientCredentials::variables(std::string_view
     variables[property_variable("kafka." + key)] = value;
     variables[property_variable("spring.kafka.properties." + key)] = value;
   }
-  if (security_.mechanism == "OAUTHBEARER") variables["KAFKA_OAUTH_TOKEN"] = unsigned_token_of(user);
+  if (security_.mechanism == "OAUTHBEARER")
+    variables.insert({{"KAFKA_OAUTH_TOKEN", unsigned_token_of(user)}, {"KAFKA_OAUTH_TOKEN_FILE", path_of(user, "token")}});
   return variables;
 }
 
@@ -133,6 +147,7 @@ std::expected<void, std::string> ClientCredentials::write_files(const std::strin
   for (const UserSpec& user : users_) {
     files[user.name + ".java.properties"] = client_properties_text(java_properties(user.name), true);
     files[user.name + ".librdkafka.properties"] = client_properties_text(librdkafka_properties(user.name), false);
+    if (security_.mechanism == "OAUTHBEARER") files[user.name + ".token"] = unsigned_token_of(user.name);
     if (security_.uses_sasl()) continue;
     const TestIdentity identity = tls_->authority().issue_client(user.name);
     files[user.name + ".certificate.pem"] = identity.certificate_pem();

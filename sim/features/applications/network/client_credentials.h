@@ -1,6 +1,8 @@
 // The files and variables with which real clients reach a cluster that has a [security] table.
 #pragma once
 
+#include <fmt/format.h>
+
 #include <expected>
 #include <map>
 #include <memory>
@@ -27,6 +29,8 @@ class ClientCredentials {
 
   // Writes the files of all users. `outer_directory` is this process's path to the directory, which need not exist.
   [[nodiscard]] std::expected<void, std::string> write_files(const std::string& outer_directory);
+  // Replaces the users' token files by ones that expire `token_lifetime` from now.
+  void write_tokens(const std::string& outer_directory, WallTime now) const;
   // For the user that lists the application, or else for the first one.
   [[nodiscard]] std::map<std::string, std::string> variables(std::string_view application) const;
   // Null if the cluster does not use TLS. The connection must not outlive this object.
@@ -37,6 +41,8 @@ class ClientCredentials {
 
   [[nodiscard]] Properties java_properties(const std::string& user) const;
   [[nodiscard]] Properties librdkafka_properties(const std::string& user) const;
+  // Empty unless the scenario sets the tokens' lifetime.
+  [[nodiscard]] std::string lifetime_option(fmt::format_string<std::int64_t> form) const;
   [[nodiscard]] std::string path_of(const std::string& user, std::string_view file) const;
 
   SecuritySpec security_;

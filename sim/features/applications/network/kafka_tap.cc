@@ -9,6 +9,7 @@
 #include "sim/features/applications/network/client_credentials.h"
 #include "sim/features/applications/network/tls_terminator.h"
 #include "sim/features/applications/traffic/traffic_watch.h"
+#include "sim/scenario/language/met_errors.h"
 
 namespace squall::scenarios {
 namespace {
@@ -49,11 +50,18 @@ class KafkaTap final : public RelayLayer {
 
   // A broker never closes only one direction.
   void network_ended(ByteRelay& relay) override {
+    network_failed();
     if (tls_) {
       tls_->shut_down();
       relay.to_program(tls_->take_output());
     }
     relay.close(false);
+  }
+
+  void connect_failed() override { network_failed(); }
+
+  void network_failed() override {
+    if (options_.traffic != nullptr) options_.traffic->met_error(met::disconnect);
   }
 
   void detached() override {

@@ -22,6 +22,9 @@ inline constexpr std::uint16_t first_routed_broker_port = 9092;
   return static_cast<std::uint32_t>(std::size_t{0xC612'0001} + (group << 8U) + member);
 }
 
+// In each application's group, the member from which probes come.
+inline constexpr std::uint32_t kubelet_member = 253;
+
 struct RoutedPort {
   std::uint16_t simulated = 0;  // programs that share a node may use the same port, so each gets another one there
   bool is_open = false;

@@ -147,7 +147,7 @@ AppliedFault ApplicationFaults::take_down(const FaultSpec& spec, ApplicationRepl
   if (replica.is_finished()) effect = "killed, and not restarted";
   if (!was_running) effect = fmt::format("is down already, and stays down for {}", show(lasts));
   if (spec.kind == FaultKind::wipe) {
-    replica.empty_scratch_folder();
+    replica.wipe();
     effect += ", with its scratch folder emptied";
   }
   return {.lasts = lasts, .id = id, .description = fmt::format("{} {}", replica.name(), effect), .undo = [&replica] {

@@ -60,7 +60,8 @@ ApplicationReplica::ApplicationReplica(ProgramSite& site, ProgramSlot slot, Appl
       spec_{cluster_.plan.applications[slot.application]},
       observer_{observer},
       program_{site, slot, cluster_.node_names[slot.node], callbacks()},
-      readiness_{site, slot, program_, env_, [this] { runs_.back().ready = cluster_.now(); }} {}
+      readiness_{site, slot, program_, env_, [this] { runs_.back().ready = cluster_.now(); }},
+      liveness_{site, slot, program_, env_, std::bind_front(&ApplicationReplica::probed, this)} {}
 
 ProgramCallbacks ApplicationReplica::callbacks() {
   const auto on_line = [this](const OutputLine& line) {
@@ -122,7 +123,16 @@ void ApplicationReplica::start_if_due() {
   note(runs_.size() == 1 ? "started" : "restarted");
   observer_.changed(*this, ProcessChange::started);
   readiness_.start();
+  liveness_.start();
   if (spec_.memory > 0) watch_memory();
+}
+
+void ApplicationReplica::probed(bool must_stop) {
+  runs_.back().is_stopped_by_probe = must_stop;
+  observer_.probed(*this);
+  if (!must_stop) return;
+  note(fmt::format("gets {}, because its liveness probe has failed: {}", spec_.stop_signal, liveness_.last_failure()));
+  stop();
 }
 
 // The kill counts as the program's own failure, so its restart policy applies.
@@ -167,6 +177,7 @@ void ApplicationReplica::stop() {
   if (!is_running() || is_stopping_) return;
   is_stopping_ = true;
   readiness_.cancel();
+  liveness_.cancel();
   observer_.changed(*this, ProcessChange::stopping);
   program_.process().signal(stop_signal_number(spec_.stop_signal));
   cluster_.target.after(spec_.stop_timeout, [this, number = runs_.size()] {
@@ -182,6 +193,7 @@ void ApplicationReplica::stop_with_stacks(RunDriver& driver) {
   note("its stacks are read, which may end it");
   is_wanted_ = false;
   is_hung_ = is_stopping_ = true;
+  liveness_.cancel();
   stacks_ = program_.take_stacks(driver);
   is_stopping_ = false;
   set_wanted(false);
@@ -191,7 +203,23 @@ void ApplicationReplica::kill() {
   if (!is_running()) return;
   program_.kill();
   is_finished_ = spec_.restart == "never" && !is_stopping_;
+  if (cluster_.scenario.kubernetes && !is_stopping_) delay_restart();
   end_run(ProgramRun::End::killed, ProcessChange::killed);
+}
+
+void ApplicationReplica::wipe() {
+  program_.empty_scratch_folder();
+  program_.replace_pod();
+}
+
+void ApplicationReplica::delay_restart() {
+  const Duration uptime = cluster_.now() - runs_.back().started;
+  if (uptime >= program_back_off_reset) back_off_ = {};
+  back_off_ = std::max(spec_.restart_delay, cluster_.scenario.kubernetes ? pod_backoff_.next(uptime)
+                                                                         : std::min(2 * back_off_, program_back_off_max));
+  next_start_ = cluster_.now() + back_off_;
+  if (cluster_.scenario.kubernetes && back_off_ > spec_.restart_delay && !is_finished_)
+    note(fmt::format("CrashLoopBackOff: its next start waits for {}", show(back_off_)));
 }
 
 void ApplicationReplica::exited(supervisor::Exit exit) {
@@ -200,9 +228,7 @@ void ApplicationReplica::exited(supervisor::Exit exit) {
   note((is_stopping_ ? "stopped: it " : "") + exit_text());
   if (is_stopping_) return end_run(ProgramRun::End::stopped, change);
   is_finished_ = spec_.restart == "never" || (spec_.restart == "on-failure" && is_clean_exit(exit));
-  if (cluster_.now() - runs_.back().started >= program_back_off_reset) back_off_ = {};
-  back_off_ = std::max(spec_.restart_delay, std::min(2 * back_off_, program_back_off_max));
-  next_start_ = cluster_.now() + back_off_;
+  delay_restart();
   end_run(ProgramRun::End::exited, change);
 }
 
@@ -210,8 +236,15 @@ void ApplicationReplica::end_run(ProgramRun::End end, ProcessChange change) {
   SQUALL_ASSERT(!is_running() && runs_.back().end == ProgramRun::End::running, "a process ends once");
   runs_.back().ended = cluster_.now();
   runs_.back().end = end;
+  if (runs_.back().is_stopped_by_probe) {
+    delay_restart();
+  } else if (is_stopping_) {
+    program_.replace_pod();
+    pod_backoff_ = {};
+  }
   is_stopping_ = false;
   readiness_.cancel();
+  liveness_.cancel();
   observer_.changed(*this, change);
   start_at(cluster_.now());
 }
@@ -235,6 +268,11 @@ void ApplicationReplica::jump_clock(Duration by) {
 }
 
 void ApplicationReplica::heal() {
+  pod_backoff_ = {};
+  if (next_start_ > cluster_.now() + program_back_off_max && cluster_.scenario.kubernetes) {
+    next_start_ = {};
+    start_at(cluster_.now());
+  }
   while (pauses_ > 0) resume();
   while (fault_holds_ > 0) release(Holder::fault);
   jump_clock(-clock_skew_);

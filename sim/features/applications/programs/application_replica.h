@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "sim/features/applications/programs/hosted_program.h"
+#include "sim/features/applications/programs/liveness.h"
 #include "sim/features/applications/programs/readiness.h"
 #include "sim/features/applications/traffic/traffic_source.h"
 
@@ -24,6 +25,8 @@ class ApplicationReplicaObserver {
   virtual void printed(const ApplicationReplica& replica, supervisor::OutputStream stream, std::string_view text) = 0;
   // Returns whether a fault fires at this instant.
   virtual bool acted(const ApplicationReplica& replica, TriggerSource source, std::string_view what) = 0;
+  // Its liveness probe has a new result. If that stops the process, the stop follows.
+  virtual void probed(const ApplicationReplica& replica) = 0;
 };
 
 // Invariant: the program runs if the replica is wanted, unless it has finished, is held or paused, or waits for its back-off.
@@ -51,7 +54,8 @@ class ApplicationReplica {
   [[nodiscard]] supervisor::ThreadFaults& thread_faults() { return program_.thread_faults(); }
   void note_delay(const supervisor::DelayedThread& thread);
   [[nodiscard]] const supervisor::RecordedDelays& delays() const { return delays_; }
-  void empty_scratch_folder() { program_.empty_scratch_folder(); }
+  // Call it after `kill`. The next process gets a new pod, with an empty scratch folder.
+  void wipe();
   // Pauses can overlap.
   void pause();
   void resume();
@@ -67,6 +71,7 @@ class ApplicationReplica {
   [[nodiscard]] const std::vector<ProgramRun>& runs() const { return runs_; }
   [[nodiscard]] const supervisor::Launch& last_launch() const { return launch_; }
   [[nodiscard]] std::uint64_t requests() const { return requests_; }
+  [[nodiscard]] const LivenessProbe& liveness() const { return liveness_; }
   [[nodiscard]] const std::vector<supervisor::ThreadStack>& stacks() const { return stacks_; }
   [[nodiscard]] bool is_hung() const { return is_hung_; }
   [[nodiscard]] bool has_consumed() const { return has_consumed_; }
@@ -91,6 +96,8 @@ class ApplicationReplica {
   void start_if_due();
   void start_at(Instant time);
   void watch_memory();
+  void probed(bool must_stop);
+  void delay_restart();
   void exited(supervisor::Exit exit);
   void end_run(ProgramRun::End end, ProcessChange change);
   bool reach_moment(const RequestMoment& moment);
@@ -105,6 +112,8 @@ class ApplicationReplica {
   supervisor::RecordedDelays delays_;
   HostedProgram program_;
   ReadinessProbe readiness_;
+  LivenessProbe liveness_;
+  RestartBackoff pod_backoff_;
   supervisor::Launch launch_;
   std::vector<ProgramRun> runs_;
   std::uint64_t requests_ = 0;

@@ -115,6 +115,7 @@ std::optional<supervisor::Launch> HostedProgram::start(std::string_view key, con
   launch.user = spec_.user;
   launch.application = spec_.name;
   launch.memory_max = spec_.memory;
+  launch.ip = network_->ip();
   launch.thread_faults = &thread_faults_;
   launch.shares_temporary_files = key == "setup" || key == "check" || key == "outcome";
   if (!std::ranges::any_of(site_.host.outer_paths(launch.directory), [](const std::string& one) {
@@ -134,6 +135,29 @@ void HostedProgram::kill() {
   if (!is_running_) return;
   program_->kill();
   note_end();
+}
+
+std::optional<supervisor::ConnectionId> HostedProgram::connect_locally(std::uint16_t port,
+                                                                       std::function<void(ByteView)> on_bytes) {
+  const auto connection = network_->connect_locally(port);
+  if (connection) local_connections_[*connection] = std::move(on_bytes);
+  return connection;
+}
+
+// The program may still be writing its response. It is read to the end, or the program would get a reset.
+void HostedProgram::close_local(supervisor::ConnectionId connection) {
+  if (local_connections_.erase(connection) == 0) return;
+  program_->end_output(connection);
+  constexpr Duration linger = std::chrono::seconds{1};
+  site_.cluster.target.after(linger, [this, connection] { program_->close(connection, /*is_reset=*/false); });
+}
+
+bool HostedProgram::pass_to_local(supervisor::ConnectionId connection, ByteView bytes) {
+  const auto found = local_connections_.find(connection);
+  if (found == local_connections_.end()) return false;
+  const std::function<void(ByteView)> on_bytes = found->second;  // it may close the connection
+  on_bytes(bytes);
+  return true;
 }
 
 void HostedProgram::note_end() {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -54,6 +55,11 @@ class HostedProgram final : private supervisor::ProgramListener {
   // Does nothing if it is not running. There is no `on_exit`.
   void kill();
   void empty_scratch_folder();
+  void replace_pod() { network_->replace_pod(); }
+  // For a probe, whose connection does not cross the network. `on_bytes` gets an empty view when the program closes it.
+  [[nodiscard]] std::optional<supervisor::ConnectionId> connect_locally(std::uint16_t port,
+                                                                        std::function<void(ByteView)> on_bytes);
+  void close_local(supervisor::ConnectionId connection);
   // Advances the run, and may end the program.
   [[nodiscard]] std::vector<supervisor::ThreadStack> take_stacks(RunDriver& driver);
   // These two are for a run in virtual time that has stopped for good. The run notices nothing that the program does
@@ -83,17 +89,19 @@ class HostedProgram final : private supervisor::ProgramListener {
     if (!private_timer_) network_->connecting(connection, to);
   }
   void received(supervisor::ConnectionId connection, ByteView bytes) override {
-    if (!private_timer_) network_->received(connection, bytes);
+    if (!private_timer_ && !pass_to_local(connection, bytes)) network_->received(connection, bytes);
   }
   void input_ended(supervisor::ConnectionId connection) override {
-    if (!private_timer_) network_->input_ended(connection);
+    if (!private_timer_ && !pass_to_local(connection, {})) network_->input_ended(connection);
   }
   void closed(supervisor::ConnectionId connection) override {
-    if (!private_timer_) network_->closed(connection);
+    if (!private_timer_ && !pass_to_local(connection, {})) network_->closed(connection);
   }
 
   // `wait` lets the program run until it has printed its stacks.
   [[nodiscard]] std::vector<supervisor::ThreadStack> collect_stacks(const std::function<void()>& wait);
+  // Returns false unless the connection is from `connect_locally`.
+  bool pass_to_local(supervisor::ConnectionId connection, ByteView bytes);
   void note_end();
   [[nodiscard]] std::string scratch_folder() const;
 
@@ -106,6 +114,7 @@ class HostedProgram final : private supervisor::ProgramListener {
   std::unique_ptr<supervisor::Timer> private_timer_;  // set once the program has left the run's clock
   std::unique_ptr<supervisor::Program> program_;
   std::unique_ptr<ProgramNetwork> network_;
+  std::map<supervisor::ConnectionId, std::function<void(ByteView)>> local_connections_;
   std::uint64_t starts_ = 0;
   Instant started_at_{};
   bool is_running_ = false;

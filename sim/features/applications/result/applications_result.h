@@ -46,6 +46,7 @@ struct ProgramRun {
   supervisor::Exit exit{};       // only for `exited` and `stopped`
   std::int64_t peak_memory = 0;  // measured only with a limit
   bool has_exceeded_memory = false;
+  bool is_stopped_by_probe = false;
 };
 
 struct ReplicaResult {
@@ -114,8 +115,9 @@ struct ApplicationsResult {
   std::shared_ptr<const ActivityLog> activities;
   std::vector<WrittenFile> written_files;
   std::vector<IdleFault> idle_faults;
-  std::vector<std::string> faults_run;        // the names of the scenario's faults that had an effect
-  std::vector<std::string> notes;             // sentences for the report
+  std::map<std::string, std::set<std::string>> errors_met;  // by fault: those during it, or soon after
+  std::vector<std::string> faults_run;                      // the names of the scenario's faults that had an effect
+  std::vector<std::string> notes;                           // sentences for the report
   std::map<std::string, std::string> inputs;  // `Host::inputs`, if a check failed or with `RunnerOptions::record_inputs`
   std::string preemptions;                    // `PreemptionPoints::text`, which a replay needs
   int check_exit_code = 0;                    // of the last `check` command; a failed one ends the run

@@ -1,9 +1,11 @@
 // Records in a known order: a partition, a file, or the output of one process.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/base/time.h"
@@ -33,6 +35,12 @@ struct StreamTruncation {
   std::int64_t from = 0;
   std::int64_t to = 0;
 };
+
+// Marks a record of the step `bad_input` that is no valid input. Its value is the kind.
+inline constexpr std::string_view bad_input_header = "squall-bad-input";
+[[nodiscard]] inline bool is_bad_input(const UserRecord& record) {
+  return std::ranges::any_of(record.headers, [](const auto& one) { return one.first == bad_input_header; });
+}
 
 struct RecordStream {
   std::string name{};           // a topic, a file, a command or a replica

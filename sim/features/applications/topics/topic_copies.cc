@@ -57,6 +57,12 @@ void TopicCopies::poll() {
   for (const auto& [name, topic] : image->topics) {
     if (!topics_.contains(name) && !selects_(name)) continue;
     std::vector<Partition>& partitions = topics_[name];
+    // A re-created topic starts again. An outdated server may still show the deleted one.
+    if (deleted_ids_.contains(topic->id)) continue;
+    if (const Uuid earlier = std::exchange(ids_[name], topic->id); earlier != topic->id && !earlier.is_zero()) {
+      deleted_ids_.insert(earlier);
+      partitions.clear();
+    }
     const bool is_known = !partitions.empty();
     while (partitions.size() < topic->partitions.size()) partitions.emplace_back().was_added = is_known;
     for (Partition& partition : partitions) partition.is_current = false;
@@ -99,6 +105,7 @@ RecordStreams TopicCopies::streams(const Selection& selects) const {
     for (std::size_t index = 0; index < partitions.size(); ++index) {
       RecordStream& stream = streams.emplace_back(partitions[index].copy.stream());
       stream.name = name;
+      std::erase_if(stream.records, [](const StreamRecord& one) { return is_bad_input(one.content); });
       stream.partition = static_cast<std::int32_t>(index);
       stream.is_widened = partitions.back().was_added;
     }

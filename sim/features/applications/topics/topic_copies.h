@@ -4,11 +4,13 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
 #include <vector>
 
+#include "core/base/uuid.h"
 #include "core/protocol/compression.h"
 #include "core/runtime/product_event.h"
 #include "sim/features/applications/topics/leader_logs.h"
@@ -43,6 +45,7 @@ class TopicCopies {
   void committed(NodeIndex leader, std::string_view topic, std::int32_t index, Offset end);
 
   [[nodiscard]] const std::map<std::string, std::vector<Partition>, std::less<>>& topics() const { return topics_; }
+  // Without the records of `bad_input`, for which no result is expected.
   [[nodiscard]] RecordStreams streams(const Selection& selects) const;
   // Why the copies may lack committed records; empty if they do not.
   [[nodiscard]] std::string gap() const;
@@ -57,6 +60,8 @@ class TopicCopies {
   Selection selects_;
   std::map<std::string, std::vector<Partition>, std::less<>> topics_;
   std::size_t bytes_ = 0;
+  std::map<std::string, Uuid> ids_;
+  std::set<Uuid> deleted_ids_;
   protocol::Compressor compressor_;
   ByteBuffer scratch_;
 };

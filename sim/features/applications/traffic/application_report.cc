@@ -63,6 +63,9 @@ std::string describe(const ApplicationFinding& finding) {
     case crashed:
     case crashed_at_stop: return "crashed " + counted(finding.count, "time");
     case exited_with_error: return "exited with an error " + counted(finding.count, "time");
+    case killed_by_probe: return "stopped by its liveness probe " + counted(finding.count, "time");
+    case needless_kill: return counted(finding.count, "needless restart") + " by its liveness probe";
+    case probe_missed_hang: return "its liveness probe missed " + counted(finding.count, "hang");
   }
   return "";
 }

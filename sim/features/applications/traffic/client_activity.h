@@ -62,6 +62,7 @@ struct ClientActivity {
   std::optional<Instant> resumed_at;
   std::optional<Instant> failed_at;  // the last error or lost response, after a fault and its first records
   const HealthyPeriod* health = nullptr;
+  std::string last_login;  // the body of its last SaslAuthenticate request
 
   [[nodiscard]] const std::string& id() const { return totals.client_id; }
   // Names the client across its restarts.

@@ -95,6 +95,15 @@ constexpr std::array<TrafficFindingText, finding_kinds.size()> traffic_finding_t
     {FindingKind::exited_with_error, "No application exits with an error.",
      "The process exited with an error code, and relied on its restart.",
      "Retry after retriable errors, unless a restart is the intended recovery."},
+    {FindingKind::killed_by_probe, "No liveness probe stops an application.",
+     "The liveness probe failed several times in a row, so the process was restarted.",
+     "Nothing, if the process was hung and its restart is the intended recovery."},
+    {FindingKind::needless_kill, "A liveness probe stops only a process that a restart can help.",
+     "The liveness probe stopped a process that was working, was still starting, or only waited for the end of an outage.",
+     "Let the probe test the process itself, and not Kafka or another service. Allow for the start with `liveness.startup`."},
+    {FindingKind::probe_missed_hang, "The liveness probe of a hung application fails.",
+     "The process made no progress, but kept passing its liveness probe, so it was never restarted.",
+     "Let the probe fail when the consumer's or producer's thread has died, or when input waits and none is processed."},
 }};
 static_assert(std::ranges::is_sorted(traffic_finding_texts, {}, &TrafficFindingText::kind));
 

@@ -10,6 +10,7 @@
 #include "core/protocol/messages/delete_topics.h"
 #include "core/protocol/messages/metadata.h"
 #include "core/protocol/request.h"
+#include "sim/scenario/language/met_errors.h"
 
 namespace squall::scenarios {
 namespace {
@@ -64,10 +65,22 @@ void TrafficMonitor::request(TrafficConnectionId connection, const TrafficSource
     if (library.contains("rdkafka") || library.contains("confluent-kafka")) profile.uses_librdkafka = true;
     if (api == protocol::ApiKey::create_topics) read<protocol::CreateTopicsRequest>(call, reader);
     if (api == protocol::ApiKey::delete_topics) read<protocol::DeleteTopicsRequest>(call, reader);
+    if (api == protocol::ApiKey::sasl_authenticate) note_login(call, reader.rest(), now);
   }
   if (!call.has_response) return log_call(call, now);
   client.deadlines.insert(call.deadline);
   link.calls.push_back(std::move(call));
+}
+
+void TrafficMonitor::note_login(Call& call, ByteView body, Instant now) {
+  const std::string earlier = std::exchange(call.client->last_login, std::string{as_text(body)});
+  if (!earlier.empty() && earlier != call.client->last_login) met_errors_.add(met::new_login, now);
+  // Each version of the response starts with its error code.
+  call.finish = [this](const Call& /*finished*/, protocol::Reader* reader, Instant at) {
+    if (reader == nullptr || reader->rest().size() < sizeof(std::int16_t)) return;
+    if (const auto code = load_be<std::int16_t>(reader->rest().data()); code != 0)
+      met_errors_.add(protocol::to_string(protocol::error_from_wire(code)), at);
+  };
 }
 
 void TrafficMonitor::response(TrafficConnectionId connection, ByteView frame, Instant now) {
@@ -90,7 +103,10 @@ void TrafficMonitor::response(TrafficConnectionId connection, ByteView frame, In
 }
 
 void TrafficMonitor::finish_call(const Call& call, protocol::Reader* reader, Instant now) {
-  if (now > call.deadline) disturb(*call.client, now);
+  if (now > call.deadline) {
+    disturb(*call.client, now);
+    met_errors_.add(met::timeout, now);
+  }
   call.client->deadlines.erase(call.client->deadlines.find(call.deadline));
   note_ = {};
   if (reader == nullptr) note_.error = "no response";
@@ -193,6 +209,7 @@ bool TrafficMonitor::succeeded(const Call& call, std::string_view role, std::int
   const bool is_commit = call.api == static_cast<std::int16_t>(protocol::ApiKey::offset_commit);
   const bool is_routine = error == member_id_required || (error == rebalance_in_progress && !is_commit);
   if (note_.error.empty()) note_.error = protocol::to_string(error);
+  met_errors_.add(protocol::to_string(error), now);
   note_.has_failed = note_.has_failed || !is_routine;
   if (!is_routine) ++errors_[{role, protocol::to_string(error)}];
   disturb(*call.client, now);
@@ -208,9 +225,14 @@ std::optional<NamedPartition> TrafficMonitor::partition_of(const std::string& na
 
 void TrafficMonitor::observe(Call& call, const protocol::MetadataRequest& /*request*/) {
   on_response<protocol::MetadataRequest>(
-      call, [this](const Call& finished, const protocol::MetadataResponse& response, Instant) {
+      call, [this](const Call& finished, const protocol::MetadataResponse& response, Instant now) {
         for (const auto& topic : response.topics) {
           const protocol::ErrorCode error = protocol::error_from_wire(topic.error_code);
+          if (topic.error_code != 0) met_errors_.add(protocol::to_string(error), now);
+          for (const auto& partition : topic.partitions) {
+            if (partition.error_code != 0)
+              met_errors_.add(protocol::to_string(protocol::error_from_wire(partition.error_code)), now);
+          }
           const bool is_being_created = error == protocol::ErrorCode::leader_not_available && topic.partitions.empty();
           if (topic.name && (error == protocol::ErrorCode::unknown_topic_or_partition || is_being_created)) {
             profile_of(finished).topics_missing.insert(*topic.name);

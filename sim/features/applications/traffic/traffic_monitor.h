@@ -16,6 +16,7 @@
 #include "sim/features/applications/traffic/client_loops.h"
 #include "sim/features/applications/traffic/group_members.h"
 #include "sim/features/applications/traffic/group_offsets.h"
+#include "sim/features/applications/traffic/met_errors_log.h"
 #include "sim/features/applications/traffic/open_transactions.h"
 #include "sim/features/applications/traffic/read_progress.h"
 #include "sim/features/applications/traffic/request_recorder.h"
@@ -67,7 +68,7 @@ class TrafficMonitor {
   void closed(TrafficConnectionId connection, Instant now);
   // The end of a process closes its connections.
   void process_changed(const TrafficSource& source, ProcessChange change, Instant now);
-  // `kind` is `crashed`, `crashed_at_stop` or `exited_with_error`.
+  // `kind` is about the process, such as `crashed` or `killed_by_probe`.
   void process_failed(const TrafficSource& source, FindingKind kind, std::string evidence, Instant now);
 
   // Call about every 100 ms. See HealthyPeriod.
@@ -82,6 +83,8 @@ class TrafficMonitor {
   // Ignores the records and requests that are younger than `tolerance`.
   [[nodiscard]] std::vector<PendingWork> pending_work(Duration tolerance, Instant now) const;
   [[nodiscard]] ActivityLog& activities() { return activities_; }
+  [[nodiscard]] MetErrorsLog& met_errors() { return met_errors_; }
+  void topic_deleted(const std::string& topic);
   void set_silences(std::vector<Silence> silences) { silences_ = std::move(silences); }
 
   // May be called at any time. Without `logs`, loss and duplicates are lower bounds.
@@ -139,7 +142,7 @@ class TrafficMonitor {
   void observe(Call& call, const protocol::MetadataRequest& request);
   void observe(Call& call, const protocol::DeleteTopicsRequest& request);
   void observe(Call& call, const protocol::CreateTopicsRequest& request);
-  void topic_deleted(const std::string& topic);
+  void note_login(Call& call, ByteView body, Instant now);
   // Empty for a topic id that no Metadata response has named.
   [[nodiscard]] std::optional<NamedPartition> partition_of(const std::string& name, Uuid id, std::int32_t index) const;
   void disturb(ClientActivity& client, Instant now);
@@ -248,7 +251,8 @@ class TrafficMonitor {
   std::map<Uuid, std::string> topic_names_;
   std::map<std::string, Uuid> topic_ids_;
   std::map<std::tuple<Uuid, std::int32_t, std::string>, UnnamedAssignment> unnamed_;  // by topic id, partition and group
-  std::map<std::pair<std::string_view, std::string_view>, std::int64_t> errors_;      // by role and name
+  MetErrorsLog met_errors_;
+  std::map<std::pair<std::string_view, std::string_view>, std::int64_t> errors_;  // by role and name
   std::map<bool, std::map<Duration, std::int64_t>> latencies_;  // records by whether acks is "all", and by rounded latency
   std::map<NodeId, Load> broker_load_;
   protocol::Compressor compressor_;

@@ -250,6 +250,14 @@ void TrafficWatch::process_failed(const TrafficSource& source, FindingKind kind,
 
 LeaderLogs& TrafficWatch::logs() { return state_->leaders; }
 
+void TrafficWatch::met_error(std::string_view error) { state_->monitor.met_errors().add(error, state_->now()); }
+
+std::set<std::string> TrafficWatch::errors_met(Instant from, Instant until) const {
+  return state_->monitor.met_errors().between(from, until);
+}
+
+void TrafficWatch::topic_deleted(const std::string& topic) { state_->monitor.topic_deleted(topic); }
+
 TrafficProgress TrafficWatch::progress() { return state_->monitor.progress(state_->now()); }
 
 bool TrafficWatch::is_stalled() const { return state_->monitor.is_stalled(state_->now()); }

@@ -71,15 +71,18 @@ std::optional<std::string> missing_destination_node(const Scenario& scenario, co
 
 // The step writes records that the history of the source's clients does not know.
 std::optional<std::string> unfit_step_topic(const Scenario& scenario, const std::string& topic) {
-  if (auto wrong = unmirrored_topic(scenario, topic)) return wrong;
+  if (auto wrong = scenario.link ? unmirrored_topic(scenario, topic) : std::nullopt) return wrong;
   const auto uses_it = [&](const WorkloadSpec& one) { return one.topic == topic || one.input == topic; };
   if (std::ranges::none_of(scenario.workloads, uses_it)) return std::nullopt;
-  return fmt::format("a workload uses \"{}\"; declare another [[topic]], which this step writes to", topic);
+  return fmt::format("a workload uses \"{}\"; declare another [[topic]]{}", topic,
+                     scenario.link ? ", which this step writes to" : "");
 }
 
 std::optional<std::string> unfit_link_fault(const Scenario& scenario, const FaultSpec& fault) {
   using enum FaultKind;
   if (!scenario.link && fault.kind == add_partitions) return std::nullopt;
+  if (fault.kind == recreate_topic && !scenario.applications.empty()) return unfit_step_topic(scenario, fault.step.topic);
+  if (fault.kind == recreate_topic && !scenario.link) return "needs an [[application]] or a [link] table; add one";
   if (!scenario.link) return std::string{needs_link_table};
   if (fault.kind == recreate_topic || fault.kind == add_partitions) return unfit_step_topic(scenario, fault.step.topic);
   if (fault.kind == pause_link || fault.kind == resume_link) return std::nullopt;
@@ -195,13 +198,15 @@ void add_link_faults(Faults& faults) {
               value("count", count(1, 10'000), "1", "number of new partitions"),
               value("records", count(1, 10'000), "5", "with a [link]: records that the step then writes to each partition")},
              read_step_topic);
-  faults.add(FaultKind::recreate_topic, "recreate_topic", Harm::none, {operator_step, link_step},
-             "an operator deletes a topic of a link's source, and creates it again",
-             {own_syntax("topic", "a mirrored topic that no workload uses"),
-              value("records", count(1, 10'000), "5",
-                    "records that the step writes to each partition of the old topic; the new one gets twice as many"),
-              value("pause", duration(), "2s", "time between the first writes and the deletion")},
-             read_step_topic);
+  faults.add(
+      FaultKind::recreate_topic, "recreate_topic", Harm::none, {operator_step, link_step},
+      "an operator deletes a topic, and creates it again",
+      {own_syntax("topic", "a topic that applications use or a [link] mirrors, and that no simulated workload uses"),
+       value("records", count(1, 10'000), "5",
+             "with a [link]: records that the step writes to each partition of the old topic; the new one gets twice as many"),
+       value("pause", duration(), "2s",
+             "with a [link], the time between the first writes and the deletion; otherwise the time without the topic")},
+      read_step_topic);
   faults.list_after(FaultKind::lose_file);
   faults.add(FaultKind::lose_region, "lose_region", Harm::unsynced, {},
              "all servers of a link's source cluster lose power, and stay off until the heal", {});

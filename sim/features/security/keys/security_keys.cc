@@ -140,6 +140,8 @@ schema::Keys schema::keys_of(SecuritySpec& spec) {
       .writes([&](Table& out, KeyName key) {
         if (spec.uses_sasl()) out.word(key, spec.mechanism);
       });
+  keys.add("token_lifetime", &spec.token_lifetime, duration({}, 24h), "0s",
+           "with OAUTHBEARER: the lifetime of the applications' tokens; 0s: their libraries' default");
   keys.add("user", "",
            R"(the [[security.user]] tables (default: real clients are the user "application", with all permissions))")
       .reads([&](Section& in, KeyName key) { parse_declared_users(in, key, spec.users); })

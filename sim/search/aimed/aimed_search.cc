@@ -8,6 +8,7 @@
 #include "core/base/assert.h"
 #include "core/base/sort.h"
 #include "sim/scenario/language/error.h"
+#include "sim/search/aimed/everyday_patterns.h"
 #include "sim/search/aimed/race_patterns.h"
 
 namespace squall::scenarios {
@@ -38,13 +39,17 @@ bool lacks_writes(const AimedPattern& pattern, ProgramFacts program) {
 
 std::expected<std::vector<const AimedPattern*>, std::string> choose_patterns(const std::vector<std::string>& only,
                                                                              const std::vector<std::string>& skipped) {
-  std::vector<std::string_view> known;
+  constexpr std::string_view default_patterns = "default";
+  std::vector<std::string_view> known{default_patterns};
   std::vector<const AimedPattern*> chosen;
   for (const AimedPattern& pattern : aimed_patterns()) {
     if (std::ranges::count(known, pattern.family) == 0) known.push_back(pattern.family);
     if (pattern.name != pattern.family) known.push_back(pattern.name);
-    const auto names_it = [&](const std::string& word) { return word == pattern.name || word == pattern.family; };
-    if ((only.empty() || std::ranges::any_of(only, names_it)) && std::ranges::none_of(skipped, names_it)) {
+    const bool is_default = pattern.family != aimed::bad_input_family;
+    const auto names_it = [&](const std::string& word) {
+      return word == pattern.name || word == pattern.family || (is_default && word == default_patterns);
+    };
+    if ((only.empty() ? is_default : std::ranges::any_of(only, names_it)) && std::ranges::none_of(skipped, names_it)) {
       chosen.push_back(&pattern);
     }
   }
@@ -151,6 +156,7 @@ std::pair<AimedRun, bool> AimedSearch::lay_out(const std::vector<Use>& uses, boo
       run.faults.push_back(fault);
       if (as_episodes) run.faults.back().number("episode", number);
     }
+    if (use.pattern->stage == PatternStage::isolated) run.needs = episode.needs;
     run.wants_backlog = run.wants_backlog || episode.wants_backlog;
     run.wants_short_logins = run.wants_short_logins || episode.wants_short_logins;
     run.mostly_waits = run.mostly_waits || episode.end() - start > std::chrono::seconds{130};

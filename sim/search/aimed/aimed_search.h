@@ -33,6 +33,7 @@ struct AimedRun {
   bool has_episodes = false;     // one for each pattern
   std::vector<AimedUse> uses{};  // those of `patterns`, and then any that did not fit
   bool shares_start = false;     // the first episode has two patterns
+  RunNeeds needs{};
 
   // The number of patterns in the first `episodes` episodes.
   [[nodiscard]] std::size_t patterns_in(std::int64_t episodes) const {
@@ -40,7 +41,7 @@ struct AimedRun {
   }
 };
 
-// Both lists name patterns or families. An empty `only` means all. The error names an unknown word.
+// Both lists name patterns or families. An empty `only` means the default ones. The error names an unknown word.
 [[nodiscard]] std::expected<std::vector<const AimedPattern*>, std::string> choose_patterns(
     const std::vector<std::string>& only, const std::vector<std::string>& skipped);
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,6 +22,13 @@ struct ProgramMoment {
 };
 
 inline constexpr std::string_view setup_fault_suffix = " setup";
+
+// What a pattern changes in the scenario of its whole run, which it therefore does not share.
+struct RunNeeds {
+  std::optional<Table> kubernetes{};  // unless the scenario has that table
+  Duration token_lifetime{};
+  bool deletes_records = false;
+};
 
 class Episode {
  public:
@@ -62,6 +70,7 @@ class Episode {
   Random random;
   bool wants_backlog = false;
   bool wants_short_logins = false;
+  RunNeeds needs;
   std::size_t turn = 0;  // earlier uses of the pattern
 
  private:

@@ -358,7 +358,12 @@ void leaderless_partitions(Episode& episode) {
   const Duration time = episode.between(32s, 38s);
   inject_lasting(episode, shuffled_errors(episode, {"Metadata"}, rejects_with<protocol::ErrorCode::leader_not_available>),
                  time);
-  provoke(episode, "Metadata");
+  // A client that kept using the old leader would never depend on the metadata.
+  episode.set_up([&] {
+    for (const ApiError* row :
+         shuffled_errors(episode, {"Produce", "Fetch"}, rejects_with<protocol::ErrorCode::not_leader_or_follower>))
+      episode.begin("kafka_error", row_fault(episode, *row, time).word("partitions", "all").number("count", 0));
+  });
   episode.wait(time / 2);
   if (episode.turn % 2 == 0) provoke(episode, "JoinGroup");
   episode.wait((time / 2) + 5s);

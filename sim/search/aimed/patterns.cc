@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "sim/search/aimed/error_patterns.h"
+#include "sim/search/aimed/everyday_patterns.h"
 #include "sim/search/aimed/race_patterns.h"
 #include "sim/search/aimed/service_patterns.h"
 
@@ -53,6 +54,11 @@ bool may_start_late(const ProgramFacts& program) { return !serves_http(program);
 bool may_rewind(const ProgramFacts& program) { return program.may_get_backlog && can_widen(program) && !transacts(program); }
 bool is_virtual(const ProgramFacts& program) { return program.runs_in_virtual_time; }
 bool can_get_backlog(const ProgramFacts& program) { return program.may_get_backlog; }
+bool is_fed(const ProgramFacts& program) { return !program.fed_topics.empty(); }
+bool may_get_repeats(const ProgramFacts& program) { return program.may_get_repeats; }
+bool can_recreate(const ProgramFacts& program) { return !program.topics_to_recreate.empty(); }
+bool uses_tokens(const ProgramFacts& program) { return program.uses_tokens; }
+bool never_ends(const ProgramFacts& program) { return !program.work_ends; }
 
 template <auto... Conditions>
 bool all(const ProgramFacts& program) {
@@ -443,6 +449,15 @@ constexpr auto patterns = std::to_array<AimedPattern>({
     {"connection-reset", "request", other, 1, always, connection_reset},
     {"rolling-restart", "broker", other, 1, can_fail_over, rolling_restart},
     {"longest-write-outage", "outage", other, 0, all<restarts, writes>, write_outage<310>},
+    {"changed-addresses", "routine", isolated, 1, all<is_virtual, may_exit, never_ends>, changed_addresses},
+    {"repeated-input", "routine", other, 1, all<is_fed, may_get_repeats, lasts>, repeated_input},
+    {"single-replica", "routine", other, 1, all<may_exit, can_move, lasts>, single_replica},
+    {"recreated-topic", "routine", isolated, 1, all<restarts, can_recreate, never_ends>, recreated_topic},
+    {"reused-addresses", "routine", isolated, 0, all<is_virtual, may_exit, never_ends, can_fail_over>, reused_addresses},
+    {"expiring-token", "routine", isolated, 0, all<is_virtual, uses_tokens, never_ends>, expiring_token},
+    {"malformed-input", bad_input_family, isolated, 1, all<is_fed, lasts>, malformed_input},
+    {"tombstone-input", bad_input_family, isolated, 1, all<is_fed, lasts>, tombstone_input},
+    {"unknown-schema", bad_input_family, isolated, 1, all<is_fed, lasts, uses_registry>, unknown_schema_input},
     // The mildest faults come first, so that a failure names the least that breaks the client.
     {"startup-errors", "request", first, 3, always, startup_errors, extra, 4},
     {"transaction-errors", "request", other, 3, registers_writes, transaction_errors, extra},

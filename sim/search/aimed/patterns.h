@@ -1,6 +1,6 @@
 // The fault patterns of `squall test`. A correct program on a sound cluster survives each one that applies to it: none destroys
-// stored data or injects an error that is not retriable, except to abort a transaction. docs/reference/test.md lists the bugs
-// that they expose.
+// stored data or injects an error that is not retriable, except to abort a transaction and as everyday_patterns.h says.
+// docs/reference/test.md lists the bugs that they expose.
 #pragma once
 
 #include <cstdint>

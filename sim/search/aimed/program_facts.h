@@ -17,6 +17,8 @@ struct ProgramFacts {
   std::vector<std::string> partitions_written{};
   std::vector<std::string> topics_to_move{};  // declared, with three replicas
   std::vector<std::string> topics_to_widen{};
+  std::vector<std::string> topics_to_recreate{};  // declared, and none of its own state
+  std::vector<std::string> fed_topics{};          // those that it reads
   std::vector<std::string> groups{};
   std::vector<std::string> services{};  // applications without Kafka traffic
   Duration session_timeout{};           // 0: it joins no group
@@ -30,6 +32,8 @@ struct ProgramFacts {
   std::int64_t http_responses = 0;  // with a 2xx status
   std::int64_t stub_requests = 0;
   bool uses_registry = false;
+  bool uses_tokens = false;
+  bool may_get_repeats = false;  // no check takes a repeated input for a mistake of the program
 
   // Since the workloads started. The counts above are those of `observed`.
   Duration busy_from{};

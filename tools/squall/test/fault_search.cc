@@ -28,6 +28,7 @@
 #include "tools/squall/commands/trials.h"
 #include "tools/squall/host/status_line.h"
 #include "tools/squall/test/learned_facts.h"
+#include "tools/squall/test/pattern_runs.h"
 
 namespace squall::tools {
 namespace {
@@ -59,17 +60,6 @@ bool exited_by_itself(JsonView run, const std::string& application, bool with_er
     }
   }
   return false;
-}
-
-// A pattern needs an effect of its first fault or, if that only adds latency, of its second. Any fault of that kind will do.
-bool pattern_had_effect(const std::string& pattern, const scenarios::Scenario& scenario, const std::set<std::string>& idle) {
-  std::vector<const scenarios::FaultSpec*> faults;
-  for (const scenarios::FaultSpec& fault : scenario.faults) {
-    if (pattern_of(fault) == pattern && !fault.name.ends_with(scenarios::setup_fault_suffix)) faults.push_back(&fault);
-  }
-  if (faults.empty()) return pattern == "backlog";
-  const scenarios::FaultKind kind = faults[faults.size() > 1 && faults[0]->kind == scenarios::FaultKind::latency ? 1 : 0]->kind;
-  return std::ranges::any_of(faults, [&](const auto* one) { return one->kind == kind && !idle.contains(one->name); });
 }
 
 std::string why_inconclusive(JsonView run, const EndedRun& ended) {
@@ -258,7 +248,9 @@ std::expected<FaultSearch::Planned, std::string> FaultSearch::plan(std::uint64_t
   if (aimed.wants_short_logins &&
       std::ranges::none_of(scenario.cluster.config, [&](const auto& one) { return one.first == login_limit; }))
     scenario.cluster.config.emplace_back(login_limit, scenarios::Value::word("10000"));
+  apply_needs(aimed.needs, scenario);
   scenarios::Table document = document_of(scenario);
+  if (aimed.needs.kubernetes && !scenario.kubernetes) document.table("kubernetes", *aimed.needs.kubernetes);
   const bool slows_feeds = aimed.has_episodes && !keeps_feed_rates_ && !has_feed_above(scenario, 10);
   for (scenarios::Table fault : aimed.faults) document.append("fault", slows_feeds ? fault.word("waiting_rate", "2/s") : fault);
   auto parsed = parse_like(document, scenario);
@@ -332,14 +324,14 @@ void FaultSearch::count_pass(JsonView run, const Planned& planned, std::span<con
   const auto is_set_aside = [this](JsonView one) { return std::ranges::count(set_aside_, one["name"].string()) > 0; };
   if (std::ranges::any_of(run["application"]["findings"].elements(), is_set_aside)) return;  // it has not survived
   ++report_.passed;
-  std::set<std::string> idle;
-  for (const JsonView fault : run["applications"]["idle_faults"].elements()) idle.insert(reports::text_of(fault, "name"));
-  if (reports::integer_of(run["counts"], "faults_that_hit") == 0) idle.emplace(own_faults_pattern);
+  const bool had_effect = reports::integer_of(run["counts"], "faults_that_hit") > 0;
   for (reports::PatternUse& use : report_.patterns) {
     if (std::ranges::count(patterns, use.name) == 0) continue;
-    if (use.name == own_faults_pattern ? !idle.contains(use.name) : pattern_had_effect(use.name, planned.scenario, idle))
-      ++use.runs;
+    if (use.name == own_faults_pattern ? had_effect : was_tested(use.name, planned.scenario, run)) ++use.runs;
   }
+  constexpr std::string_view deleted = "the results of recreated-topic, which deletes records: only the recovery is checked";
+  if (planned.aimed.needs.deletes_records && std::ranges::count(report_.setup.not_checked, deleted) == 0)
+    report_.setup.not_checked.emplace_back(deleted);
   for (const JsonView fault : run["faults"].elements()) {
     if (fault["kind"].string() != "kafka_error" || reports::integer_of(fault, "effects") == 0) continue;
     const std::string target = reports::text_of(fault, "target");

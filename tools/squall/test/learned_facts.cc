@@ -145,6 +145,30 @@ void learn_limits(const TestArguments& arguments, const TrafficProfile& profile,
   }
 }
 
+void learn_routine(const TrafficProfile& profile, const Scenario& scenario, ProgramFacts& facts) {
+  facts.uses_tokens = scenario.security && scenario.security->uses_sasl() && scenario.security->mechanism == "OAUTHBEARER";
+  // An outcome on a fed topic permits one result or two for a repeated input, unless it says otherwise.
+  const auto counts_results = [](const OutcomeSpec& one) {
+    return one.ordered_per_key || (one.at_most_once && one.inputs.topic.empty());
+  };
+  Scenario without_outcomes = scenario;
+  without_outcomes.outcomes.clear();
+  facts.may_get_repeats = !may_forbid_repeats(without_outcomes) && std::ranges::none_of(scenario.outcomes, counts_results);
+  for (const FeedSpec& feed : scenario.feeds) {
+    // The latest records of a transactional feed may be aborted.
+    if (profile.topics_read.contains(feed.topic) && feed.transaction_size.greatest() == 0)
+      facts.fed_topics.push_back(feed.topic);
+  }
+  // Kafka Streams stops by design when an input is missing.
+  if (facts.is_streams || !scenario.workloads.empty()) return;
+  for (const auto* topics : {&profile.topics_read, &profile.topics_written}) {
+    for (const auto& [name, use] : *topics) {
+      const bool is_declared = std::ranges::count(scenario.topics, name, &scenarios::TopicSpec::name) > 0;
+      if (is_declared && is_user_topic(name) && !is_state_topic(scenario, name)) facts.topics_to_recreate.push_back(name);
+    }
+  }
+}
+
 std::string profile_sentence(const TrafficProfile& profile) {
   std::vector<std::string> parts;
   const auto add = [&](std::string_view verb, const auto& by_name) {
@@ -387,6 +411,7 @@ std::vector<ProgramFacts> learn_facts(const TestArguments& arguments, const Base
     learn_http(baseline, facts);
     learn_costs(baseline, facts);
     learn_limits(arguments, profile, baseline, facts);
+    learn_routine(profile, baseline.scenario, facts);
     all.push_back(std::move(facts));
   }
   return all;

@@ -279,7 +279,9 @@ class ApplicationTest {
         faults.repeat(std::move(*failed));
         continue;
       }
-      if (!is_silent && !is_in_cluster && fails_without_faults(failed->run) && !needs_its_backlog(failed->run)) {
+      const bool has_short_tokens = failed->aimed.needs.token_lifetime > Duration{};  // they are that pattern's fault
+      if (!is_silent && !is_in_cluster && !has_short_tokens && fails_without_faults(failed->run) &&
+          !needs_its_backlog(failed->run)) {
         // The run is longer than those from which Squall learned, and has refuted a guess.
         const Failure& failure = failed->run.failure;
         if (baseline_.has_inferred_outcomes && arguments_.promises.empty() && failure.check.starts_with("outcome_")) {
@@ -297,8 +299,8 @@ class ApplicationTest {
               advice + keep_untestable_run(failed->run.scenario, failure.seed, reports::text_of(diagnosis, "virtual_time")));
       }
       conclude(*failed, faults_before);
-      const bool needs_no_fault =
-          failed->run.scenario.faults.empty() && !failed->run.scenario.swarm && !failed->aimed.wants_backlog;
+      const bool needs_no_fault = failed->run.scenario.faults.empty() && !failed->run.scenario.swarm &&
+                                  !failed->aimed.wants_backlog && !has_short_tokens;
       const std::optional<std::string_view> finding = separable_finding(failed->run.failure);
       if (is_in_cluster || (needs_no_fault && !finding) || report_.failures.size() == arguments_.failures) return {};
       if (Status checked = check_outputs(); !checked) return checked;

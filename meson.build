@@ -72,6 +72,8 @@ avro = dependency('avro-c')
 protobuf = dependency('protobuf')
 expat = dependency('expat')
 yaml = dependency('yaml-0.1')
+# Static, because the shared library would load libxml2 and ICU at every start.
+libarchive = cpp.find_library('archive', static: true, has_headers: 'archive.h')
 cpp_httplib = dependency('cpp-httplib')
 openssl = dependency('openssl', version: '>=3.0')
 # Only the headers: http_client.cc loads the library when it is first needed.
@@ -89,7 +91,7 @@ with_tests = gtest.found() and gmock.found() and benchmark.found()
 root = include_directories('.')
 server_packages = declare_dependency(include_directories: root,
   dependencies: [fmt, isal, nlohmann_json, boost_context, boost_program_options, zlib, lz4, zstd, snappy, xxhash, re2, expat, openssl, curl, threads])
-all_packages = declare_dependency(dependencies: [server_packages, tomlplusplus, sqlite, cpp_httplib, cli11, avro, protobuf, yaml])
+all_packages = declare_dependency(dependencies: [server_packages, tomlplusplus, sqlite, cpp_httplib, cli11, avro, protobuf, yaml, libarchive])
 
 # The optimisation of each level of tools/build/units.toml. Most tests take longer to compile than to run.
 optimization = get_option('optimization')

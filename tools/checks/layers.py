@@ -31,7 +31,7 @@ LIBRARIES = {
     "boost/context": "boost_context", "boost/program_options": "boost_program_options", "isa-l": "isal",
     "zlib.h": "zlib", "lz4": "lz4", "zstd": "zstd", "snappy": "snappy", "xxhash": "xxhash", "CLI/": "cli11", "elfutils/": "elfutils",
     "toml++/": "tomlplusplus", "sqlite3.h": "sqlite", "re2/": "re2", "httplib.h": "cpp_httplib", "openssl/": "openssl",
-    "expat.h": "expat", "yaml.h": "yaml", "avro.h": "avro", "google/protobuf/": "protobuf",
+    "expat.h": "expat", "yaml.h": "yaml", "archive.h": "libarchive", "archive_entry.h": "libarchive", "avro.h": "avro", "google/protobuf/": "protobuf",
 }
 # The world outside: only the real world and the programs may see it.
 SYSTEM = re.compile(r"^(sys/(?!types)|unistd\.h|fcntl\.h|netdb\.h|netinet/|arpa/|poll\.h|pthread\.h|signal\.h|csignal|thread|"

@@ -14,7 +14,7 @@ PROGRAMS = ("squall", "squall-broker")
 # No program names these. The host's name service modules need the last four, which must belong to the same glibc as the rest.
 LOADED_LATER = ["libcurl.so.4", "ossl-modules/legacy.so", "libdl.so.2", "libpthread.so.0", "libresolv.so.2", "librt.so.1"]
 # Compiled into the programs, or copied as data.
-EMBEDDED_PACKAGES = ("ca-certificates", "libcli11-dev", "libjs-chart.js", "nlohmann-json3-dev")
+EMBEDDED_PACKAGES = ("ca-certificates", "libarchive-dev", "libcli11-dev", "libjs-chart.js", "nlohmann-json3-dev")
 # The host's glibc is not used. This is the oldest supported system, for the tag of the wheel.
 OLDEST_GLIBC = "2.28"
 NOTICE = """Third-party software in this archive

@@ -14,11 +14,15 @@
 namespace squall::supervisor {
 namespace {
 
-std::string process_file_start(int process, std::string_view name, std::size_t size_max) {
-  std::ifstream file{fmt::format("/proc/{}/{}", process, name), std::ios::binary};
+std::string start_of_file(const std::string& path, std::size_t size_max) {
+  std::ifstream file{path, std::ios::binary};
   std::string text(size_max, '\0');
   text.resize(static_cast<std::size_t>(file.read(text.data(), std::ssize(text)).gcount()));
   return text;
+}
+
+std::string process_file_start(int process, std::string_view name, std::size_t size_max) {
+  return start_of_file(fmt::format("/proc/{}/{}", process, name), size_max);
 }
 
 std::vector<int> thread_ids_of(int process) {
@@ -67,13 +71,18 @@ LanguageRuntime runtime_of(int process) {
   using namespace std::string_view_literals;
   const std::string maps = process_file_start(process, "maps", std::size_t{4} << 20U);
   std::error_code ignored;
-  const std::string name = std::filesystem::read_symlink(fmt::format("/proc/{}/exe", process), ignored).filename();
+  std::string program = fmt::format("/proc/{}/exe", process);
+  std::string name = std::filesystem::read_symlink(program, ignored).filename();
+  // In an image the kernel runs the loader, and the program is the first mapping.
+  if (const std::size_t first = maps.find('/'); name.starts_with("ld-") && first != std::string::npos) {
+    program = maps.substr(first, maps.find('\n', first) - first);
+    name = std::filesystem::path{program}.filename();
+  }
   if (maps.contains("/libjvm.so")) return LanguageRuntime::java;
   if (name.starts_with("python") || maps.contains("/libpython")) return LanguageRuntime::python;
   if (name == "node" || name == "nodejs") return LanguageRuntime::node;
   // The type and the name of the ELF note with Go's build id.
-  return process_file_start(process, "exe", 65'536).contains("\4\0\0\0Go\0\0"sv) ? LanguageRuntime::go
-                                                                                 : LanguageRuntime::native;
+  return start_of_file(program, 65'536).contains("\4\0\0\0Go\0\0"sv) ? LanguageRuntime::go : LanguageRuntime::native;
 }
 
 std::vector<ThreadStack> native_stacks(int process, bool is_traced, int only_thread) {

@@ -32,7 +32,8 @@ void set_creation_time(const Call& call, const FileIdentity& file) {
 void note_input_file(const Call& call, const FoundFile& file) {
   SharedState& shared = call.machine.shared;
   const Duration date = call.read_clock(CLOCK_REALTIME);
-  if (!shared.input_files.insert(file.path).second || date >= shared.real_start || !file.needs_copy() ||
+  const std::string name = shared.files->input_path(call.machine.file_layer, file.path, file.real);
+  if (name.empty() || !shared.input_files.insert(name).second || date >= shared.real_start || !file.needs_copy() ||
       !shared.options.inherits_variables)
     return;
   struct stat status{};
@@ -176,7 +177,7 @@ CallState get_file_status(Call& call) {
   const ShownStatus shown = shown_status(call.machine.shared, {status.st_dev, status.st_ino}, status.st_mode, status.st_mtim);
   status.st_dev = makedev(0, 1);
   status.st_ino = shown.inode;
-  call.machine.show_owner(status.st_uid, status.st_gid);
+  show_owner(call.process.user, status.st_uid, status.st_gid);
   status.st_mtim = shown.written;
   status.st_ctim = shown.changed;
   status.st_atim = shown.accessed;
@@ -197,7 +198,7 @@ CallState get_extended_status(Call& call) {
   status.stx_dev_major = 0;
   status.stx_mnt_id = status.stx_dev_minor = 1;
   status.stx_ino = shown.inode;
-  call.machine.show_owner(status.stx_uid, status.stx_gid);
+  show_owner(call.process.user, status.stx_uid, status.stx_gid);
   const auto stamp = [](const timespec& time) {
     return statx_timestamp{time.tv_sec, static_cast<std::uint32_t>(time.tv_nsec), 0};
   };
@@ -221,8 +222,9 @@ CallState get_free_space(Call& call) {
   return CallState::resumes;
 }
 
-void rename_open_files(const SharedState& shared, const std::string& from, const std::string& to) {
-  for (const Machine* const machine : shared.machines) {
+void rename_open_files(const Machine& caller, const std::string& from, const std::string& to) {
+  for (const Machine* const machine : caller.shared.machines) {
+    if (machine->file_layer != caller.file_layer && (machine->has_image() || caller.has_image())) continue;
     for (const Process& process : machine->processes) {
       for (const auto& [number, open] : process.descriptors) {
         if (open->is_original && is_within(open->path, from)) open->path.replace(0, from.size(), to);
@@ -236,7 +238,7 @@ CallState change_entry(Call& call) {
   const bool renames = call.is_any(SYS_rename, SYS_renameat, SYS_renameat2);
   if (const FoundFile& old = call.source_file != nullptr ? *call.source_file : *call.file; old.error == 0)
     call.machine.shared.attribute_times[old.identity].changed = call.read_clock(CLOCK_REALTIME);
-  if (renames) rename_open_files(call.machine.shared, call.source_file->path, call.file->path);
+  if (renames) rename_open_files(call.machine, call.source_file->path, call.file->path);
   if (renames) note_changed_entry(call, *call.source_file);
   if (call.file->error != 0 && !renames && !call.is_any(SYS_link, SYS_linkat))
     set_creation_time(call, call.machine.shared.note_new_file(call.file->real));

@@ -73,7 +73,7 @@ std::map<std::string, std::string> launch_variables(const Launch& launch, const 
                     {"HOSTNAME", host_name},
                     {"PYTHONDONTWRITEBYTECODE", "1"},
                     {"OPENSSL_ia32cap", "~0x4000000000000000:~0x40000"}});
-  if (inherits) variables.merge(inherited_variables());
+  if (inherits && launch.root.empty()) variables.merge(inherited_variables());
   return variables;
 }
 
@@ -101,6 +101,40 @@ std::vector<std::string> interpreter_of(const std::string& path) {
   const std::size_t space = line.find_first_of(" \t");
   if (space == std::string::npos) return {line};
   return {line.substr(0, space), line.substr(line.find_first_not_of(" \t", space))};
+}
+
+std::expected<Executable, int> with_image_loader(PrivateFiles& files, const FileUser& user, LoadedProgram program) {
+  const std::string name = elf_interpreter_of(program.real);
+  if (name.empty()) return Executable{program.real};
+  const FilePointer loader = files.find(user, std::string{user.root} + '/' + name, true);
+  if (loader->error != 0) return std::unexpected(loader->error);
+  return Executable{.path = loader->real, .program = std::move(program)};
+}
+
+// For an image, it also adds HOME.
+std::expected<std::optional<ShownUser>, std::string> launch_user(PrivateFiles& files, std::size_t layer, const Launch& launch,
+                                                                 std::map<std::string, std::string>& variables) {
+  if (!launch.root.empty()) {
+    const auto user = find_image_user(files, layer, launch.user);
+    if (!user) return std::unexpected(user.error());
+    variables.emplace("HOME", user->home);
+    return user->shown;
+  }
+  if (launch.user.empty() || geteuid() != 0) return std::nullopt;
+  const passwd* const entry = getpwnam(launch.user.c_str());
+  if (entry == nullptr) return std::unexpected(fmt::format("there is no user {}; name another, such as nobody", launch.user));
+  return entry->pw_uid == 0 ? std::nullopt : std::optional{ShownUser{entry->pw_uid, entry->pw_gid}};
+}
+
+// The user of an image has no supplementary groups, and setting them succeeds without an effect.
+std::vector<sock_filter> launch_filter(const Launch& launch) {
+  std::vector<sock_filter> rules = call_filter(launch.storage);
+  if (launch.root.empty()) return rules;
+  rules.insert(rules.begin(), {{BPF_LD | BPF_W | BPF_ABS, 0, 0, offsetof(seccomp_data, nr)},
+                               {BPF_JMP | BPF_JEQ, 1, 0, SYS_getgroups},
+                               {BPF_JMP | BPF_JEQ, 0, 1, SYS_setgroups},
+                               {BPF_RET | BPF_K, 0, 0, SECCOMP_RET_ERRNO}});
+  return rules;
 }
 
 // Runtimes size their tables and place their memory by these limits.
@@ -235,7 +269,8 @@ std::expected<Executable, int> find_executable(PrivateFiles& files, const FileUs
       path = other;
   }
   const std::vector<std::string> words = interpreter_of(path);
-  if (words.empty()) return Executable{path};
+  if (words.empty())
+    return files.has_image(user.layer) ? with_image_loader(files, user, {name, file->path, path}) : Executable{path};
   auto found = find_executable(files, user, directory, words.front(), depth + 1);
   if (!found) return found;
   std::vector<std::string>& first = found->first_arguments;
@@ -248,22 +283,22 @@ std::expected<Executable, int> find_executable(PrivateFiles& files, const FileUs
 std::expected<LaunchedProcess, std::string> launch_traced(PrivateFiles& files, const Launch& launch,
                                                           const std::string& host_name, const HostOptions& options) {
   if (launch.command.empty()) return std::unexpected("the command is empty");
-  std::optional<ShownUser> user;
-  if (!launch.user.empty() && geteuid() == 0) {
-    const passwd* const entry = getpwnam(launch.user.c_str());
-    if (entry == nullptr) return std::unexpected(fmt::format("there is no user {}; name another, such as nobody", launch.user));
-    if (entry->pw_uid != 0) user = {entry->pw_uid, entry->pw_gid};
-  }
   const FileUser file_user{files.layer_of(host_name, launch), true};
+  if (!launch.root.empty()) {
+    if (const auto shown = files.show_image(file_user.layer, launch); !shown) return std::unexpected(shown.error());
+  }
+  auto variables = launch_variables(launch, host_name, options.inherits_variables);
+  const auto user = launch_user(files, file_user.layer, launch, variables);
+  if (!user) return std::unexpected(user.error());
   const FilePointer directory = files.find(file_user, launch.directory + "/.", true);
   if (const int error = directory->error != 0 ? directory->error : files.prepare(*directory, FileUse::open))
     return std::unexpected(fmt::format("cannot enter the directory {}: {}", launch.directory, std::strerror(error)));
   const auto cannot_run = [&launch](int error) {
     return std::unexpected(
-        fmt::format("cannot run {} in {}: {}; check the name, PATH, the execute permission and a script's #! line",
-                    launch.command.front(), launch.directory, std::strerror(error)));
+        fmt::format("cannot run {} in {}{}: {}; check the name, PATH, the execute permission and a script's #! line{}",
+                    launch.command.front(), launch.directory, launch.root.empty() ? "" : " of the image", std::strerror(error),
+                    launch.root.empty() ? "" : ", and that the image has the program's dynamic loader"));
   };
-  const auto variables = launch_variables(launch, host_name, options.inherits_variables);
   const auto command =
       find_command(files, file_user, launch, variables.contains("PATH") ? variables.at("PATH") : "/usr/bin:/bin");
   if (!command) return cannot_run(command.error());
@@ -271,8 +306,9 @@ std::expected<LaunchedProcess, std::string> launch_traced(PrivateFiles& files, c
   words.insert(words.end(), launch.command.begin() + (words.empty() ? 0 : 1), launch.command.end());
   std::vector<std::string> assignments;
   for (const auto& [name, value] : variables) assignments.push_back(fmt::format("{}={}", name, value));
-  PreparedLaunch prepared{directory->real,          command->path,    pointers_to(words),
-                          pointers_to(assignments), user.has_value(), launch.memory_max > 0};
+  PreparedLaunch prepared{
+      directory->real,      command->path, pointers_to(words), pointers_to(assignments), user->has_value() && geteuid() == 0,
+      launch.memory_max > 0};
   std::array<runtime::UniqueFd, 2> outputs;
   prepared.standard_streams[0].reset(open("/dev/null", O_RDONLY | O_CLOEXEC));
   for (std::size_t at = 0; at < outputs.size(); ++at) {
@@ -282,9 +318,10 @@ std::expected<LaunchedProcess, std::string> launch_traced(PrivateFiles& files, c
     outputs[at].reset(ends[0]);
     prepared.standard_streams[at + 1].reset(ends[1]);
   }
-  auto tracee = fork_traced(std::move(prepared), call_filter(launch.storage), options.spin_limit);
+  auto tracee = fork_traced(std::move(prepared), launch_filter(launch), options.spin_limit);
   if (!tracee) return std::unexpected(std::move(tracee.error()));
-  if (tracee->execute(tracee->id(), {})) return LaunchedProcess{*tracee, std::move(outputs), file_user.layer, user};
+  if (tracee->execute(tracee->id(), {}))
+    return LaunchedProcess{*tracee, std::move(outputs), file_user.layer, *user, command->program};
   discard_process(*tracee);
   return cannot_run(-static_cast<int>(tracee->registers().rax));
 }

@@ -8,7 +8,9 @@
 
 #include "core/runtime/linux/unique_fd.h"
 #include "sim/programs/host.h"
+#include "sim/programs/virtual/isolation/image_loader.h"
 #include "sim/programs/virtual/isolation/private_files.h"
+#include "sim/programs/virtual/isolation/shown_user.h"
 #include "sim/programs/virtual/tracee.h"
 
 namespace squall::supervisor {
@@ -25,23 +27,19 @@ namespace squall::supervisor {
 struct Executable {
   std::string path;                            // for execve
   std::vector<std::string> first_arguments{};  // if not empty, they replace the first argument
+  LoadedProgram program{};                     // if it is set, `path` is its loader
 };
 // The error is an errno value.
 [[nodiscard]] std::expected<Executable, int> find_executable(PrivateFiles& files, const FileUser& user,
                                                              const std::string& directory, const std::string& name,
                                                              int depth = 0);
 
-// The user that a program seems to be. It is really root without capabilities.
-struct ShownUser {
-  uid_t id = 0;
-  gid_t group = 0;
-};
-
 struct LaunchedProcess {
   Tracee tracee;                             // it has returned from execve
   std::array<runtime::UniqueFd, 2> outputs;  // by `OutputStream`
   std::size_t file_layer = 0;
   std::optional<ShownUser> user;
+  LoadedProgram program;
 };
 
 [[nodiscard]] std::expected<LaunchedProcess, std::string> launch_traced(PrivateFiles& files, const Launch& launch,

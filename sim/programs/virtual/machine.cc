@@ -296,7 +296,7 @@ void Machine::report_file_change(const std::string& path, bool changes_content) 
   descriptors_changed = true;  // for inotify
   if (is_within(path, "/proc") || path.starts_with("/memfd:") || path.starts_with("/tmp/hsperfdata_")) return;
   if (changes_content) turn.notifications.emplace_back([path](ProgramListener& listener) { listener.wrote_file(path); });
-  if (shared.files->is_private(path)) return;
+  if (shared.files->is_private(file_layer, path)) return;
   report({Problem::Kind::outside_file, fmt::format("it changed {}, which outlasts the run and can affect other runs", path),
           "keep its files in $SQUALL_SCRATCH or $SQUALL_SHARED"});
 }

@@ -119,8 +119,7 @@ class Machine {
   // Null if the descriptor is not open. A thread of the process must be in its call, as for `copy_descriptor`.
   [[nodiscard]] DescriptorPointer descriptor(Process& process, int number);
   [[nodiscard]] UniqueFd copy_descriptor(const Process& process, int number);
-  // The files and processes of root seem to belong to `user`.
-  void show_owner(uid_t& owner, gid_t& group) const;
+  [[nodiscard]] bool has_image() const { return shared.files->has_image(file_layer); }
   // Call before the process closes the descriptors `first` to `last`.
   void forget_descriptors(Process& process, int first, int last);
   void note_close() { descriptors_changed = closed_sockets = turn.used_host_sockets = turn.may_wake_others = true; }
@@ -134,9 +133,9 @@ class Machine {
   const MachineName& name;
   SocketTable& table;
   const std::size_t file_layer;
-  const std::optional<ShownUser> user;
-  const std::int64_t memory_max;  // see `Launch`
-  Instant now;                    // at most a turn ahead of the host's timer
+  const std::optional<ShownUser> user;  // of its first process, at the start
+  const std::int64_t memory_max;        // see `Launch`
+  Instant now;                          // at most a turn ahead of the host's timer
   Duration clock_skew{};
   Duration cpu_time{};  // the virtual time in which one of its threads ran
   Random schedule;
@@ -152,9 +151,9 @@ class Machine {
   bool descriptors_changed = false;  // one may have become ready
   bool signals_changed = false;
   bool closed_sockets = false;
-  bool has_own_rights = user.has_value();  // it may be denied a file that the supervisor can reach
-  FilePointer just_opened;                 // no call can have changed its status since
-  bool depends_on_others = false;          // another program can make one of its descriptors ready
+  bool has_own_rights = user && !has_image();  // it may be denied a file that the supervisor can reach
+  FilePointer just_opened;                     // no call can have changed its status since
+  bool depends_on_others = false;              // another program can make one of its descriptors ready
 
  private:
   // machine.cc: scheduling

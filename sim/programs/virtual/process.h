@@ -17,7 +17,9 @@
 #include "core/base/time.h"
 #include "core/runtime/linux/unique_fd.h"
 #include "sim/programs/virtual/busy_wait.h"
+#include "sim/programs/virtual/isolation/image_loader.h"
 #include "sim/programs/virtual/isolation/private_files.h"
+#include "sim/programs/virtual/isolation/shown_user.h"
 #include "sim/programs/virtual/spin_loop.h"
 #include "sim/programs/virtual/tracee.h"
 
@@ -63,6 +65,10 @@ struct Process {
   bool has_pending_signals = false;
   CallArguments reserved_memory{};  // by `steady_mappings`: the address and the size
   std::string root;                 // after chroot
+  std::optional<ShownUser> user;
+  // For image_loader.h.
+  LoadedProgram next_program;  // of the current execve
+  std::string loaded_program;  // its path, once it runs
   // For fast_calls.h.
   Word vdso = 0;
   std::map<Word, std::uint64_t> stops_by_site;

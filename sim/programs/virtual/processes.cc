@@ -84,7 +84,10 @@ Machine::Machine(SharedState& its_shared, const MachineName& its_name, SocketTab
   }
   shared.machines.push_back(this);
   shared.ids.add(first_process_);
-  start_image(*threads.emplace_back(new Thread{first.tracee, add_process(first_process_)}));
+  Process& process = add_process(first_process_);
+  process.user = user;
+  process.next_program = std::move(first.program);
+  start_image(*threads.emplace_back(new Thread{first.tracee, process}));
 }
 
 Machine::~Machine() {
@@ -100,11 +103,6 @@ void Machine::signal_first_process(int number) {
   for (const pid_t process : stopping_) kill(process, number);
   stop_signal_ = number;
   signals_changed = true;
-}
-
-void Machine::show_owner(uid_t& owner, gid_t& group) const {
-  if (user && owner == 0) owner = user->id;
-  if (user && group == getegid()) group = user->group;
 }
 
 UniqueFd Machine::copy_descriptor(const Process& process, int number) {
@@ -130,8 +128,9 @@ DescriptorPointer Machine::descriptor(Process& process, int number) {
   if (may_block && !copy) return nullptr;
   const auto made = std::make_shared<Descriptor>();
   made->identity = {status.st_dev, status.st_ino};
-  made->path = shown_path(shared, real);
-  made->is_original = S_ISREG(status.st_mode) && status.st_nlink > 0 && real == made->path && shared.files->is_private(real);
+  made->path = shown_path(*this, real);
+  made->is_original = S_ISREG(status.st_mode) && status.st_nlink > 0 && !is_within(real, shared.files->store()) &&
+                      shared.files->is_private(file_layer, made->path);
   made->kind = descriptor_kind(copy.get(), status, made->path);
   made->is_epoll = real == "anon_inode:[eventpoll]";
   made->emulated = sockets.find(made->identity);
@@ -166,6 +165,8 @@ void Machine::add_child(Thread& parent, pid_t id) {
     process.reserved_memory = parent.process.reserved_memory;
     process.fault_action = parent.process.fault_action;
     process.root = parent.process.root;
+    process.user = parent.process.user;
+    process.loaded_program = parent.process.loaded_program;
     process.vdso = parent.process.vdso;
     process.is_patched = parent.process.is_patched;
   }
@@ -217,17 +218,23 @@ void Machine::execute(Thread& thread) {
 }
 
 void Machine::start_image(Thread& thread) {
-  const std::string path = link_target(fmt::format("/proc/{}/exe", thread.process.id));
+  const LoadedProgram program = std::exchange(thread.process.next_program, {});
+  thread.process.loaded_program = program.path;
+  const std::string path = program.real.empty() ? link_target(fmt::format("/proc/{}/exe", thread.process.id)) : program.real;
   if (path.empty() && !thread.tracee.is_dying()) {
     return report({Problem::Kind::unsupported_call, "it runs a program that Squall may not read",
                    "make its executable readable, or use --time real", true});
   }
-  shared.input_files.insert(shared.files->shown_path(path));
+  shared.input_files.insert(shared.files->input_path(file_layer, shared.files->shown_path(path), path));
   constexpr Word code_segment_64 = 0x33;
   if (thread.tracee.registers().cs == code_segment_64) {
     thread.tracee.map_scratch();
     trap_feature_queries(thread.tracee, path);
     steady_mappings(thread.process, thread.tracee);
+    if (!program.real.empty() && !load_program(thread.tracee, program) && !thread.tracee.is_dying()) {
+      return report({Problem::Kind::unsupported_call, fmt::format("its program {} cannot be loaded", program.path),
+                     "check that the file is complete, and that the image cache allows execution", true});
+    }
     thread.process.vdso = prepare_image(thread.tracee, path, clock_file_in(shared.files->store()), entropy);
     return;
   }

@@ -79,7 +79,8 @@ std::optional<CallState> get_peer_credentials(Call& call) {
   if (call.tracee.run_call() != 0) return CallState::resumes;
   auto peer = call.tracee.get<ucred>(call[3]);
   for (const Machine* const one : call.machine.shared.machines) {
-    if (std::ranges::count(one->processes, peer.pid, &Process::id) > 0) one->show_owner(peer.uid, peer.gid);
+    const auto process = std::ranges::find(one->processes, peer.pid, &Process::id);
+    if (process != one->processes.end()) show_owner(process->user, peer.uid, peer.gid);
   }
   peer.pid = call.machine.shared.ids.shown(peer.pid);
   call.tracee.write(call[3], &peer, std::min<std::size_t>(sizeof peer, call.tracee.get<socklen_t>(call[4])));
@@ -109,21 +110,29 @@ CallState use_capabilities(Call& call) {
 CallState get_user(Call& call) {
   call.is_free = true;
   if (!call.machine.user) return CallState::resumes;
-  const id_t id = call.is_any(SYS_getuid, SYS_geteuid, SYS_getresuid) ? call.machine.user->id : call.machine.user->group;
+  const id_t id = call.is_any(SYS_getuid, SYS_geteuid, SYS_getresuid) ? call.process.user->id : call.process.user->group;
   if (!call.is_any(SYS_getresuid, SYS_getresgid)) return call.returns(id);
   for (const Word address : {call[0], call[1], call[2]}) call.tracee.put(address, id);
   return call.returns(0);
 }
 
+// A process has one id of each kind, which is the effective one. It may change them until it changes its real user.
+CallState set_shown_user(Call& call, ShownUser& user) {
+  const bool is_of_user = call.is_any(SYS_setuid, SYS_setreuid, SYS_setresuid);
+  id_t& own = is_of_user ? user.id : user.group;
+  const int count = call.is_any(SYS_setuid, SYS_setgid) ? 1 : call.is_any(SYS_setreuid, SYS_setregid) ? 2 : 3;
+  const auto stays = [own](Word id) { return static_cast<id_t>(id) == own || static_cast<int>(id) == -1; };
+  if (!user.may_change)
+    return call.returns(std::all_of(call.arguments.begin(), call.arguments.begin() + count, stays) ? 0 : -EPERM);
+  if (const int effective = call.integer(count == 1 ? 0 : 1); effective != -1) own = static_cast<id_t>(effective);
+  user.may_change = !is_of_user || own == 0 || call.integer(0) == 0 || call.integer(0) == -1;
+  return call.returns(0);
+}
+
 CallState set_user(Call& call) {
   call.is_free = true;
+  if (call.process.user) return set_shown_user(call, *call.process.user);
   call.machine.has_own_rights = true;
-  if (const auto& user = call.machine.user) {
-    const id_t own = call.is_any(SYS_setuid, SYS_setreuid, SYS_setresuid) ? user->id : user->group;
-    const int count = call.is_any(SYS_setuid, SYS_setgid) ? 1 : call.is_any(SYS_setreuid, SYS_setregid) ? 2 : 3;
-    const auto stays = [own](Word id) { return static_cast<id_t>(id) == own || static_cast<int>(id) == -1; };
-    return call.returns(std::all_of(call.arguments.begin(), call.arguments.begin() + count, stays) ? 0 : -EPERM);
-  }
   if (call.tracee.run_call() != 0 || geteuid() != 0) return CallState::resumes;
   if (call.tracee.status_field("Uid", 10) != 0) chmod(call.machine.shared.files->store().c_str(), S_IRWXU | S_IXGRP | S_IXOTH);
   if (char byte = 0; !call.tracee.read(call.tracee.scratch_address(1), &byte, 1)) {
@@ -154,7 +163,12 @@ FileUser file_user_of(const Machine& machine) {
   const auto real_id = [&machine](pid_t id) {
     return id == init_id ? machine.processes.front().id : machine.shared.ids.real(id);
   };
-  return {.layer = machine.file_layer, .is_program = true, .real_id = real_id};
+  const auto loaded_program = [&machine](pid_t id) {
+    const auto has_id = [id](const auto& thread) { return thread->process.id == id || thread->tracee.id() == id; };
+    const auto found = std::ranges::find_if(machine.threads, has_id);
+    return found == machine.threads.end() ? std::string{} : (*found)->process.loaded_program;
+  };
+  return {.layer = machine.file_layer, .is_program = true, .real_id = real_id, .loaded_program = loaded_program};
 }
 
 std::string read_process_file(const Machine& machine, const std::string& path) {

@@ -42,7 +42,7 @@ CallState get_memory_status(Call& call, const IpcObject& object) {
   status.shm_perm.__key = object.key;
   status.shm_atime = status.shm_dtime = status.shm_ctime = 0;
   status.shm_lpid = status.shm_cpid = call.machine.shared.ids.shown(status.shm_cpid);
-  call.machine.show_owner(status.shm_perm.uid, status.shm_perm.gid);
+  show_owner(call.process.user, status.shm_perm.uid, status.shm_perm.gid);
   call.tracee.put(call[2], status);
   return CallState::resumes;
 }

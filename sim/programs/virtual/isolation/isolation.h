@@ -20,7 +20,7 @@ namespace squall::supervisor {
 // `text` is relative to the calling process's descriptor `directory`.
 [[nodiscard]] FilePointer find_file(const Call& call, int directory, const std::string& text, bool follows, FileUse use);
 // A path from the kernel, as programs see it.
-[[nodiscard]] std::string shown_path(const SharedState& shared, const std::string& real);
+[[nodiscard]] std::string shown_path(const Machine& machine, const std::string& real);
 
 // Names a known difference if a program has the file open, because that descriptor will not follow a copy.
 void note_open_descriptors(const SharedState& shared, const FoundFile& file);

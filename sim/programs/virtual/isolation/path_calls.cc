@@ -93,7 +93,7 @@ std::string descriptor_link(const Call& call, int number) {
 }
 
 std::string descriptor_path(const Call& call, int number) {
-  return shown_path(call.machine.shared, link_target(descriptor_link(call, number)));
+  return shown_path(call.machine, link_target(descriptor_link(call, number)));
 }
 
 // A file that was opened for reading is the original. This replaces the descriptor by one of the run's copy.
@@ -134,8 +134,10 @@ std::optional<CallState> follow_copy(Call& call) {
 std::optional<CallState> translate_execution(Call& call) {
   constexpr std::size_t arguments_max = 100'000;
   const std::size_t index = call.number == SYS_execveat ? 1 : 0;
-  const std::optional<std::string> text = call.tracee.read_text(call[index]);
+  std::optional<std::string> text = call.tracee.read_text(call[index]);
   if (!text) return call.returns(-EFAULT);
+  call.process.next_program = {};
+  if (text->empty() && index == 1 && call.machine.has_image()) text = fmt::format("/proc/self/fd/{}", call.integer(0));
   if (text->empty()) return std::nullopt;
   if (call.machine.user) {
     const FilePointer file = find_file(call, index == 1 ? call.integer(0) : AT_FDCWD, *text, true, FileUse::look);
@@ -144,6 +146,7 @@ std::optional<CallState> translate_execution(Call& call) {
   const auto found = find_executable(*call.machine.shared.files, file_user(call),
                                      descriptor_path(call, index == 1 ? call.integer(0) : AT_FDCWD), *text);
   if (!found) return call.returns(-found.error());
+  call.process.next_program = found->program;
   call.replace(index, call.tracee.stage_text(found->path));
   if (found->first_arguments.empty()) return std::nullopt;
   std::vector<Word> words;
@@ -256,7 +259,7 @@ CallState read_directory(Call& call) {
   if (directory == nullptr || directory->kind != Descriptor::Kind::other) return CallState::resumes;
   const std::string& path = directory->path;
   const bool has_ids = path == "/proc" || (is_within(path, "/proc") && path.ends_with("/task"));
-  if (!has_ids && !call.machine.shared.files->is_private(path)) return CallState::resumes;
+  if (!has_ids && !call.machine.shared.files->is_private(call.machine.file_layer, path)) return CallState::resumes;
   std::int64_t position = call.tracee.call(SYS_lseek, {call[0], 0, SEEK_CUR});
   if (position < 0) return call.returns(position);
   auto& entries = directory->entries;
@@ -299,8 +302,9 @@ void note_open_descriptors(const SharedState& shared, const FoundFile& file) {
   }
 }
 
-std::string shown_path(const SharedState& shared, const std::string& real) {
-  std::string path = shared.files->shown_path(real);
+std::string shown_path(const Machine& machine, const std::string& real) {
+  const SharedState& shared = machine.shared;
+  std::string path = shared.files->shown_path(machine.file_layer, real);
   if (!is_within(path, "/proc")) return path;
   for (const std::string_view before : {"/proc/", "/task/"}) {
     if (!path.contains(before)) continue;

@@ -1,5 +1,5 @@
 // The file permissions of a `Launch::user`. Its program really runs as root, with the capabilities that override permissions.
-// The files of both the user and root count as its own.
+// The files of both the user and root count as its own. In an image all files do, so nothing is checked there.
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -16,7 +16,7 @@ struct stat shown_status_of(const Machine& machine, const FoundFile& file) {
   struct stat status{};
   status.st_mode = ACCESSPERMS;
   if (file.error == 0) lstat(file.real.c_str(), &status);
-  machine.show_owner(status.st_uid, status.st_gid);
+  show_owner(machine.user, status.st_uid, status.st_gid);
   return status;
 }
 
@@ -45,7 +45,7 @@ unsigned wanted_permissions(const Call& call, FileUse use) {
 
 int permission_error(const Call& call, const FoundFile& file, FileUse use) {
   const Machine& machine = call.machine;
-  if (!machine.user || is_kernel_path(file.path)) return 0;
+  if (!machine.user || machine.has_image() || is_kernel_path(file.path)) return 0;
   const ShownUser& user = *machine.user;
   for (const FoundFile* above = file.parent.get(); above != nullptr; above = above->parent.get()) {
     if (!has_permission(machine, user, *above, X_OK)) return EACCES;

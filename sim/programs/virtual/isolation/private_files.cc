@@ -174,7 +174,7 @@ bool PrivateFiles::is_private(std::string_view path) const {
 
 std::size_t PrivateFiles::layer_of(const std::string& host_name, const Launch& launch) {
   directories_.clear();  // a fault may have replaced the machine's directories
-  if (launch.shares_temporary_files) return 0;
+  if (launch.shares_temporary_files && launch.root.empty()) return 0;
   const auto layer = static_cast<std::size_t>(std::ranges::find(layers_, host_name, &Layer::host_name) - layers_.begin());
   if (layer == layers_.size()) layers_.push_back({host_name, launch.application});
   return layer;
@@ -227,7 +227,7 @@ std::size_t PrivateFiles::choose_layer(const FileUser& user, const std::string& 
   std::vector<std::size_t> owners;
   for (std::size_t other = 1; other < layers_.size(); ++other) {
     const bool takes_any = user.layer == 0 || was_common;
-    if (!takes_any && layers_[other].application == layers_[user.layer].application) continue;
+    if (has_image(other) || (!takes_any && layers_[other].application == layers_[user.layer].application)) continue;
     const mode_t type = type_at(stored_path(other, entry).append(takes_any ? "" : rest));
     if (type == 0) continue;
     if (takes_any || use == FileUse::open || (use <= FileUse::change && type != S_IFDIR)) {
@@ -263,7 +263,11 @@ FilePointer PrivateFiles::process_entry(const FileUser& user, const FilePointer&
   auto file = std::make_shared<FoundFile>(
       FoundFile{.path = fmt::format("{}/{}", parent->path, name), .real = parent->real + '/' + real_name, .parent = parent});
   examine(*file);
-  file->link = shown_path(std::move(file->link));
+  file->link = shown_path(user.layer, std::move(file->link));
+  if (name == "exe" && user.loaded_program) {
+    const std::string program = user.loaded_program(std::atoi(parent->real.substr(parent->real.rfind('/') + 1).c_str()));
+    if (!program.empty()) file->link = program;
+  }
   if (file->path == "/proc/self") file->link = std::to_string(user.process);
   if (file->path == "/proc/thread-self") file->link = fmt::format("{}/task/{}", user.process, user.thread);
   return file;
@@ -273,7 +277,11 @@ FilePointer PrivateFiles::child_of(const FileUser& user, const FilePointer& pare
   if (is_within(parent->path, "/proc")) return process_entry(user, parent, name);
   const auto below = [name](const std::string& directory) { return (directory + (directory == "/" ? "" : "/")).append(name); };
   std::string path = below(parent->path);
-  if (private_roots_.contains(path)) return root_in(temporary_roots_.contains(path) ? user.layer : 0, path);
+  if (has_image(user.layer)) {
+    if (FilePointer entry = entry_beside_image(user, path, is_last)) return entry;
+  } else if (private_roots_.contains(path)) {
+    return root_in(temporary_roots_.contains(path) ? user.layer : 0, path);
+  }
   std::string stored = parent->is_private() && !is_kernel_path(path) ? below(parent->stored) : "";
   // The supervisor's user and other processes may have removed a directory.
   const auto known = directories_.find(stored.empty() ? path : stored);
@@ -286,10 +294,10 @@ FilePointer PrivateFiles::child_of(const FileUser& user, const FilePointer& pare
       FoundFile{.path = std::move(path), .real = std::move(real), .stored = std::move(stored), .parent = parent});
   examine(*file);
   if (file->error == ENOENT && parent->original != nullptr && !parent->original->copied_names.contains(name)) {
-    file->real = below(parent->original->path);
+    file->real = parent->original->path_of(name);
     examine(*file);
   }
-  if (file->needs_copy() && is_host_state(file->real)) {
+  if (file->needs_copy() && !has_image(user.layer) && is_host_state(file->real)) {
     file->error = ENOENT;
     file->type = 0;
     file->status.reset();
@@ -300,8 +308,10 @@ FilePointer PrivateFiles::child_of(const FileUser& user, const FilePointer& pare
 }
 
 FilePointer PrivateFiles::find(const FileUser& user, std::string path, bool follows, FileUse use) {
-  path = shown_path(std::move(path));  // /proc/self/maps has real paths
-  std::vector<FilePointer> chain{root_};
+  const bool is_in_image = has_image(user.layer);
+  // /proc/self/maps has real paths.
+  path = shown_path(is_in_image && is_within(path, layers_[user.layer].image) ? user.layer : 0, path);
+  std::vector<FilePointer> chain{is_in_image ? layers_[user.layer].root : root_};
   int links = 0;
   for (std::size_t at = 0; (at = path.find_first_not_of('/', at)) != std::string::npos;) {
     const std::string_view name = std::string_view{path}.substr(at, path.find('/', at) - at);
@@ -310,7 +320,7 @@ FilePointer PrivateFiles::find(const FileUser& user, std::string path, bool foll
     if (name == ".." || name == ".") continue;
     const bool is_last = path.find_first_not_of('/', at) == std::string::npos;
     FilePointer parent = chain.back();
-    if (temporary_roots_.contains(parent->path))
+    if (!is_in_image && temporary_roots_.contains(parent->path))
       parent = root_in(choose_layer(user, fmt::format("{}/{}", parent->path, name), path.substr(at), use), parent->path);
     const FilePointer file = child_of(user, parent, name, is_last);
     // Only the kernel can follow a link in /proc to a pipe or a deleted file.
@@ -412,13 +422,17 @@ int PrivateFiles::copy_tree(const FileUser& user, const FoundFile& file, const s
 DirectoryListing PrivateFiles::list(const FileUser& user, const FoundFile& directory) {
   DirectoryListing listing;
   const auto all = [](const char*) { return true; };
-  const bool is_temporary = temporary_roots_.contains(directory.path);
+  const bool is_temporary = !has_image(user.layer) && temporary_roots_.contains(directory.path);
   const auto is_shared = [&](const char* name) { return is_temporary && is_common(directory.path + '/' + name); };
   add_entries(listing, directory.real, all);
   if (is_temporary) add_entries(listing, stored_path(0, directory.path), is_shared);
-  for (std::size_t other = 1; is_temporary && user.layer == 0 && other < layers_.size(); ++other)
-    add_entries(listing, stored_path(other, directory.path), all);
+  for (std::size_t other = 1; is_temporary && user.layer == 0 && other < layers_.size(); ++other) {
+    if (!has_image(other)) add_entries(listing, stored_path(other, directory.path), all);
+  }
   if (directory.original == nullptr) return listing;
+  for (const auto& [name, real] : directory.original->mounts) {
+    if (!directory.original->copied_names.contains(name)) listing.emplace(name, IFTODT(type_at(real)));
+  }
   add_entries(listing, directory.original->path, [&](const char* text) {
     const std::string_view name = text;
     const OriginalDirectory* const original = is_shared(text) ? root_in(0, directory.path)->original : directory.original;
@@ -436,7 +450,7 @@ std::vector<std::string> PrivateFiles::outer_paths(const std::string& path) {
   };
   for (std::size_t layer = 0; layer < layers_.size(); ++layer) {
     const FilePointer file = find({.layer = layer}, path, true);
-    if (file->original != nullptr) add(file->original->path);
+    if (file->original != nullptr && file->original->path != absent_directory()) add(file->original->path);
     if (file->needs_copy() && file->type != S_IFDIR) {
       unchanged = file->real;
     } else if (file->error == 0) {

@@ -3,6 +3,7 @@
 // A private directory has a counterpart in the run's store, a temporary directory. An entry is copied there before it changes,
 // and the kernel then makes the change. The copy of a directory starts empty, and shows the entries of its original that were
 // not copied. The store has one layer for the files that all programs share, and one for each machine's temporary files.
+// A machine with a `Launch::root` sees that image instead of the host's files, and has all its copies in its own layer.
 //
 // Invariant: after `prepare` for a change, the real path of a private file is in the store.
 #pragma once
@@ -45,7 +46,10 @@ using DirectoryListing = std::map<std::string, std::uint8_t>;
 struct OriginalDirectory {
   std::string path;
   std::set<std::string, std::less<>> copied_names{};
-  runtime::UniqueFd pin{};  // keeps the inode number of a removed copy from being reused
+  runtime::UniqueFd pin{};                                   // keeps the inode number of a removed copy from being reused
+  std::map<std::string, std::string, std::less<>> mounts{};  // the real paths of entries that come from elsewhere
+
+  [[nodiscard]] std::string path_of(std::string_view name) const;
 };
 
 // The result of a lookup. It is valid until a program runs again.
@@ -72,8 +76,9 @@ struct FileUser {
   bool is_program = false;
   pid_t process = 0;  // as programs see it
   pid_t thread = 0;
-  std::function<pid_t(pid_t)> real_id{};  // for /proc
-  std::string_view root{};                // after chroot; links and ".." do not lead out of it
+  std::function<pid_t(pid_t)> real_id{};               // for /proc
+  std::function<std::string(pid_t)> loaded_program{};  // by real id: the target of /proc/ID/exe, if not the kernel's
+  std::string_view root{};                             // after chroot; links and ".." do not lead out of it
 };
 
 enum class FileUse : std::uint8_t {
@@ -106,6 +111,17 @@ class PrivateFiles {
   // Whether a change to this file ends with the run.
   [[nodiscard]] bool is_private(std::string_view path) const;
 
+  // ---- image_files.cc ----
+  // Call after `layer_of` for a launch with a `root`. It creates the launch's directory.
+  // A mount without a source shows the image's own directory, or an empty one. One within the run's directory is shared.
+  [[nodiscard]] std::expected<void, std::string> show_image(std::size_t layer, const Launch& launch);
+  [[nodiscard]] bool has_image(std::size_t layer) const { return layers_[layer].root != nullptr; }
+  // The same as above, for a machine that may have an image.
+  [[nodiscard]] std::string shown_path(std::size_t layer, std::string real) const;
+  [[nodiscard]] bool is_private(std::size_t layer, std::string_view path) const;
+  // The name of a file for `Host::inputs`. It is empty for a file of an image.
+  [[nodiscard]] std::string input_path(std::size_t layer, const std::string& path, const std::string& real) const;
+
   // `path` is absolute. The result is never null.
   [[nodiscard]] FilePointer find(const FileUser& user, std::string path, bool follows, FileUse use = FileUse::look);
   // Copies what the use would change, and updates `file`. Returns 0 or an errno value.
@@ -123,6 +139,9 @@ class PrivateFiles {
   struct Layer {
     std::string host_name;
     std::string application;
+    std::string image{};
+    FilePointer root{};                           // null without an image
+    std::map<std::string, std::string> mounts{};  // from real paths to those in the image
   };
 
   PrivateFiles() = default;
@@ -135,6 +154,12 @@ class PrivateFiles {
   [[nodiscard]] bool is_common(const std::string& entry) const;
   void examine(FoundFile& file);
   [[nodiscard]] int copy_up(FoundFile& file, bool with_content);
+  // image_files.cc. The errors are errno values.
+  [[nodiscard]] std::string absent_directory() const;
+  [[nodiscard]] std::expected<FilePointer, int> create_directories(std::size_t layer, const std::string& path);
+  [[nodiscard]] int add_mount(std::size_t layer, const std::string& inside, const std::string& outside);
+  // Null unless the path leads from an image to the run's other files.
+  [[nodiscard]] FilePointer entry_beside_image(const FileUser& user, const std::string& path, bool is_last);
 
   std::unique_ptr<TemporaryDirectory> store_;
   CopyObserver on_copy_;

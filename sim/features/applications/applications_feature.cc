@@ -17,6 +17,8 @@
 #include "sim/features/applications/episode_sequence.h"
 #include "sim/features/applications/http/http_traffic.h"
 #include "sim/features/applications/programs/application_faults.h"
+#include "sim/features/applications/programs/application_images.h"
+#include "sim/features/applications/programs/host_aliases.h"
 #include "sim/features/applications/programs/probe_review.h"
 #include "sim/features/applications/programs/share_group_setup.h"
 #include "sim/features/applications/programs/start_date.h"
@@ -120,6 +122,7 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
       result_.notes.emplace_back("applications see changed addresses only in virtual time");
     if (!is_virtual() && cluster_.scenario.run.date) result_.notes.emplace_back("the date can be set only in virtual time");
     if (host_ && records_inputs) result_.inputs = host_->inputs();
+    if (host_ && records_inputs) result_.inputs.merge(image_inputs(cluster_.scenario));
     result_.preemptions = preemptions_->text();
     result_.registry = registry_.use();
     result_.notes.insert(result_.notes.end(), result_.registry.notes.begin(), result_.registry.notes.end());
@@ -166,6 +169,7 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
           {scenario.file, stub.place, "stub.host",
            fmt::format("a stub replaces {} only in virtual time; in real time, pass its URL in a variable", stub.host)});
     }
+    if (auto error = prepare_images(scenario, is_virtual())) return reject(*std::move(error));
     std::vector<NetworkApplication> members;
     members.reserve(scenario.applications.size());
     for (const ApplicationSpec& one : scenario.applications)
@@ -174,7 +178,7 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
         timer_, {.wall_start = cluster_.control_world().wall_now() -
                                std::chrono::floor<std::chrono::milliseconds>(cluster_.now().time_since_epoch()),
                  .private_directories = working_directories(scenario),
-                 .host_names = ApplicationNetwork::host_names(cluster_.plan, members),
+                 .host_names = with_host_aliases(scenario, ApplicationNetwork::host_names(cluster_.plan, members)),
                  .common_temporary_files = common_temporary_files(scenario),
                  .preemptions = preemptions_});
     if (!host) return reject({scenario.file, scenario.run.time_place, "run.time", host.error()});

@@ -9,6 +9,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/text.h"
+#include "sim/features/applications/keys/image_mounts.h"
 #include "sim/programs/host.h"
 #include "sim/scenario/language/date.h"
 #include "sim/targets/hosted/program_identity.h"
@@ -39,6 +40,7 @@ void announce_commands(const scenarios::Scenario& scenario) {
     if (!text.empty()) fmt::print(stderr, "  {}: {}\n", printable(label), text);
   };
   for (const scenarios::ApplicationSpec& one : scenario.applications) {
+    if (!one.image.empty()) fmt::print(stderr, "  {}: the image {}\n", printable(one.name), printable(one.image));
     show(one.directory == "." ? one.name : one.name + " in " + one.directory, one.command, one.env);
     show(one.name + " setup", one.setup, {});
     show(one.name + " ready", one.ready.command, {});
@@ -211,10 +213,14 @@ scenarios::Scenario relocated(scenarios::Scenario scenario, const std::string& f
   namespace fs = std::filesystem;
   std::error_code error;
   const fs::path base = file.empty() ? fs::path{} : fs::weakly_canonical(fs::absolute(file, error).parent_path(), error);
+  const auto relocate = [&](std::string& path) {
+    if (path.starts_with('/') || path.starts_with("${") || path == scenarios::mount_of_image) return;
+    const fs::path whole = fs::weakly_canonical(fs::path{scenario.directory} / path, error);
+    path = (base.empty() ? whole : whole.lexically_proximate(base)).string();
+  };
   for (scenarios::ApplicationSpec& application : scenario.applications) {
-    if (application.directory.starts_with('/') || application.directory.starts_with("${")) continue;
-    const fs::path whole = fs::weakly_canonical(fs::path{scenario.directory} / application.directory, error);
-    application.directory = (base.empty() ? whole : whole.lexically_proximate(base)).string();
+    relocate(application.image.empty() ? application.directory : application.image);
+    for (auto& [target, source] : application.mounts) relocate(source);
   }
   return scenarios::with_absolute_programs(std::move(scenario));
 }

@@ -63,6 +63,7 @@ void add_archive_options(std::vector<std::string>& command, const std::string& p
 
 // The JVM archives only the jars at the start of the class path. Returns the command with only those, or nothing.
 std::vector<std::string> archivable_command(const scenarios::ApplicationSpec& application) {
+  if (!application.image.empty()) return {};
   std::vector<std::string> command = application.command;
   const auto prevents_archive = [](const std::string& word) {
     return word.starts_with("-Xshare") || word.starts_with("-XX:SharedArchiveFile");

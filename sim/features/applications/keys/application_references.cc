@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <set>
 #include <string>
 #include <utility>
@@ -55,6 +56,11 @@ class ApplicationReferences {
       if (find(name) == nullptr) fail("after", unknown(name));
     }
     if (waits_for_itself(spec)) fail("after", "leads back to this application, so it would never start; remove one entry");
+    for (const auto& [alias, name] : spec.hosts) {
+      if (name != "kafka" && find(name) == nullptr) fail("hosts", unknown(name) + R"(; a broker is "kafka")");
+      if (const std::string flaw = flaw_of_alias(alias, name); !flaw.empty())
+        fail("hosts", fmt::format("\"{}\" {}", alias, flaw));
+    }
   }
 
   void check_fault(const FaultSpec& fault) const {
@@ -95,6 +101,20 @@ class ApplicationReferences {
   static std::optional<std::uint64_t> replica_number(std::string_view node, std::string_view application) {
     if (!node.starts_with(std::string{application} + '-')) return std::nullopt;
     return whole_number(node.substr(application.size() + 1));
+  }
+
+  [[nodiscard]] std::string flaw_of_alias(const std::string& alias, const std::string& name) const {
+    constexpr std::size_t length_max = 253;
+    const auto is_valid = [](unsigned char one) { return std::isalnum(one) != 0 || one == '.' || one == '-' || one == '_'; };
+    if (alias.size() > length_max || !std::ranges::all_of(alias, is_valid)) return "is no host name; write it without a port";
+    const auto takes_it = [&](const ApplicationSpec& one) {
+      return (one.name != name && (one.name == alias || replica_number(alias, one.name))) ||
+             (one.hosts.contains(alias) && one.hosts.at(alias) != name);
+    };
+    const bool is_of_broker = alias == "kafka" || replica_number(alias, "broker");
+    const bool is_taken =
+        alias == "localhost" || (is_of_broker && name != "kafka") || std::ranges::any_of(scenario_.applications, takes_it);
+    return is_taken ? "already names another host; remove this entry" : "";
   }
 
   [[nodiscard]] bool has_replica(std::string_view node) const {

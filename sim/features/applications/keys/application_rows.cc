@@ -91,8 +91,34 @@ void add_progress_keys(schema::Keys& keys, ApplicationSpec& spec) {
       .writes([&](Table& out, KeyName key) { write_list(out, key, spec.state_topics); });
 }
 
+void add_texts_key(schema::Keys& keys, schema::KeyName name, Variables& texts, std::string_view help) {
+  keys.add(name, "", help)
+      .reads([&texts](Section& in, schema::KeyName key) { texts = parse_variables(in, key); })
+      .writes([&texts](Table& out, schema::KeyName key) { schema::write_variables(out, key, texts); });
+}
+
+void add_image_keys(schema::Keys& keys, ApplicationSpec& spec) {
+  keys.add("image", &spec.image, schema::any_text(), "",
+           "a file of `docker save` or an OCI layout to run it from, as PATH or PATH#NAME; it needs virtual time");
+  add_texts_key(keys, "mounts", spec.mounts,
+                R"(local files and directories to show in the image, such as { "/etc/app" = "conf" })");
+  add_texts_key(keys, "hosts", spec.hosts,
+                R"(further host names for all applications in virtual time, such as { broker = "kafka", "db.local" = "db" })");
+}
+
+void validate_image_keys(Section& in, const ApplicationSpec& spec) {
+  if (spec.image.empty() && !in.has("command"))
+    in.fail("command", R"(is missing; set the program and its arguments, such as ["python3", "app.py"], or an `image`)");
+  if (spec.image.empty() && !spec.mounts.empty()) in.fail("mounts", "applies only to an `image`; add one, or remove this key");
+  for (const auto& [target, source] : spec.mounts) {
+    if (!target.starts_with('/') || target.find_first_not_of("/.") == std::string::npos || source.empty())
+      in.fail("mounts", R"(must map absolute paths below / in the image to local ones, such as { "/etc/app" = "conf" })");
+  }
+}
+
 void validate_application(Section& in, ApplicationSpec& spec) {
   spec.places = key_places(in);
+  validate_image_keys(in, spec);
   if (in.has("name") && !is_application_name(spec.name)) {
     in.fail("name", "must start with a letter, and have at most 48 letters, digits, - and _");
   }
@@ -175,14 +201,17 @@ schema::Keys schema::keys_of(ApplicationSpec& spec) {
   Keys keys{"application", "[[application]]: an unmodified program that runs as a client node", &spec.place};
   keys.add("name", &spec.name, any_text(), "", "required: used in selectors and reports, and as a host name")
       .required(R"(a name such as "billing")");
-  add_command_key(keys, "command", spec.command, "required: the program and its arguments, run without a shell")
-      .required(R"(the program and its arguments, such as ["python3", "app.py"])");
+  add_command_key(keys, "command", spec.command,
+                  "the program and its arguments, run without a shell; required without `image`");
+  add_image_keys(keys, spec);
   keys.add("replicas", &spec.replicas, count(0, application_replicas_max), "1", "number of copies at the start");
   keys.add("env", "", R"(additional environment variables, such as { BROKERS = "${BOOTSTRAP_SERVERS}" })")
       .reads([&](Section& in, KeyName key) { spec.env = parse_variables(in, key); })
       .writes([&](Table& out, KeyName key) { write_variables(out, key, spec.env); });
-  keys.add("directory", &spec.directory, any_text(), ".", "working directory, relative to the scenario file");
-  keys.add("user", &spec.user, any_text(), "", "the Unix user to run as, if Squall runs as root");
+  keys.add("directory", &spec.directory, any_text(), ".",
+           "working directory, relative to the scenario file, or with `image` to the image's own");
+  keys.add("user", &spec.user, any_text(), "",
+           "the Unix user to run as, if Squall runs as root; with `image`, a user of the image");
   keys.add("port", &spec.port, count(1, 65'535), "", "its TCP port. It gets PORT, and the others get NAME_HOST and NAME_PORT");
   add_command_key(keys, "setup", spec.setup, "a command that runs once, before the first replica starts");
   add_command_key(keys, "check", spec.check,

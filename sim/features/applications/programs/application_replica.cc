@@ -154,7 +154,8 @@ int ApplicationReplica::crash_signal() const {
   const bool was_stopped = run.end == ProgramRun::End::stopped;
   if ((!was_stopped && run.end != ProgramRun::End::exited) || run.has_exceeded_memory || is_hung_) return 0;
   if (was_stopped && run.exit.signal == stop_signal_number(spec_.stop_signal)) return 0;
-  return run.exit.signal != 0 || !is_shell(command_.front()) ? run.exit.signal : crash_signal_in_shell_code(run.exit.code);
+  return run.exit.signal != 0 || !is_shell(launch_.command.front()) ? run.exit.signal
+                                                                    : crash_signal_in_shell_code(run.exit.code);
 }
 
 // It omits the memory in use, which differs by a few pages between replays.

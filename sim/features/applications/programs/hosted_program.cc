@@ -10,6 +10,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/text.h"
+#include "sim/features/applications/programs/application_images.h"
 #include "sim/features/applications/programs/time_choice.h"
 
 namespace squall::scenarios {
@@ -83,7 +84,7 @@ void HostedProgram::empty_scratch_folder() {
 
 std::optional<supervisor::Launch> HostedProgram::start(std::string_view key, const CommandWords& command,
                                                        const Variables& env) {
-  SQUALL_ASSERT(!is_running_ && !command.empty(), "a program runs one command at a time");
+  SQUALL_ASSERT(!is_running_ && !(command.empty() && spec_.image.empty()), "a program runs one command at a time");
   const Scenario& scenario = site_.cluster.scenario;
   const auto fail = [&](std::string_view at, std::string message) {
     site_.on_start_error({scenario.file, find_place(spec_.places, at, spec_.place),
@@ -106,6 +107,7 @@ std::optional<supervisor::Launch> HostedProgram::start(std::string_view key, con
                {"SQUALL_REPLICA", std::to_string(slot_.replica + 1)},
                {"PYTHONFAULTHANDLER", "1"},
                {"PYTHONUNBUFFERED", "1"}});
+  own->merge(image_variables(scenario, spec_));
   supervisor::Launch launch;
   launch.variables = with_user_variables(*own, env);
   const auto find = [&launch](const std::string& variable) { return variable_in(launch.variables, variable); };
@@ -118,10 +120,14 @@ std::optional<supervisor::Launch> HostedProgram::start(std::string_view key, con
   launch.ip = network_->ip();
   launch.thread_faults = &thread_faults_;
   launch.shares_temporary_files = key == "setup" || key == "check" || key == "outcome";
-  if (!std::ranges::any_of(site_.host.outer_paths(launch.directory), [](const std::string& one) {
-        std::error_code ignored;
-        return std::filesystem::is_directory(one, ignored);
-      })) {
+  if (!spec_.image.empty()) {
+    const auto expand = [&find](const std::string& path) { return substitute_variables(path, find); };
+    if (const auto placed = launch_in_image(scenario, spec_, site_.host, expand, launch); !placed)
+      return fail("mounts", placed.error());
+  } else if (!std::ranges::any_of(site_.host.outer_paths(launch.directory), [](const std::string& one) {
+               std::error_code ignored;
+               return std::filesystem::is_directory(one, ignored);
+             })) {
     return fail("directory",
                 fmt::format("there is no directory {}; the path is relative to the scenario file", launch.directory));
   }

@@ -47,6 +47,7 @@ std::string path_in_scenario(const Scenario& scenario, const std::string& path) 
 std::vector<std::string> working_directories(const Scenario& scenario) {
   std::set<std::string> directories;
   for (const ApplicationSpec& application : scenario.applications) {
+    if (!application.image.empty()) continue;
     std::error_code error;
     const auto path = std::filesystem::canonical(path_in_scenario(scenario, application.directory), error);
     if (!error && std::filesystem::is_directory(path, error)) directories.insert(path.string());

@@ -23,6 +23,8 @@ class SecretMask {
  private:
   [[nodiscard]] std::string placeholder(const std::string& secret);
   [[nodiscard]] std::string if_named(std::string_view name, const std::string& value);
+  [[nodiscard]] std::string masked_url(const std::string& rest, bool is_http);
+  [[nodiscard]] std::string within_urls(const std::string& text);
   [[nodiscard]] std::string within(std::string text);
   [[nodiscard]] std::string without_known_secrets(const std::string& text) const;
 

@@ -68,10 +68,20 @@ class YamlParser {
     return {.file = file_, .line = mark.line + 1, .column = mark.column + 1};
   }
 
+  // An editor does not show these causes. The parser may notice one only in the next line.
+  [[nodiscard]] std::string_view syntax_remedy(std::size_t line) const {
+    std::string lines = "\n";
+    for (std::size_t at = 0, number = 0; at < bytes_.size() && number <= line; number += bytes_[at++] == '\n' ? 1 : 0) {
+      if (number + 1 >= line) lines.push_back(static_cast<char>(bytes_[at]));
+    }
+    if (lines.contains("\xC2\xA0")) return "replace the no-break space in this line or the previous one by a space";
+    if (lines.contains("\n\t") || lines.contains(" \t")) return "indent with spaces, and not with tabs";
+    if (lines.contains("\n```")) return "remove the ``` lines of Markdown";
+    return is_template_ ? "if this is a Helm template, import the output of `helm template`" : "correct the YAML";
+  }
+
   [[noreturn]] void fail_syntax(yaml_mark_t mark, std::string_view problem) const {
-    Yaml{data_at(mark)}.fail(
-        fmt::format("{}; {}", problem,
-                    is_template_ ? "if this is a Helm template, import the output of `helm template`" : "correct the YAML"));
+    Yaml{data_at(mark)}.fail(fmt::format("{}; {}", problem, syntax_remedy(mark.line)));
   }
 
   yaml_event_type_t advance() {

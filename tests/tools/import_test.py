@@ -205,8 +205,9 @@ class Compose(Case):
         scenario = self.scenario("compose")
         api, worker = scenario["application"]
         self.assertEqual(api, {"name": "api", "command": ["python3", "./main.py"], "directory": "../api/src", "port": 8000, "ready": {"command": ["true"]},
-                               "stop_timeout": "10s", "env": {"LEVEL": "1"}})
+                               "stop_timeout": "10s", "env": {"LEVEL": "1"}, "hosts": {"broker": "kafka", "bus": "kafka", "shop.local": "api"}})
         self.assertEqual(worker, {"name": "worker", "command": ["sleep", "99"], "directory": "..", "after": ["api"], "replicas": 2, "restart": "always",
+                                  "hosts": {"broker": "kafka", "bus": "kafka"},
                                   "stop_timeout": "90s", "env": {"API": "http://api:8000/v1", "BUS": "kafka:9092", "EXTRA": "1", "MODE": "fast", "PRICE": "$5"}})
         self.assertEqual(scenario["topic"], [{"name": "in", "partitions": 2, "replication": 3},
                                              {"name": "state", "partitions": 3, "replication": 3, "config": {"cleanup.policy": "compact"}}])

@@ -9,7 +9,8 @@ namespace squall::tools {
 
 inline const CLI::App* add_import_command(CLI::App& app, ImportArguments& arguments, const CLI::Validator& output_path) {
   CLI::App* command = app.add_subcommand("import", "write scenarios from Strimzi manifests or from a compose file");
-  command->add_option("file", arguments.files, "YAML files, or directories of them")->required();
+  command->add_option("file", arguments.files, "YAML files or directories of them, and the saved images of a compose file")
+      ->required();
   command->add_option("-o,--out", arguments.out, "the directory for the scenarios")
       ->check(output_path.description("DIRECTORY"))
       ->capture_default_str();

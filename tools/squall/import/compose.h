@@ -4,10 +4,12 @@
 #include <cstdint>
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "tools/squall/import/compose_images.h"
 #include "tools/squall/import/dockerfile.h"
 #include "tools/squall/import/imported.h"
 
@@ -25,15 +27,25 @@ enum class ServiceRole : std::uint8_t {
   in_profile,
 };
 
-// Invariant: its text has no secret.
+struct ComposeVolume {
+  Yaml place;
+  std::string source;  // a path, a volume's name, or empty
+  std::string target;
+  std::filesystem::path local{};  // if the source is a relative path
+};
+
+// Invariant: its text has no secret, apart from `saved_image`, which is never written.
 struct ComposeService {
   std::string name;
   Yaml source;
   ServiceRole role = ServiceRole::application;
   std::string image{};  // without its registry and tag
   bool is_built = false;
-  std::set<std::string> host_names{};  // besides `name`
-  std::vector<std::string> command{};
+  std::set<std::string> host_names{};         // besides `name`
+  std::optional<ServiceImage> saved_image{};  // only for an application
+  std::vector<std::string> command{};         // with a saved image, empty unless the compose file changes it
+  std::string user{};
+  std::vector<ComposeVolume> volumes{};
   Variables env{};
   ContainerFiles files{};
   std::filesystem::path context{};
@@ -50,9 +62,15 @@ struct ComposeService {
 };
 
 // Later documents override earlier ones, as with several -f options.
-[[nodiscard]] std::vector<ComposeService> read_compose(const std::vector<Yaml>& documents, Imported& result);
+[[nodiscard]] std::vector<ComposeService> read_compose(const std::vector<Yaml>& documents, SavedImages& saved,
+                                                       Imported& result);
 // Returns [cluster] and the topics. Throws InputError if no service is a broker.
 [[nodiscard]] std::string compose_cluster_text(const std::vector<ComposeService>& services, Imported& result);
+// The path as a scenario in `out` names it.
+[[nodiscard]] std::string path_from(const std::filesystem::path& out, const std::filesystem::path& path);
+// For a service with a saved image.
+[[nodiscard]] Variables mounts_of(const ComposeService& service, const std::vector<ComposeService>& services,
+                                  const std::filesystem::path& out, Imported& result);
 // Paths in the scenario are relative to `out`.
 void write_compose_scenario(std::vector<ComposeService> services, const std::filesystem::path& out, Imported& result);
 

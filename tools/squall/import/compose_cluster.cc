@@ -38,14 +38,17 @@ doctor::Settings settings_in_variables(const Variables& env) {
 }
 
 // Such as "orders:3:1,users:1:1:compact".
-void add_listed_topics(const std::string& list, ComposeTopics& topics) {
-  for (const std::string& entry : config_text::parse_list(list)) {
+void add_listed_topics(const ComposeService& broker, ComposeTopics& topics, Imported& result) {
+  for (const std::string& entry : config_text::parse_list(broker.env.at("KAFKA_CREATE_TOPICS"))) {
     std::string name;
     std::string policy;
     ComposeTopic topic;
-    if (!RE2::FullMatch(entry, R"(([\w.-]+):([0-9]{1,9}):([0-9]{1,9}):?(.*))", &name, &topic.partitions, &topic.replication,
-                        &policy))
+    if (!RE2::FullMatch(entry, R"(([\w.-]+):([0-9]{1,9}):([0-9]{1,9})(?::([a-z]*))?)", &name, &topic.partitions,
+                        &topic.replication, &policy)) {
+      result.note(NoteKind::ignored, broker.source["environment"],
+                  fmt::format("the entry {} of KAFKA_CREATE_TOPICS, which is not NAME:PARTITIONS:REPLICAS[:POLICY]", entry));
       continue;
+    }
     if (!policy.empty()) topic.settings["cleanup.policy"] = policy;
     topics[name] = topic;
   }
@@ -80,6 +83,46 @@ void add_topics_of_script(const ComposeService& service, ComposeTopics& topics, 
   }
 }
 
+// Names the programs of a setup job that do more than create topics, wait or print.
+void note_other_work(const ComposeService& job, Imported& result) {
+  static const RE2 first_program{
+      R"(^[\s({!]*(?:(?:do|then|else|if|until|while|exec|\w+=\S*)\s+!?\s*)*(?:\S*/)?([A-Za-z][\w.-]*)(?:\s|$))"};
+  static const RE2 harmless{
+      R"(do|then|else|done|fi|for|set|exit|echo|printf|sleep|true|test|cub|nc|grep|kafka-broker-api-versions(\.sh)?)"};
+  static const RE2 about_topics{
+      R"(kafka-topics.*--(create|list|describe)|rpk .*(topic (create|list|describe)|cluster (info|health)))"};
+  const bool is_shell = job.command.size() > 2 && RE2::FullMatch(job.command[0], "(.*/)?(ba|a)?sh");
+  std::string script = fmt::to_string(fmt::join(job.command.begin() + (is_shell ? 2 : 0), job.command.end(), " "));
+  RE2::GlobalReplace(&script, R"(\\\n|(?m)^\s*#.*|\n\s*(-))", R"( \1)");
+  std::set<std::string> programs;
+  re2::StringPiece rest{script};
+  for (std::string command, program; RE2::FindAndConsume(&rest, R"(((?:"[^"]*"|'[^']*'|>&|&>|[^\n;&|])+))", &command);) {
+    if (RE2::PartialMatch(command, first_program, &program) && !RE2::FullMatch(program, harmless) &&
+        !RE2::PartialMatch(command, about_topics))
+      programs.insert(program);
+  }
+  if (!programs.empty())
+    result.note(NoteKind::ignored, job.source,
+                fmt::format("the work of {} besides creating topics: {}", job.name, fmt::join(programs, ", ")));
+}
+
+// With Kafka's own defaults, no broker could fail without an outage, and the internal topics would slow the run.
+void add_default_settings(const doctor::Settings& written, doctor::Settings& settings, const Yaml& broker, Imported& result) {
+  const doctor::Settings defaults{{"default.replication.factor", "3"},
+                                  {"min.insync.replicas", "2"},
+                                  {"num.partitions", "3"},
+                                  {"offsets.topic.num.partitions", "3"},
+                                  {"transaction.state.log.num.partitions", "3"}};
+  std::vector<std::string> assumed;
+  for (const auto& [key, value] : defaults) {
+    const bool is_written = written.contains(key) && config_text::parse_integer(written.at(key));
+    if (settings.try_emplace(key, is_written ? written.at(key) : value).second && !is_written)
+      assumed.push_back(fmt::format("{}={}", key, value));
+  }
+  if (!assumed.empty())
+    result.note(NoteKind::assumed, broker, fmt::format("{}, which are not Kafka's defaults", fmt::join(assumed, ", ")));
+}
+
 }  // namespace
 
 std::string compose_cluster_text(const std::vector<ComposeService>& services, Imported& result) {
@@ -104,24 +147,17 @@ std::string compose_cluster_text(const std::vector<ComposeService>& services, Im
   }
   result.note(NoteKind::assumed, first->source, "one controller on its own machine, and listeners without TLS or SASL");
   doctor::Settings settings = result.usable_settings(first->source, "the brokers", tools::scenario_broker_settings(all));
-  const doctor::Settings defaults{{"default.replication.factor", "3"},
-                                  {"min.insync.replicas", "2"},
-                                  {"num.partitions", "3"},
-                                  {"offsets.topic.num.partitions", "3"},
-                                  {"transaction.state.log.num.partitions", "3"}};
-  for (const auto& [key, value] : defaults) {
-    const bool is_written = all.contains(key) && config_text::parse_integer(all.at(key));
-    settings.try_emplace(key, is_written ? all.at(key) : value);
-  }
+  add_default_settings(all, settings, first->source, result);
   std::string text =
       fmt::format("\n[cluster]\nemulate = \"kafka\"\nbrokers = {}\ncontrollers = 1\ncosts = {{ network_hop = \"2ms\" }}\n{}",
                   brokers, tools::settings_table("cluster.config", settings));
   ComposeTopics topics;
   for (const ComposeService& service : services) {
     if (service.role == ServiceRole::broker && service.env.contains("KAFKA_CREATE_TOPICS"))
-      add_listed_topics(service.env.at("KAFKA_CREATE_TOPICS"), topics);
+      add_listed_topics(service, topics, result);
     if (service.role == ServiceRole::topic_setup || service.role == ServiceRole::broker)
       add_topics_of_script(service, topics, result);
+    if (service.role == ServiceRole::topic_setup) note_other_work(service, result);
   }
   for (auto& [name, topic] : topics) {
     if (is_widened) topic.settings.erase("min.insync.replicas");

@@ -4,6 +4,7 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <cctype>
 
 #include "core/base/config_text.h"
 #include "tools/squall/import/compose.h"
@@ -93,24 +94,21 @@ ServiceRole role_of(const ComposeService& service) {
 
 class ComposeReader {
  public:
-  ComposeReader(const Yaml& document, Imported& result)
+  ComposeReader(const Yaml& document, SavedImages& saved, Imported& result)
       : result_{result},
+        saved_{saved},
         folder_{std::filesystem::absolute(*document.data().file).parent_path()},
-        expand_{read_env_file(folder_ / ".env"), secrets_} {}
+        expand_{read_env_file(folder_ / ".env"), secrets_},
+        project_{project_name(document)} {}
 
   ComposeService read(const std::string& name, const Yaml& source) {
     if (source["extends"]) source["extends"].fail("`extends` is not supported; import the output of `docker compose config`");
-    ComposeService service{.name = name, .source = source, .context = folder_};
-    service.image = expand_(source["image"]);
-    RE2::Replace(&service.image, "(:[^/]*|@.*)$", "");
-    read_program(service);
-    read_environment(service);
-    read_volumes(service);
-    read_addresses(service);
-    read_lifecycle(service);
+    ComposeService service = read_keys(name, source, std::nullopt);
     service.role = role_of(service);
     if (!source["profiles"].items().empty() && !is_profile_active(source["profiles"])) service.role = ServiceRole::in_profile;
-    return service;
+    if (service.role != ServiceRole::application) return service;
+    std::optional<ServiceImage> image = saved_.take(image_names(name, source), source);
+    return image ? read_keys(name, source, std::move(image)) : service;
   }
 
   void add_notes(const Yaml& document) {
@@ -122,10 +120,44 @@ class ComposeReader {
   }
 
  private:
+  std::string project_name(const Yaml& document) {
+    const auto chosen = expand_.values().find("COMPOSE_PROJECT_NAME");
+    std::string name = chosen != expand_.values().end() ? chosen->second : expand_(document["name"]);
+    if (name.empty()) name = (folder_ / ".").lexically_normal().parent_path().filename();
+    std::ranges::transform(name, name.begin(), [](unsigned char one) { return static_cast<char>(std::tolower(one)); });
+    RE2::GlobalReplace(&name, "^[^a-z0-9]+|[^a-z0-9_-]", "");
+    return name;
+  }
+
+  // An OCI layout may have only a tag, and is then named after its file.
+  std::vector<std::string> image_names(const std::string& name, const Yaml& source) {
+    const std::string image = expand_(source["image"]);
+    if (image.empty()) return {project_ + '-' + name, project_ + '_' + name, name};
+    const std::string whole = images::normal_image_name(image);
+    return {whole, whole.substr(whole.rfind('/') + 1)};
+  }
+
+  ComposeService read_keys(const std::string& name, const Yaml& source, std::optional<ServiceImage> image) {
+    ComposeService service{.name = name, .source = source, .saved_image = std::move(image), .context = folder_};
+    service.image = expand_(source["image"]);
+    RE2::Replace(&service.image, "(:[^/]*|@.*)$", "");
+    read_program(service);
+    read_environment(service);
+    read_volumes(service);
+    read_addresses(service);
+    read_lifecycle(service);
+    return service;
+  }
+
   [[nodiscard]] bool is_profile_active(const Yaml& profiles) const {
     const auto found = expand_.values().find("COMPOSE_PROFILES");
     const std::vector<std::string> active = config_text::parse_list(found == expand_.values().end() ? "" : found->second);
     return std::ranges::any_of(profiles.items(), [&](const Yaml& one) { return std::ranges::count(active, one.text()) > 0; });
+  }
+
+  // Compose accepts the spellings of YAML 1.1.
+  bool is_flag(const Yaml& node, bool wanted) {
+    return RE2::FullMatch(expand_(node), wanted ? "(?i)true|yes|y|on" : "(?i)false|no|n|off");
   }
 
   std::vector<std::string> words_of(const Yaml& node) {
@@ -148,6 +180,11 @@ class ComposeReader {
   void read_program(ComposeService& service) {
     const Yaml& source = service.source;
     Dockerfile built = source["build"] ? read_build(source["build"], service) : Dockerfile{};
+    if (service.saved_image) {
+      built = {.files = {.working_directory = ""}};
+      if (source["command"]) built.entrypoint = service.saved_image->saved.entrypoint;
+      service.user = expand_(source["user"]);
+    }
     if (source["entrypoint"]) {
       built.entrypoint = words_of(source["entrypoint"]);
       built.command.clear();
@@ -169,7 +206,7 @@ class ComposeReader {
     const Yaml files = service.source["env_file"];
     for (const Yaml& file : files.kind() == Yaml::Kind::scalar ? std::vector{files} : files.items()) {
       const std::string name = expand_(file.kind() == Yaml::Kind::map ? file["path"] : file);
-      const bool is_optional = file.kind() == Yaml::Kind::map && file["required"].text() == "false";
+      const bool is_optional = file.kind() == Yaml::Kind::map && is_flag(file["required"], false);
       if (std::error_code missing; !is_optional && !std::filesystem::exists(folder_ / name, missing))
         result_.note(required, file,
                      fmt::format("Create the env_file {} and import again, or add its variables by hand.", name));
@@ -196,10 +233,17 @@ class ComposeReader {
       if (volume.kind() == Yaml::Kind::map) {
         from = expand_(volume["source"]);
         to = expand_(volume["target"]);
-      } else {
-        RE2::PartialMatch(expand_(volume), "^([^:]+):([^:]+)", &from, &to);
+        if (volume["type"].text() == "bind" && !RE2::PartialMatch(from, "^[./~]")) from = "./" + from;
+      } else if (!RE2::PartialMatch(expand_(volume), "^([^:]+):([^:]+)", &from, &to)) {
+        to = expand_(volume);
       }
-      if (from.starts_with('.')) service.files.copies.emplace_back(to, (folder_ / from).lexically_normal());
+      // The output of `docker compose config` has absolute paths.
+      if (const std::string project = (folder_ / "").lexically_normal(); (from + '/').starts_with(project) && project != "/")
+        from = "./" + from.substr(std::min(from.size(), project.size()));
+      ComposeVolume& added = service.volumes.emplace_back(ComposeVolume{volume, from, to});
+      if (!from.starts_with('.')) continue;
+      added.local = (folder_ / from).lexically_normal();
+      service.files.copies.emplace_back(to, added.local);
     }
   }
 
@@ -238,7 +282,8 @@ class ComposeReader {
     const Yaml test = source["healthcheck"]["test"];
     std::vector<std::string> words =
         test.kind() == Yaml::Kind::scalar ? std::vector<std::string>{"CMD-SHELL", expand_(test)} : words_of(test);
-    if (words.size() > 1 && source["healthcheck"]["disable"].text() != "true") {
+    if (!test && service.saved_image) words = service.saved_image->saved.health_test;
+    if (words.size() > 1 && !is_flag(source["healthcheck"]["disable"], true)) {
       const bool is_shell = words.front() == "CMD-SHELL";
       words.erase(words.begin());
       service.health_command =
@@ -247,6 +292,7 @@ class ComposeReader {
     const std::string restart = expand_(source["restart"]);
     service.always_restarts = restart == "always" || restart == "unless-stopped";
     service.stop_signal = expand_(source["stop_signal"]);
+    if (service.stop_signal.empty() && service.saved_image) service.stop_signal = service.saved_image->saved.stop_signal;
     if (const Yaml grace = expand_.node(source["stop_grace_period"])) service.stop_timeout_ms = milliseconds_of(grace);
     if (const Yaml replicas = expand_.node(source["scale"] ? source["scale"] : source["deploy"]["replicas"]))
       service.replicas = replicas.integer("replicas", 0, 32);
@@ -257,21 +303,23 @@ class ComposeReader {
   }
 
   Imported& result_;
+  SavedImages& saved_;
   std::filesystem::path folder_;
   SecretMask secrets_;
   Interpolation expand_;
+  std::string project_;
 };
 
 }  // namespace
 
-std::vector<ComposeService> read_compose(const std::vector<Yaml>& documents, Imported& result) {
+std::vector<ComposeService> read_compose(const std::vector<Yaml>& documents, SavedImages& saved, Imported& result) {
   Yaml all = documents.front();
   for (const Yaml& later : std::span{documents}.subspan(1)) all = overridden(all, later, "", 0);
   if (all["include"]) all["include"].fail("`include` is not supported; import the output of `docker compose config`");
   const Yaml sources = all["services"];
   if (sources.members().empty() || sources.members().size() > services_max)
     sources.fail(fmt::format("must have 1 to {} services; import the file with those that use Kafka", services_max));
-  ComposeReader reader{all, result};
+  ComposeReader reader{all, saved, result};
   for (const auto& [name, source] : sources.members()) static_cast<void>(reader.read(name, source));  // finds all secrets
   std::vector<ComposeService> services;
   for (const auto& [name, source] : sources.members()) services.push_back(reader.read(name, source));
@@ -285,6 +333,7 @@ std::vector<ComposeService> read_compose(const std::vector<Yaml>& documents, Imp
     }
   }
   reader.add_notes(all);
+  saved.note_unused(all, result);
   return services;
 }
 

@@ -5,7 +5,9 @@
 
 #include <algorithm>
 
+#include "sim/scenario/language/limits.h"
 #include "tools/squall/import/compose.h"
+#include "tools/squall/import/compose_addresses.h"
 #include "tools/squall/import/local_programs.h"
 
 namespace squall::imports {
@@ -15,94 +17,17 @@ using enum NoteKind;
 using tools::toml_comment;
 using tools::toml_text;
 
-constexpr std::size_t applications_max = 32;
+constexpr std::size_t applications_max = scenarios::limits::applications;
 
-// The names in a scenario are stricter.
-std::string application_name(const std::string& service) {
-  constexpr std::size_t length_max = 48;
-  std::string name = service;
-  RE2::GlobalReplace(&name, "[^A-Za-z0-9_-]", "-");
-  return (RE2::PartialMatch(name, "^[A-Za-z]") ? name : "service-" + name).substr(0, length_max);
+std::string assignment_text(const std::string& name, const std::string& value) {
+  return fmt::format("{} = {}", RE2::FullMatch(name, R"([\w-]+)") ? name : toml_text(name), toml_text(value));
 }
 
-// Rewrites the addresses in the services' variables and commands to those of the simulated network.
-class AddressMap {
- public:
-  explicit AddressMap(const std::vector<ComposeService>& services) {
-    for (const ComposeService& service : services) {
-      by_host_[service.name] = &service;
-      if (service.role == ServiceRole::broker) add_broker_ports(service);
-      for (const auto& [outer, inner] : service.published) by_published_port_[outer] = &service;
-    }
-    for (const ComposeService& service : services) {
-      for (const std::string& host : service.host_names) by_host_.try_emplace(host, &service);
-    }
-  }
-
-  void rewrite(ComposeService& service) {
-    for (auto& [name, value] : service.env) {
-      const bool is_host = RE2::PartialMatch(name, "(?i)host|addr|server|broker");
-      value = is_host && value == "host.docker.internal" ? "localhost"
-              : is_host && by_host_.contains(value)      ? host_of(*by_host_.at(value))
-                                                         : rewritten(value, service);
-      if (RE2::FullMatch(name, "(?i).*(kafka|broker).*_port") && broker_ports_.contains(value)) value = "9092";
-    }
-    for (std::string& word : service.command) word = rewritten(word, service);
-    for (std::string& word : service.health_command) word = rewritten(word, service);
-  }
-
-  [[nodiscard]] bool uses_kafka(const ComposeService& service) const { return kafka_clients_.contains(service.name); }
-  // The port at which others reach it, or 0.
-  [[nodiscard]] std::int64_t used_port(const ComposeService& service) const {
-    return used_ports_.contains(service.name) ? used_ports_.at(service.name) : 0;
-  }
-
- private:
-  void add_broker_ports(const ComposeService& broker) {
-    std::string listeners = fmt::to_string(fmt::join(broker.command, " "));
-    for (const auto& [name, value] : broker.env) listeners += name.ends_with("LISTENERS") ? " " + value : "";
-    re2::StringPiece rest{listeners};
-    for (std::string port; RE2::FindAndConsume(&rest, ":([0-9]+)", &port);) broker_ports_.insert(port);
-  }
-
-  static std::string host_of(const ComposeService& service) {
-    if (service.role == ServiceRole::broker) return "kafka";
-    return service.role == ServiceRole::schema_registry ? "schema-registry" : application_name(service.name);
-  }
-
-  std::string address(const std::string& host, std::int64_t port, const ComposeService& user) {
-    const ComposeService* target = by_host_.contains(host) ? by_host_.at(host) : nullptr;
-    if (host == "host.docker.internal" && by_published_port_.contains(port)) {
-      target = by_published_port_.at(port);
-      port = target->published.at(port);
-    }
-    if (target == nullptr) return fmt::format("{}:{}", host, port);
-    if (target->role == ServiceRole::broker) kafka_clients_.insert(user.name);
-    used_ports_.try_emplace(target->name, port);
-    return fmt::format("{}:{}", host_of(*target),
-                       target->role == ServiceRole::broker            ? 9092
-                       : target->role == ServiceRole::schema_registry ? 8081
-                                                                      : port);
-  }
-
-  std::string rewritten(const std::string& text, const ComposeService& user) {
-    static const RE2 host_and_port{R"(((?s).*?)([A-Za-z][\w.-]*):([1-9][0-9]{0,4})\b)"};
-    std::string result;
-    re2::StringPiece rest{text};
-    std::int64_t port = 0;
-    for (std::string before, host; RE2::Consume(&rest, host_and_port, &before, &host, &port);)
-      result += before + address(host, port, user);
-    result.append(rest.data(), rest.size());
-    RE2::GlobalReplace(&result, R"(kafka:9092(?:, ?kafka:9092)+)", "kafka:9092");
-    return result;
-  }
-
-  std::map<std::string, const ComposeService*> by_host_;
-  std::map<std::int64_t, const ComposeService*> by_published_port_;
-  std::map<std::string, std::int64_t> used_ports_;
-  std::set<std::string> kafka_clients_;
-  std::set<std::string> broker_ports_;
-};
+std::string inline_table_line(std::string_view key, const Variables& values) {
+  std::vector<std::string> assignments;
+  for (const auto& [name, value] : values) assignments.push_back(assignment_text(name, value));
+  return values.empty() ? "" : fmt::format("{} = {{ {} }}\n", key, fmt::join(assignments, ", "));
+}
 
 class ApplicationWriter {
  public:
@@ -126,11 +51,7 @@ class ApplicationWriter {
       first.fail(
           "besides Kafka, no service has a `build` or connects to it; add the file with your services, or use `squall test -- "
           "COMMAND`");
-    if (programs.size() > applications_max)
-      first.fail(fmt::format(
-          "{} services would run, but the limit is {}; give the others a `profiles` key in a second file, and import both",
-          programs.size(), applications_max));
-    ask_about_fixed_addresses(programs);
+    if (programs.size() > applications_max) fail_at_limit(programs);
     std::string text;
     for (const ComposeService& service : services_) {
       if (programs.contains(service.name)) text += table_of(service, programs);
@@ -155,26 +76,33 @@ class ApplicationWriter {
     }
   }
 
-  // A service whose variables and command name no broker must have the address in its own files.
-  void ask_about_fixed_addresses(const std::map<std::string, LocalProgram>& programs) {
-    std::vector<std::string> names;
+  [[noreturn]] void fail_at_limit(const std::map<std::string, LocalProgram>& programs) const {
+    std::map<std::string, std::size_t> by_profile;
+    std::vector<const ComposeService*> kept;
     for (const ComposeService& service : services_) {
-      if (programs.contains(service.name) && is_under_test(service) && !addresses_.uses_kafka(service))
-        names.push_back(service.name);
+      if (!programs.contains(service.name)) continue;
+      kept.push_back(&service);
+      const Yaml profiles = service.source["profiles"];
+      if (profiles.items().size() == 1) ++by_profile[profiles.items().front().text()];
     }
-    if (names.empty()) return;
-    const ComposeService& broker = *std::ranges::find(services_, ServiceRole::broker, &ComposeService::role);
-    result_.note(question, broker.source,
-                 fmt::format("Is a broker's address in the code or configuration of {}? It must be kafka:9092 or "
-                             "localhost:9092; the other names of this file do not resolve.",
-                             tools::short_list(names)));
+    std::string remedy = fmt::format("add `profiles: [unused]` to {} or more of them in a second file, and import both",
+                                     programs.size() - applications_max);
+    for (const auto& [profile, count] : by_profile) {
+      if (programs.size() - count > applications_max) continue;
+      remedy = fmt::format("remove {} from COMPOSE_PROFILES in .env, which leaves {}, or {}", profile, programs.size() - count,
+                           remedy);
+      break;
+    }
+    kept.at(applications_max)
+        ->source.fail(fmt::format("{} services would run, but the limit is {}; {}", programs.size(), applications_max, remedy));
   }
 
   [[nodiscard]] bool is_under_test(const ComposeService& service) const {
     const auto is_awaited_broker = [&](const ComposeService& one) {
       return one.role == ServiceRole::broker && std::ranges::count(service.depends_on, one.name) > 0;
     };
-    return service.is_built || addresses_.uses_kafka(service) || std::ranges::any_of(services_, is_awaited_broker);
+    return service.is_built || service.saved_image || addresses_.uses_kafka(service) ||
+           std::ranges::any_of(services_, is_awaited_broker);
   }
 
   [[nodiscard]] bool is_needed(const ComposeService& service) const {
@@ -191,17 +119,22 @@ class ApplicationWriter {
       if (!program.replaced_image.empty())
         result_.note(assumed, service.source,
                      fmt::format("{} runs this machine's {} in place of its image", service.name, program.replaced_image));
+      if (!program.dropped.empty())
+        result_.note(
+            ignored, service.source,
+            fmt::format("{} of {}, which only its saved image would use", fmt::join(program.dropped, ", "), service.name));
       return true;
     }
     if (is_under_test(service)) {
       result_.note(required, service.source,
-                   fmt::format("Set `command` of {}, or remove that application: {}.", application_name(service.name),
-                               program.obstacle));
+                   fmt::format("Set `command` of {}, import its saved image, or remove that application: {}.",
+                               application_name(service.name), program.obstacle));
       return true;
     }
     if (is_needed(service)) {
       result_.note(question, service.source,
-                   fmt::format("Is {} needed? It is left out, because {}. Add it as an [[application]] or a [[stub]].",
+                   fmt::format("Is {} needed? It is left out, because {}. Import its saved image, or add it as an "
+                               "[[application]] or a [[stub]].",
                                service.name, program.obstacle));
     } else {
       result_.note(ignored, service.source, fmt::format("the service {}, which no client of Kafka names", service.name));
@@ -227,8 +160,8 @@ class ApplicationWriter {
       result_.note(assumed, service.source,
                    fmt::format("{} completes within 15 s, after which the services that wait for it start", service.name));
     if (service.health_command.empty() || !program.replaced_image.empty()) return "";
-    if (can_run_here(service.health_command, program.directory))
-      return fmt::format("ready = {{ command = {} }}\n", toml_list(service.health_command));
+    if (service.saved_image || can_run_here(service.health_command, program.directory))
+      return fmt::format("ready = {{ command = {} }}\n", toml_list(with_shell_variables(service.health_command)));
     result_.note(ignored, service.source["healthcheck"],
                  fmt::format("the health check of {}, whose program is not on this machine", service.name));
     return "";
@@ -260,20 +193,34 @@ class ApplicationWriter {
                    fmt::format("placeholders replace the secrets of {}, in {}", service.name, tools::short_list(places)));
   }
 
+  std::string image_lines(const ComposeService& service, const LocalProgram& program) {
+    std::string text = fmt::format("image = {}\n",
+                                   toml_text(path_from(out_, service.saved_image->saved.file) + service.saved_image->selector));
+    if (!program.command.empty()) text += fmt::format("command = {}\n", toml_list(program.command));
+    if (!service.files.working_directory.empty())
+      text += fmt::format("directory = {}\n", toml_text(service.files.working_directory.string()));
+    return text + inline_table_line("mounts", mounts_of(service, services_, out_, result_));
+  }
+
+  [[nodiscard]] std::string local_lines(const ComposeService& service, const LocalProgram& program) const {
+    return fmt::format(
+        "{}command = {}\ndirectory = {}\n",
+        program.obstacle.empty() ? "" : toml_comment("To do: set the command, because " + program.obstacle + "."),
+        toml_list(program.command.empty() ? std::vector<std::string>{"./" + service.name} : program.command),
+        toml_text(program.directory == "/" ? "/" : path_from(out_, program.directory)));
+  }
+
   std::string table_of(const ComposeService& service, const std::map<std::string, LocalProgram>& programs) {
     const LocalProgram& program = programs.at(service.name);
-    result_.note_other_keys(service.source, "the service " + service.name,
-                            " image build command entrypoint working_dir environment env_file volumes ports expose hostname "
-                            "container_name networks "
-                            "depends_on healthcheck restart stop_signal stop_grace_period scale deploy mem_limit profiles ");
+    result_.note_other_keys(
+        service.source, "the service " + service.name,
+        fmt::format(" image build command entrypoint working_dir environment env_file volumes ports expose hostname "
+                    "container_name networks depends_on healthcheck restart stop_signal stop_grace_period scale deploy "
+                    "mem_limit profiles {}",
+                    service.saved_image ? "user " : ""));
     std::string text = fmt::format("\n[[application]]\nname = {}\n", toml_text(application_name(service.name)));
-    if (!program.obstacle.empty()) text += toml_comment("To do: set the command, because " + program.obstacle + ".");
-    text += fmt::format("command = {}\n",
-                        toml_list(program.command.empty() ? std::vector<std::string>{"./" + service.name} : program.command));
-    const std::filesystem::path directory = program.directory == "/"
-                                                ? program.directory
-                                                : std::filesystem::weakly_canonical(program.directory).lexically_relative(out_);
-    text += fmt::format("directory = {}\n", toml_text(directory.string()));
+    text += service.saved_image ? image_lines(service, program) : local_lines(service, program);
+    text += inline_table_line("hosts", addresses_.aliases(service, program.replaced_image.empty()));
     if (!program.setup.empty()) text += fmt::format("setup = {}\n", toml_list(program.setup));
     if (!program.user.empty()) text += fmt::format("user = {}\n", toml_text(program.user));
     std::int64_t port = addresses_.used_port(service);
@@ -285,8 +232,7 @@ class ApplicationWriter {
     if (program.replaced_image.empty()) env.insert(service.env.begin(), service.env.end());
     note_placeholders(service, env);
     if (!env.empty()) text += "[application.env]\n";
-    for (const auto& [name, value] : env)
-      text += fmt::format("{} = {}\n", RE2::FullMatch(name, R"([\w-]+)") ? name : toml_text(name), toml_text(value));
+    for (const auto& [name, value] : env) text += assignment_text(name, value) + '\n';
     return text;
   }
 

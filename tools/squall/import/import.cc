@@ -25,10 +25,15 @@ namespace {
 constexpr std::size_t input_files_max = 10'000;
 constexpr std::array note_names{"assumed", "ignored", "questions", "required"};
 
-std::vector<std::string> input_files(const std::vector<std::string>& arguments) {
+// Returns the YAML files.
+std::vector<std::string> input_files(const std::vector<std::string>& arguments, SavedImages& saved) {
   std::vector<std::string> files;
   std::set<std::filesystem::path> seen;
   for (const std::string& argument : arguments) {
+    if (images::looks_like_saved_image(argument)) {
+      saved.add_file(argument);
+      continue;
+    }
     std::error_code error;
     std::set<std::string> found;
     for (const auto& entry : std::filesystem::directory_iterator{argument, error}) {
@@ -40,6 +45,7 @@ std::vector<std::string> input_files(const std::vector<std::string>& arguments) 
       if (seen.insert(std::filesystem::absolute(file, error).lexically_normal()).second) files.push_back(file);
     }
   }
+  if (files.empty()) throw InputError{arguments.front() + " is a saved image; add the compose file that uses it"};
   if (files.size() > input_files_max)
     throw InputError{fmt::format("there are more than {} files; name only those about Kafka", input_files_max)};
   return files;
@@ -79,7 +85,8 @@ std::string folder_of(std::string name) {
 
 Imported import_files(const tools::ImportArguments& arguments) {
   Imported result;
-  const std::vector<std::string> files = input_files(arguments.files);
+  SavedImages saved;
+  const std::vector<std::string> files = input_files(arguments.files, saved);
   const Documents documents = read_documents(files, result);
   if (documents.resources.empty() && documents.compose.empty()) {
     throw InputError{files.front() +
@@ -88,10 +95,11 @@ Imported import_files(const tools::ImportArguments& arguments) {
   if (!documents.resources.empty() && !documents.compose.empty())
     documents.compose.front().fail("this is a compose file, but others are Kubernetes manifests; import them separately");
   if (documents.compose.empty()) {
+    saved.note_unused(documents.resources.front(), result);
     const std::vector<StrimziCluster> clusters = read_strimzi(documents.resources, result);
     for (const StrimziCluster& one : clusters) write_strimzi_suite(one, clusters.size() > 1 ? folder_of(one.name) : "", result);
   } else {
-    write_compose_scenario(read_compose(documents.compose, result), arguments.out, result);
+    write_compose_scenario(read_compose(documents.compose, saved, result), arguments.out, result);
   }
   for (const ImportedFile& file : result.files) {
     if (std::ranges::count(result.files, file.name, &ImportedFile::name) > 1)

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <sstream>
 
 #include "core/base/text.h"
@@ -55,6 +56,26 @@ fs::path postgres_folder() {
   return newest;
 }
 
+std::vector<std::string> variables_besides(const ComposeService& service, const std::set<std::string>& used) {
+  std::vector<std::string> names;
+  for (const auto& [name, value] : service.env) {
+    if (!used.contains(name)) names.push_back(name);
+  }
+  return names;
+}
+
+// The local files by their names in the container, which decide the order.
+std::map<std::string, fs::path> postgres_init_files(const ComposeService& service) {
+  std::map<std::string, fs::path> files;
+  for (const auto& [inside, local] : service.files.copies) {
+    if (!inside.string().starts_with("/docker-entrypoint-initdb.d")) continue;
+    std::error_code ignored;
+    if (!fs::is_directory(local, ignored)) files[(fs::exists(local, ignored) ? inside : local).filename()] = local;
+    for (const auto& entry : fs::directory_iterator{local, ignored}) files[entry.path().filename()] = entry.path();
+  }
+  return files;
+}
+
 // Does what the image's entrypoint does: it creates the user and the database, and runs the mounted SQL files.
 LocalProgram local_postgres(const ComposeService& service) {
   const fs::path folder = postgres_folder();
@@ -66,14 +87,15 @@ LocalProgram local_postgres(const ComposeService& service) {
   std::vector<std::string> steps{
       fmt::format("{} --username={} --auth=trust --no-sync --no-locale --encoding=UTF8", tool("initdb"), shell_quoted(user))};
   std::vector<fs::path> scripts;
-  for (const auto& [inside, local] : service.files.copies) {
-    if (!inside.string().starts_with("/docker-entrypoint-initdb.d")) continue;
-    scripts.push_back(local);
-    std::error_code ignored;
-    for (const auto& entry : fs::directory_iterator{local, ignored}) scripts.push_back(entry.path());
+  std::vector<std::string> dropped;
+  for (const auto& [name, local] : postgres_init_files(service)) {
+    if (name.ends_with(".sql")) {
+      scripts.push_back(local.lexically_relative((service.context / ".").lexically_normal()));
+    } else {
+      dropped.push_back("the init script " + name);
+    }
   }
-  std::erase_if(scripts, [](const fs::path& one) { return one.extension() != ".sql"; });
-  std::ranges::sort(scripts);
+  std::ranges::copy(variables_besides(service, {"POSTGRES_USER", "POSTGRES_DB"}), std::back_inserter(dropped));
   if (database != "postgres" || !scripts.empty()) {
     steps.push_back(tool("pg_ctl") + " -w -o '-p 5431 --unix_socket_directories= --fsync=off' start");
     if (database != "postgres")
@@ -85,16 +107,18 @@ LocalProgram local_postgres(const ComposeService& service) {
   }
   LocalProgram program{
       .command = {(folder / "postgres").string(), "-p", "${PORT}", "--unix_socket_directories=", "--fsync=off"},
-      .directory = "/",
+      .directory = scripts.empty() ? "/" : service.context,
       .env = {{"PGDATA", "${SQUALL_SCRATCH}/data"}},
       .replaced_image = "PostgreSQL",
       .setup = {"sh", "-c", fmt::to_string(fmt::join(steps, " && "))},
       .user = "postgres",
       .ready_output = "ready to accept connections",
       .stop_signal = "SIGINT",
-      .port = 5432};
+      .port = 5432,
+      .dropped = std::move(dropped)};
   const auto options = std::ranges::find_if(service.command, [](const std::string& word) { return word.starts_with('-'); });
   if (!is_shell_line(service.command)) program.command.insert(program.command.end(), options, service.command.end());
+  if (is_shell_line(service.command)) program.dropped.emplace_back("its command");
   if (folder.empty() && !is_on_path("postgres")) program.obstacle = "PostgreSQL is not installed";
   return program;
 }
@@ -103,9 +127,14 @@ LocalProgram local_redis(const ComposeService& service) {
   LocalProgram program{.command = {is_on_path("valkey-server") ? "valkey-server" : "redis-server"},
                        .directory = "/",
                        .replaced_image = "Redis",
-                       .port = 6379};
+                       .port = 6379,
+                       .dropped = variables_besides(service, {})};
   const auto options = std::ranges::find_if(service.command, [](const std::string& word) { return word.starts_with("--"); });
   if (!is_shell_line(service.command)) program.command.insert(program.command.end(), options, service.command.end());
+  const auto file =
+      std::ranges::find_if(service.command.begin(), options, [](const std::string& word) { return word.ends_with(".conf"); });
+  if (is_shell_line(service.command) || file != options)
+    program.dropped.push_back(is_shell_line(service.command) ? "its command" : "the file " + *file);
   program.command.insert(program.command.end(), {"--port", "${PORT}", "--dir", "${SQUALL_SCRATCH}", "--protected-mode", "no"});
   if (!is_on_path(program.command.front())) program.obstacle = "redis-server is not installed";
   return program;
@@ -120,10 +149,8 @@ std::string local_word(const std::string& word, const ContainerFiles& files, con
   return relative.has_parent_path() || relative == "." ? relative.string() : "./" + relative.string();
 }
 
-// Squall would put a variable's value into the line, where the shell would parse it. It leaves ${NAME-} to the shell.
-std::string local_shell_line(std::string line, const ContainerFiles& files, const fs::path& directory) {
+std::string local_shell_line(const std::string& line, const ContainerFiles& files, const fs::path& directory) {
   static const RE2 next_word{R"(([\s;&|()]*)([^\s;&|()]+))"};
-  RE2::GlobalReplace(&line, R"(\$\{(\w+)\})", R"(${\1-})");
   std::string result;
   re2::StringPiece rest{line};
   for (std::string gap, word; RE2::Consume(&rest, next_word, &gap, &word);) {
@@ -135,6 +162,14 @@ std::string local_shell_line(std::string line, const ContainerFiles& files, cons
 
 }  // namespace
 
+// Squall would put a variable's value into the line, where the shell would parse it. It leaves ${NAME-} to the shell.
+std::vector<std::string> with_shell_variables(std::vector<std::string> command) {
+  for (std::size_t at = 2; at < command.size(); ++at) {
+    if (is_shell_line({command[at - 2], command[at - 1], ""})) RE2::GlobalReplace(&command[at], R"(\$\{(\w+)\})", R"(${\1-})");
+  }
+  return command;
+}
+
 bool can_run_here(const std::vector<std::string>& command, const fs::path& directory) {
   const std::string program = first_program(command);
   if (is_shell_line(command) && RE2::FullMatch(program, "cd|set|export|until|while|for|if|exit")) return true;
@@ -142,13 +177,14 @@ bool can_run_here(const std::vector<std::string>& command, const fs::path& direc
 }
 
 LocalProgram find_local_program(const ComposeService& service) {
+  if (service.saved_image) return {.command = with_shell_variables(service.command), .user = service.user};
   if (!service.is_built && RE2::FullMatch(service.image, "(.*/)?postgres(ql)?")) return local_postgres(service);
   if (!service.is_built && RE2::FullMatch(service.image, "(.*/)?(redis|valkey)")) return local_redis(service);
   LocalProgram program{.directory = service.files.local_path(".")};
   if (program.directory.empty()) program.directory = service.context;
   for (const std::string& word : service.command) program.command.push_back(local_word(word, service.files, program.directory));
   if (is_shell_line(program.command))
-    program.command[2] = local_shell_line(service.command[2], service.files, program.directory);
+    program.command[2] = local_shell_line(with_shell_variables(service.command)[2], service.files, program.directory);
   if (!program.command.empty() && program.command.front() == "python" && !is_on_path("python"))
     program.command.front() = "python3";
   const std::vector<std::string> words = is_shell_line(program.command) ? split_words(program.command[2]) : program.command;

@@ -21,9 +21,12 @@ struct LocalProgram {
   std::string ready_output{};
   std::string stop_signal{};
   std::int64_t port = 0;
+  std::vector<std::string> dropped{};  // the variables and files that have no effect
 };
 
 [[nodiscard]] LocalProgram find_local_program(const ComposeService& service);
+// Leaves the variables in a command of the form `sh -c LINE` to the shell.
+[[nodiscard]] std::vector<std::string> with_shell_variables(std::vector<std::string> command);
 // Whether the program of a command, or the first one of its shell line, is on this machine.
 [[nodiscard]] bool can_run_here(const std::vector<std::string>& command, const std::filesystem::path& directory);
 

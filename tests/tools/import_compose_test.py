@@ -1,0 +1,128 @@
+"""What `squall import` masks, replaces and leaves out of a compose file. import_compose_test.py SQUALL [CLASS]"""
+
+import json
+import unittest
+
+from scratch_case import ScratchCase
+
+BROKER = "services:\n  kafka: {image: apache/kafka}\n"
+APP = "  app: {build: ., command: 'true', depends_on: [%s]}\n"
+POSTGRES = """  db:
+    image: postgres:16
+    environment: {POSTGRES_USER: shop, POSTGRES_DB: orders, POSTGRES_PASSWORD: hunter2, POSTGRES_INITDB_ARGS: --data-checksums}
+    volumes: ["./rows.txt:/docker-entrypoint-initdb.d/2.sql", "./table.sql:/docker-entrypoint-initdb.d/1.sql", "./grant.sh:/docker-entrypoint-initdb.d/3.sh"]
+"""
+INIT_FILES = {"table.sql": "create table t (n int);", "rows.txt": "insert into t values (41), (1);", "grant.sh": ""}
+
+
+class Compose(ScratchCase):
+    def install(self, name):
+        """The import only looks for the program."""
+        self.write(f"bin/{name}", "")
+        (self.folder / "bin" / name).chmod(0o755)
+        self.options["env"]["PATH"] = f"{self.folder}/bin:/usr/bin:/bin"
+
+    def notes(self, text, kind):
+        return "\n".join(note["text"] for note in json.loads(self.imported(text, "--json"))[kind])
+
+    def test_secrets_in_urls_are_masked_and_other_addresses_stay(self):
+        secrets = {"SECRET_URL": "https://vault.example/hunter", "slackWebhookUri": "https://chat.example/hunter", "A": "https://hooks.slack.com/services/T0/hunter",
+                   "B": "https://discord.com/api/webhooks/1/hunter", "C": "postgres://u:a,hunter@db/x", "D": "postgres://u:123/hunter@db/x",
+                   "E": "https://u:12/hunter@api:8080/x", "F": "redis://:1,hunter@cache", "G": "https://blob.example/a?sv=1&sig=hunter",
+                   "H": "run --webhook-url https://chat.example/hunter", "I": "http://a:80,http://u:hunter,1@b:80"}
+        plain = {"TOKEN_URL": "https://login.example/token", "WEBHOOK_URL": "http://api:8080/events", "SECRET_SERVICE_URL": "http://vault:8200",
+                 "J": "http://api:8080/users/me@example.com", "K": "postgres://db:5432/x?user=me@corp", "L": "mongodb://a:1,b:2/x", "M": "http://npm:4873/@shop/a"}
+        report = self.imported(BROKER + f"  app: {{build: ., command: 'true', environment: {json.dumps(secrets | plain)}}}")
+        self.assertNotIn("hunter", report + (self.folder / "out/compose.toml").read_text())
+        env = self.applications()["app"]["env"]
+        self.assertEqual({name: env[name] for name in plain}, plain)
+        self.assertRegex(env["D"], r"^postgres://u:[\w-]+@db/x$")
+        self.assertRegex(env["I"], r"^http://a:80,http://u:[\w-]+@b:80$")
+
+    def test_a_malformed_topic_is_listed(self):
+        text = "services:\n  kafka: {image: wurstmeister/kafka, environment: {KAFKA_CREATE_TOPICS: 'a:2:1,b:two:1,c:1:1 d:1:1,e:1:1:compact'}}\n" + APP % ""
+        self.assertRegex(self.notes(text, "ignored"), r"the entry b:two:1 of KAFKA_CREATE_TOPICS.*\nthe entry c:1:1 d:1:1 of")
+        self.assertEqual([topic["name"] for topic in self.scenario()["topic"]], ["a", "e"])
+
+    def test_the_other_work_of_a_setup_job_is_listed(self):
+        job = BROKER + APP % "" + """  setup:
+    image: apache/kafka
+    command:
+      - bash
+      - -c
+      - |
+        # wait; then create
+        until /opt/kafka/bin/kafka-topics.sh --list >/dev/null 2>&1; do echo 'not up; waiting'; sleep 1; done
+        kafka-topics.sh --create \\
+          --topic in
+"""
+        self.assertEqual(self.notes(job, "ignored"), "")
+        more = "        echo 1 | kafka-console-producer.sh --topic in && kafka-acls.sh --add\n"
+        self.assertEqual(self.notes(job + more, "ignored"), "the work of setup besides creating topics: kafka-acls.sh, kafka-console-producer.sh")
+
+    def test_settings_that_the_file_lacks_are_assumed(self):
+        three = "services:\n" + "".join(f"  k{n}: {{image: apache/kafka, environment: {{%s}}}}\n" for n in range(3)) + APP % ""
+        self.assertRegex(self.notes(three.replace("%s", ""), "assumed"), "min.insync.replicas=2, num.partitions=3.*not Kafka's defaults")
+        own = self.notes(three.replace("%s", "KAFKA_MIN_INSYNC_REPLICAS: 1, KAFKA_NUM_PARTITIONS: 1"), "assumed")
+        self.assertNotRegex(own, r"min\.insync|[ ]num\.partitions")
+        self.assertEqual([self.scenario()["cluster"]["config"][key] for key in ("min.insync.replicas", "num.partitions")], [1, 1])
+
+    def test_postgresql_runs_the_sql_files_by_relative_paths(self):
+        self.install("postgres")
+        self.write(".", INIT_FILES)
+        self.assertIn("the init script 3.sh, POSTGRES_INITDB_ARGS, POSTGRES_PASSWORD of db", self.notes(BROKER + APP % "db" + POSTGRES, "ignored"))
+        database = self.applications()["db"]
+        self.assertRegex(database["setup"][2], r"--username=shop .* -- orders .* -f table.sql && .* -f rows.txt &&")
+        self.assertEqual((database["directory"], database["port"]), ("..", 5432))
+        self.assertNotIn(str(self.folder), (self.folder / "out/compose.toml").read_text())
+
+    def test_redis_keeps_its_options(self):
+        text = BROKER + APP % "cache" + "  cache: {image: redis, command: redis-server /etc/r.conf --maxmemory 9mb, environment: [REDIS_ARGS=x]}\n"
+        self.install("redis-server")
+        self.assertIn("REDIS_ARGS, the file /etc/r.conf of cache", self.imported(text))
+        cache = self.applications()["cache"]
+        self.assertEqual((cache["command"][1:5], cache["port"]), (["--maxmemory", "9mb", "--port", "${PORT}"], 6379))
+
+    def test_redpanda_becomes_the_cluster(self):
+        report = self.imported("""services:
+  panda: {image: docker.redpanda.com/redpandadata/redpanda:v24.1.1, command: [redpanda, start, --advertise-kafka-addr, "internal://panda:29092"]}
+  console: {image: docker.redpanda.com/redpandadata/console}
+  setup: {image: redpandadata/redpanda, entrypoint: "rpk topic create in -p 5 -X brokers=panda:29092"}
+  app: {build: ., command: "true", environment: {BROKERS: "panda:29092", KAFKA_PORT: 29092}}
+""")
+        self.assertEqual(self.scenario()["topic"], [{"name": "in", "partitions": 5, "replication": 3}])
+        ((name, app),) = self.applications().items()
+        self.assertEqual((name, app["env"], app["hosts"]), ("app", {"BROKERS": "kafka:9092", "KAFKA_PORT": "9092"}, {"panda": "kafka"}))
+        self.assertIn("exporters: console", report)
+        self.assertNotIn("besides creating topics", report)
+
+    def test_too_many_services_get_a_remedy_that_works(self):
+        text = BROKER + "".join(f"  s{n:02}: {{build: ., command: 'true', profiles: [{'more' * (n > 29)}]}}\n" for n in range(34))
+        self.write(".env", "COMPOSE_PROFILES=more\n")
+        self.assertRegex(self.imported(text, code=2), "in.yaml:35:8: 34 services .* remove more from COMPOSE_PROFILES in .env, which leaves 30, or add .* to 2 or more")
+        self.write("less.yaml", "services: {s00: {profiles: [unused]}, s33: {profiles: [unused]}}")
+        self.imported(text, "less.yaml")
+        self.assertEqual(len(self.applications()), 32)
+        self.write(".env", "")
+        self.imported(text)
+        self.assertEqual(len(self.applications()), 30)
+
+    def test_other_spellings_of_a_flag_count(self):
+        self.imported(BROKER + "  app: {build: ., command: 'true', healthcheck: {test: 'true', disable: True}, env_file: [{path: absent, required: no}]}")
+        self.assertNotIn("ready", self.applications()["app"])
+
+    def test_an_invisible_syntax_error_is_named(self):
+        text = BROKER + "  app:\n    build: .\n    command: 'true'\n"
+        for form, remedy in (text.replace("    ", "\t"), "not with tabs"), (text.replace("build: ", "build:\xa0"), "no-break space"), (f"```\n{text}```", "Markdown"):
+            self.assertRegex(self.imported(form, code=2), rf"in.yaml:\d+:\d+: .*{remedy}")
+
+
+class Servers(ScratchCase):
+    def test_an_application_reads_the_rows_of_the_init_files(self):
+        self.write(".", INIT_FILES)
+        query = "psql -h db -U shop -d orders -Atc 'select chr(61) || sum(n) from t'"
+        self.imported(BROKER + f"  app: {{build: ., command: {json.dumps(query)}, depends_on: [db]}}\n" + POSTGRES)
+        self.assertIn("=42", self.squall(0, "run", "out/compose.toml", "--verbose", "--set", "expect.requests_min=0"))
+
+
+unittest.main()

@@ -11,7 +11,7 @@ Each page runs in one shell, in a temporary directory that looks like a built ch
                     Blank lines and the width of spaces are ignored.
 
 A guide that runs Kafka's scripts belongs to KafkaToolsTest. Only tests/kafka/security_test.py runs that, with the scripts on the PATH.
-A guide that runs the jars in build/kafka belongs to KafkaJarsTest, which is in the long suite.
+A guide that runs the jars in build/kafka, or the client in build/confluent, belongs to KafkaJarsTest, which is in the long suite.
 """
 
 import contextlib
@@ -60,6 +60,7 @@ def create_checkout(directory):
     (programs / "squall-broker").write_text(BROKER_WRAPPER)
     (programs / "squall-broker").chmod(0o755)
     (directory / "build/kafka").symlink_to(SQUALL.parents[1] / "kafka")
+    (directory / "build/confluent").symlink_to(SQUALL.parents[1] / "confluent")
     (directory / "scenarios").symlink_to(ROOT / "scenarios")
     (directory / "examples").symlink_to(ROOT / "examples")
     shutil.copytree(ROOT / "tools/bindings/python", directory / "tools/bindings/python")
@@ -143,7 +144,7 @@ def check_page(text, timeout_s=PAGE_TIMEOUT_S):
 def requirement_of(text):
     if re.search(r"^kafka-[\w-]+\.sh ", text, re.MULTILINE):
         return "scripts"
-    return "jars" if "build/kafka/" in text else None
+    return "jars" if "build/kafka/" in text or "build/confluent" in text else None
 
 
 def guides(requirement=None):

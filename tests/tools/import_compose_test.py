@@ -29,14 +29,17 @@ class Compose(ScratchCase):
         secrets = {"SECRET_URL": "https://vault.example/hunter", "slackWebhookUri": "https://chat.example/hunter", "A": "https://hooks.slack.com/services/T0/hunter",
                    "B": "https://discord.com/api/webhooks/1/hunter", "C": "postgres://u:a,hunter@db/x", "D": "postgres://u:123/hunter@db/x",
                    "E": "https://u:12/hunter@api:8080/x", "F": "redis://:1,hunter@cache", "G": "https://blob.example/a?sv=1&sig=hunter",
-                   "H": "run --webhook-url https://chat.example/hunter", "I": "http://a:80,http://u:hunter,1@b:80"}
+                   "H": "run --webhook-url https://chat.example/hunter", "I": "http://a:80,http://u:hunter,1@b:80",
+                   "N": "postgres://app:p@ss?hunter@db/x?user=me@corp"}
         plain = {"TOKEN_URL": "https://login.example/token", "WEBHOOK_URL": "http://api:8080/events", "SECRET_SERVICE_URL": "http://vault:8200",
-                 "J": "http://api:8080/users/me@example.com", "K": "postgres://db:5432/x?user=me@corp", "L": "mongodb://a:1,b:2/x", "M": "http://npm:4873/@shop/a"}
+                 "J": "http://api:8080/users/me@example.com", "K": "postgres://db:5432/x?user=me@corp", "L": "mongodb://a:1,b:2/x", "M": "http://npm:4873/@shop/a",
+                 "O": '{"url":"http://api:8080","mail":"ops@shop.io"}'}
         report = self.imported(BROKER + f"  app: {{build: ., command: 'true', environment: {json.dumps(secrets | plain)}}}")
         self.assertNotIn("hunter", report + (self.folder / "out/compose.toml").read_text())
         env = self.applications()["app"]["env"]
         self.assertEqual({name: env[name] for name in plain}, plain)
         self.assertRegex(env["D"], r"^postgres://u:[\w-]+@db/x$")
+        self.assertRegex(env["N"], r"^postgres://app:[\w-]+@db/x\?user=me@corp$")
         self.assertRegex(env["I"], r"^http://a:80,http://u:[\w-]+@b:80$")
 
     def test_a_malformed_topic_is_listed(self):

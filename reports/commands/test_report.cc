@@ -53,7 +53,7 @@ std::string unchecked_results(const TestSetup& setup) {
 std::string search_shortfall(const TestReport& report) {
   if (report.inconclusive > report.passed) return "most runs could not be judged";
   if (patterns_run(report) == 0)
-    return report.runs == 0 ? "no run with faults fitted into the budget; raise it" : "no fault had an effect";
+    return report.runs == 0 ? "no run with faults fitted into the budget; raise it" : "no fault had an effect on the program";
   if (patterns_run(report) * 1'000'000 < report.patterns_wanted * std::ssize(report.patterns)) {
     return fmt::format("--min-patterns requires {:g}% of the patterns; search for longer, or skip those without an effect",
                        static_cast<double>(report.patterns_wanted) / 10'000);
@@ -111,7 +111,7 @@ std::string test_coverage_text(const TestReport& report) {
   constexpr std::size_t named_max = 12;
   if (!unused.empty()) {
     gaps.push_back(fmt::format(
-        "faults that were not reached or had no effect: {}{}",
+        "faults that were not reached, had no effect or did not cause their error: {}{}",
         fmt::join(std::span{unused}.first(std::min(named_max, unused.size())), ", "),
         unused.size() > named_max ? fmt::format(", and {} more, which --json lists", unused.size() - named_max) : ""));
   }

@@ -200,7 +200,11 @@ void add_programs_json(const Scenario& scenario, const RunResult& result, const 
                     {"notes", Json::array(programs.notes)},
                     {"outcomes", programs.outcomes ? Json::array(programs.outcomes->declared, outcome_json) : Json::array()}});
   Json errors_met = Json::object();
-  for (const auto& [fault, errors] : programs.errors_met) errors_met.add(fault, Json::array(errors));
+  for (const auto& [application, by_fault] : programs.errors_met) {
+    Json of_application = Json::object();
+    for (const auto& [fault, errors] : by_fault) of_application.add(fault, Json::array(errors));
+    errors_met.add(application, std::move(of_application));
+  }
   json.add("errors_met", std::move(errors_met));
   const auto has_check = [](const ApplicationSpec& one) { return !one.check.empty(); };
   json.add({{"faults_run", Json::array(programs.faults_run)},

@@ -1,4 +1,4 @@
-"""Programs for kubernetes_test.py and routine_test.py: kubernetes_programs.py PROGRAM [MODE...]"""
+"""Programs for kubernetes_test.py: kubernetes_programs.py PROGRAM [MODE...]"""
 
 import http.server
 import json
@@ -13,7 +13,7 @@ import time
 import confluent_kafka
 
 MODES = sys.argv[2:]
-STATE = {"hung": False, "reached_kafka": time.monotonic()}
+STATE = {"hung": False}
 
 
 def settings():
@@ -32,7 +32,9 @@ def is_alive():
     if "probe-sees-hangs" in MODES:
         return not STATE["hung"]
     if "probe-needs-kafka" in MODES:
-        return time.monotonic() - STATE["reached_kafka"] < 5
+        host, port = os.environ["BOOTSTRAP_SERVERS"].split(",")[0].split(":")
+        with socket.socket() as connection:
+            return connection.connect_ex((host, int(port))) == 0
     return "probe-fails" not in MODES
 
 
@@ -43,11 +45,6 @@ class Health(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *_):
         pass
-
-
-def on_delivery(error, _record):
-    if error is None:
-        STATE["reached_kafka"] = time.monotonic()
 
 
 def copier():
@@ -82,7 +79,7 @@ def copier():
             name = None
         if name is not None and not ("deduplicates" in MODES and name in seen):
             seen.add(name)
-            producer.produce("out", record.value(), on_delivery=on_delivery)
+            producer.produce("out", record.value())
             while producer.flush(1) > 0:
                 if stop.is_set():
                     os._exit(0)
@@ -91,6 +88,16 @@ def copier():
         except confluent_kafka.KafkaException:
             pass  # the partition was revoked
     consumer.close()
+
+
+def one_shot():
+    """Writes each record with a new producer, which never has stale metadata."""
+    while True:
+        producer = confluent_kafka.Producer(settings())
+        producer.produce("out", b"x")
+        producer.flush()
+        del producer
+        time.sleep(3)
 
 
 def echo():

@@ -75,13 +75,18 @@ class Addresses(Case):
         self.assertEqual(self.observe("", 'crash = { node = "application(db/1)" }'), ["old db-1", "old ConnectionRefusedError", "old db-1"])
 
     def test_the_name_of_an_application_keeps_its_address(self):
-        self.assertTrue(all(line.startswith("old") for line in self.observe("", 'deploy = { application = "db" }', "db")))
+        self.assertEqual({line.split()[0] for line in self.observe("", 'deploy = { application = "db" }', "db")}, {"old"})
 
     def test_restarts_back_off(self):
         failing = '[[application]]\nname = "a"\ncommand = ["sh", "-c", "echo up; sleep 1; exit 1"]\nrestart = "always"\nready.output = "up"\n'
         report = self.run_scenario("kubernetes = {}\n" + failing, "90s", code=1)
         runs = starts(report, "a-1")[:5]
         self.assertEqual([round(later["started_s"] - earlier["ended_s"]) for earlier, later in zip(runs, runs[1:], strict=False)], [1, 10, 20, 40])
+
+    def test_a_new_pod_does_not_wait_for_the_backoff(self):
+        faults = ", ".join(f'{{ at = "{at}s", {kind} = {{ node = "applications(a)", for = "1s" }} }}' for at, kind in [(2, "crash"), (5, "crash"), (8, "restart")])
+        runs = starts(self.run_scenario(f"kubernetes = {{}}\nfault = [{faults}]\n" + application("a", "echo", "port = 7000"), "20s"), "a-1")
+        self.assertEqual(round(runs[2]["started_s"] - runs[1]["ended_s"]), 4)
 
 
 class Probes(Case):
@@ -100,16 +105,22 @@ class Probes(Case):
                 found = findings(self.copier("hangs-once", probe, duration="20s", code=1))
                 self.assertEqual(found.keys() & {"killed_by_probe", "no_progress", "probe_missed_hang"}, {"no_progress", "probe_missed_hang"})
 
-    def test_a_probe_that_needs_kafka_kills_in_vain(self):
+    def test_a_probe_that_needs_kafka_causes_a_needless_kill(self):
         outage = 'fault = [{ at = "5s", partition = { from = "applications(app)", to = "all.brokers", mode = "refuse", for = "60s" } }]\n'
         found = findings(self.copier("probe-needs-kafka", more=outage, duration="70s"))
         self.assertIn("the next process failed the probe too", found["needless_kill"]["evidence"][0])
         self.assertNotIn("killed_by_probe", findings(self.copier("", more=outage, duration="70s")))
 
-    def test_a_working_process_is_killed_in_vain(self):
+    def test_the_kill_of_a_working_process_is_needless(self):
         probe = 'liveness = { command = ["sh", "-c", "test -e once || { touch once; sleep 5; }"], failures = 1, initial_delay = "10s" }'
         evidence = findings(self.copier("", probe, duration="20s"))["needless_kill"]["evidence"][0]
         self.assertRegex(evidence, "its command did not finish within 1s; meanwhile its .* went on")
+
+    def test_repeated_kills_after_the_heal_are_a_crash_loop(self):
+        probe = 'liveness = { command = ["false"], period = "3s" }\nready.output = "up"'
+        text = f'[[application]]\nname = "a"\ncommand = ["sh", "-c", "echo up; exec sleep 999"]\n{probe}\n'
+        finding = self.run_scenario(text, "20s", code=1)["findings"][0]
+        self.assertRegex(finding["what"], "crash loop.*stopped by its liveness probe")
 
     def test_a_slow_start_needs_a_startup_probe(self):
         found = findings(self.copier("slow-start", duration="5s", code=1))
@@ -148,8 +159,13 @@ class Routine(Case):
         self.run_scenario(COPIER + outcome + application("app", "copier deduplicates"), "10s")
 
     def test_a_pattern_counts_only_if_its_error_was_met(self):
+        options = ("--json", "--rounds", "1", "--faults", "leader-moves")
+        self.assertEqual(self.squall(1, "test", *options, "--", sys.executable, PROGRAMS, "one_shot")["patterns"], {"leader-moves": 0})
+        self.assertEqual(self.search(0, "copier", "--faults leader-moves")["patterns"], {"leader-moves": 1})
+
+    def test_the_errors_met_belong_to_their_fault(self):
         faults = ('fault = [{ name = "idle", at = "5s", crash = { node = "controller.1" } }, { name = "leader", at = "30s", crash = { node = "leader(in/0)" } }]\n')
-        met = self.run_scenario(COPIER.replace(", combined = true", "") + faults + application("app", "copier"), "45s")["applications"]["errors_met"]
+        met = self.run_scenario(COPIER.replace(", combined = true", "") + faults + application("app", "copier"), "45s")["applications"]["errors_met"]["app"]
         self.assertNotIn("disconnect", met["idle"])
         self.assertIn("disconnect", met["leader"])
 
@@ -175,7 +191,7 @@ class Tokens(Case):
     def test_a_program_that_keeps_its_token_is_locked_out(self):
         text = COPIER + self.SECURITY % ', token_lifetime = "10s"' + 'fault = [{ name = "f", at = "15s", reset = { from = "all.clients", to = "all.brokers" } }]\n'
         report = self.run_scenario(text + application("app", "copier token-file keeps-token", STEADY.replace("1m", "10s")), "20s", code=1)
-        self.assertIn("SASL_AUTHENTICATION_FAILED", report["applications"]["errors_met"]["f"])
+        self.assertIn("SASL_AUTHENTICATION_FAILED", report["applications"]["errors_met"]["app"]["f"])
 
 
 if __name__ == "__main__":

@@ -50,7 +50,8 @@ class TargetTimer final : public supervisor::Timer {
 // The errors that a fault causes can arrive this long after its end. In an episode, all errors until the next one count.
 constexpr Duration fault_aftermath = std::chrono::seconds{10};
 
-std::map<std::string, std::set<std::string>> errors_met_by_fault(const Cluster& cluster, const TrafficWatch& traffic) {
+std::map<std::string, std::set<std::string>> errors_met_by_fault(const std::string& application, const Cluster& cluster,
+                                                                 const TrafficWatch& traffic) {
   const auto episode = [&](const RecordedFault& fault) {
     const auto spec = std::ranges::find(cluster.plan.faults, fault.name, &FaultSpec::name);
     return spec == cluster.plan.faults.end() ? 0 : episode_of(*spec);
@@ -63,7 +64,7 @@ std::map<std::string, std::set<std::string>> errors_met_by_fault(const Cluster& 
     const auto next = episode_starts.upper_bound(number);
     Instant until = std::min(fault.end, cluster.now()) + fault_aftermath;
     if (number > 0) until = next == episode_starts.end() ? end_of_time : next->second;
-    errors[fault.name].merge(traffic.errors_met(fault.begin, until));
+    errors[fault.name].merge(traffic.errors_met(application, fault.begin, until));
   }
   return errors;
 }
@@ -83,7 +84,10 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
     result_.mode = cluster_.scenario.run.time == "real" ? supervisor::TimeMode::real_time : supervisor::TimeMode::virtual_time;
     run.hooks.on(RunStage::launch, [this] { launch(); });
     run.hooks.on(RunStage::load_ended, [this] { end_load(); });
-    run.hooks.on(RunStage::heal, [this] { faults_->heal(); });
+    run.hooks.on(RunStage::heal, [this] {
+      network_->heal();
+      faults_->heal();
+    });
     run.hooks.on(RunStage::healed, [this] { checks_.healed(); });
     run.hooks.on(RunStage::clients_recover, [this] { phases_.await_steady_work(is_virtual()); }, Turn::late);
     run.hooks.on(RunStage::drain, [this] { finish(); }, Turn::late);
@@ -117,7 +121,8 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
       if (std::ranges::count(idle, fault.name, &IdleFault::name) == 0) result_.faults_run.push_back(fault.name);
     }
     if (is_virtual()) result_.date = start_date(cluster_.scenario);
-    result_.errors_met = errors_met_by_fault(cluster_, traffic_);
+    for (const ApplicationSpec& spec : cluster_.plan.applications)
+      result_.errors_met[spec.name] = errors_met_by_fault(spec.name, cluster_, traffic_);
     if (!is_virtual() && cluster_.scenario.kubernetes)
       result_.notes.emplace_back("applications see changed addresses only in virtual time");
     if (!is_virtual() && cluster_.scenario.run.date) result_.notes.emplace_back("the date can be set only in virtual time");
@@ -252,6 +257,8 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
     if (change == ProcessChange::paused) outcomes_.paused(replica.name());
     if (process.end != ProgramRun::End::running) outcomes_.ended(replica.name(), process_end_of(process));
     if (process.end == ProgramRun::End::exited && !run_.stopped()) checks_.exited(replica);
+    if (process.is_stopped_by_probe && process.end != ProgramRun::End::running && !run_.stopped())
+      checks_.check_crash_loop(replica, "was stopped by its liveness probe");
     if (change == ProcessChange::failed && !run_.stopped()) note_failed_process(replica);
   }
 

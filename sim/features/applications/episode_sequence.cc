@@ -26,7 +26,7 @@ constexpr std::string_view episode_end_text = "the applications have recovered";
 
 }  // namespace
 
-EpisodeSequence::EpisodeSequence(ClusterRun& run, const Deployments& deployments, TrafficWatch& traffic, Outcomes& outcomes,
+EpisodeSequence::EpisodeSequence(ClusterRun& run, Deployments& deployments, TrafficWatch& traffic, Outcomes& outcomes,
                                  Feeds& feeds)
     : run_{run},
       deployments_{deployments},
@@ -53,6 +53,10 @@ void EpisodeSequence::enter(Stage stage) {
 
 void EpisodeSequence::start(std::int64_t number) {
   waiting_rate_ = 0;
+  // An episode must not wait for the backoff that the earlier ones have built up.
+  for (Deployment& deployment : deployments_) {
+    for (ApplicationReplica& replica : deployment.replicas()) replica.forget_restarts();
+  }
   enter(Stage::faults);
   faults_.start(number);
   for (const FaultSpec& fault : cluster_.plan.faults) {
@@ -99,7 +103,8 @@ bool EpisodeSequence::are_replicas_ready() const {
 bool EpisodeSequence::keeps_failing() const {
   constexpr std::int64_t failures_max = 3;
   const auto has_failed = [this](const ProgramRun& one) {
-    return one.started >= stage_start_ && one.end == ProgramRun::End::exited && !is_clean_exit(one.exit);
+    return one.started >= stage_start_ &&
+           (one.is_stopped_by_probe || (one.end == ProgramRun::End::exited && !is_clean_exit(one.exit)));
   };
   return std::ranges::any_of(deployments_, [&](const Deployment& deployment) {
     return std::ranges::any_of(deployment.replicas(), [&](const ApplicationReplica& one) {

@@ -19,7 +19,7 @@ namespace squall::scenarios {
 class EpisodeSequence {
  public:
   // Registers nothing if no fault has an episode.
-  EpisodeSequence(ClusterRun& run, const Deployments& deployments, TrafficWatch& traffic, Outcomes& outcomes, Feeds& feeds);
+  EpisodeSequence(ClusterRun& run, Deployments& deployments, TrafficWatch& traffic, Outcomes& outcomes, Feeds& feeds);
   EpisodeSequence(const EpisodeSequence&) = delete;
   EpisodeSequence& operator=(const EpisodeSequence&) = delete;
 
@@ -42,7 +42,7 @@ class EpisodeSequence {
 
   ClusterRun& run_;
   Cluster& cluster_ = run_.cluster;
-  const Deployments& deployments_;
+  Deployments& deployments_;
   TrafficWatch& traffic_;
   Outcomes& outcomes_;
   Feeds& feeds_;

@@ -7,7 +7,7 @@ namespace squall::scenarios::met {
 
 inline constexpr std::string_view disconnect = "disconnect";    // a broker has closed, reset or refused a connection
 inline constexpr std::string_view timeout = "timeout";          // a response was late, or the program stopped waiting for it
-inline constexpr std::string_view new_address = "new address";  // it connected to an address that had changed hands
+inline constexpr std::string_view new_address = "new address";  // it connected to an address that had been reassigned
 inline constexpr std::string_view new_login = "new login";      // it logged in again, with other credentials
 
 }  // namespace squall::scenarios::met

@@ -57,6 +57,7 @@ class AimedSearch {
   void drop(std::string_view pattern);
   [[nodiscard]] std::uint64_t finished_rounds() const { return rounds_ - (round_.empty() ? 0 : 1); }
   [[nodiscard]] bool has_episodes() const { return has_episodes_; }
+  [[nodiscard]] const std::string& application_of(const AimedUse& use) const { return programs_[use.program].name; }
   // A run with some of the uses of an earlier one.
   [[nodiscard]] AimedRun run_of(std::vector<AimedUse> uses, bool as_episodes) const;
 

@@ -73,7 +73,7 @@ class Addresses(Case):
 
 class Restarts(Case):
     def test_a_server_is_killed_after_its_grace_period(self):
-        # A broker cannot shut down in order without a controller.
+        # A controlled shutdown needs a controller.
         faults = '{ at = "2s", pause = { node = "all.controllers", for = "20s" } }, { at = "3s", restart = { node = "broker.1" } }'
         text = self.timeline(scenario('grace_period = "2s"', faults))
         (stopped,), (killed,) = events(text, "broker-1 stopped, restarted")[0], events(text, "broker-1 gets SIGKILL")[0]

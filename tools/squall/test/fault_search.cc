@@ -327,7 +327,10 @@ void FaultSearch::count_pass(JsonView run, const Planned& planned, std::span<con
   const bool had_effect = reports::integer_of(run["counts"], "faults_that_hit") > 0;
   for (reports::PatternUse& use : report_.patterns) {
     if (std::ranges::count(patterns, use.name) == 0) continue;
-    if (use.name == own_faults_pattern ? had_effect : was_tested(use.name, planned.scenario, run)) ++use.runs;
+    const auto has_tested = [&](const scenarios::AimedUse& one) {
+      return one.pattern->name == use.name && was_tested(use.name, aimed_.application_of(one), planned.scenario, run);
+    };
+    if (use.name == own_faults_pattern ? had_effect : std::ranges::any_of(planned.aimed.uses, has_tested)) ++use.runs;
   }
   constexpr std::string_view deleted = "the results of recreated-topic, which deletes records: only the recovery is checked";
   if (planned.aimed.needs.deletes_records && std::ranges::count(report_.setup.not_checked, deleted) == 0)

@@ -145,7 +145,16 @@ void learn_limits(const TestArguments& arguments, const TrafficProfile& profile,
   }
 }
 
-void learn_routine(const TrafficProfile& profile, const Scenario& scenario, ProgramFacts& facts) {
+// A repeated record has a new offset, so such an outcome would take it for a new input that a program may not skip.
+bool knows_inputs_by_offset(const Baseline& baseline) {
+  const auto& outcomes = baseline.result.applications->outcomes;
+  return outcomes && std::ranges::any_of(outcomes->declared, [](const scenarios::OutcomeSummary& one) {
+           return std::ranges::count(one.detected.inputs.id, "offset") > 0;
+         });
+}
+
+void learn_routine(const TrafficProfile& profile, const Baseline& baseline, ProgramFacts& facts) {
+  const Scenario& scenario = baseline.scenario;
   facts.uses_tokens = scenario.security && scenario.security->uses_sasl() && scenario.security->mechanism == "OAUTHBEARER";
   // An outcome on a fed topic permits one result or two for a repeated input, unless it says otherwise.
   const auto counts_results = [](const OutcomeSpec& one) {
@@ -153,7 +162,8 @@ void learn_routine(const TrafficProfile& profile, const Scenario& scenario, Prog
   };
   Scenario without_outcomes = scenario;
   without_outcomes.outcomes.clear();
-  facts.may_get_repeats = !may_forbid_repeats(without_outcomes) && std::ranges::none_of(scenario.outcomes, counts_results);
+  facts.may_get_repeats = !knows_inputs_by_offset(baseline) && !may_forbid_repeats(without_outcomes) &&
+                          std::ranges::none_of(scenario.outcomes, counts_results);
   for (const FeedSpec& feed : scenario.feeds) {
     // The latest records of a transactional feed may be aborted.
     if (profile.topics_read.contains(feed.topic) && feed.transaction_size.greatest() == 0)
@@ -411,7 +421,7 @@ std::vector<ProgramFacts> learn_facts(const TestArguments& arguments, const Base
     learn_http(baseline, facts);
     learn_costs(baseline, facts);
     learn_limits(arguments, profile, baseline, facts);
-    learn_routine(profile, baseline.scenario, facts);
+    learn_routine(profile, baseline, facts);
     all.push_back(std::move(facts));
   }
   return all;

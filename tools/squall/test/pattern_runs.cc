@@ -24,11 +24,11 @@ void check_only_recovery(scenarios::Scenario& scenario) {
   }
 }
 
-bool met_a_goal(const std::string& pattern, const std::vector<const scenarios::FaultSpec*>& faults, JsonView run) {
+bool met_a_goal(const std::string& pattern, const std::vector<const scenarios::FaultSpec*>& faults, JsonView errors_met) {
   const std::vector<std::string_view> goals = scenarios::goals_of(pattern);
   const auto is_goal = [&](JsonView error) { return std::ranges::count(goals, error.string()) > 0; };
   return goals.empty() || std::ranges::any_of(faults, [&](const scenarios::FaultSpec* fault) {
-           return std::ranges::any_of(run["applications"]["errors_met"][fault->name].elements(), is_goal);
+           return std::ranges::any_of(errors_met[fault->name].elements(), is_goal);
          });
 }
 
@@ -45,7 +45,7 @@ void apply_needs(const scenarios::RunNeeds& needs, scenarios::Scenario& scenario
 }
 
 // A pattern needs an effect of its first fault or, if that only adds latency, of its second. Any fault of that kind will do.
-bool was_tested(const std::string& pattern, const scenarios::Scenario& scenario, JsonView run) {
+bool was_tested(const std::string& pattern, const std::string& application, const scenarios::Scenario& scenario, JsonView run) {
   std::set<std::string> idle;
   for (const JsonView fault : run["applications"]["idle_faults"].elements()) idle.insert(reports::text_of(fault, "name"));
   std::vector<const scenarios::FaultSpec*> faults;
@@ -55,7 +55,7 @@ bool was_tested(const std::string& pattern, const scenarios::Scenario& scenario,
   if (faults.empty()) return pattern == "backlog";
   const scenarios::FaultKind kind = faults[faults.size() > 1 && faults[0]->kind == scenarios::FaultKind::latency ? 1 : 0]->kind;
   return std::ranges::any_of(faults, [&](const auto* one) { return one->kind == kind && !idle.contains(one->name); }) &&
-         met_a_goal(pattern, faults, run);
+         met_a_goal(pattern, faults, run["applications"]["errors_met"][application]);
 }
 
 }  // namespace squall::tools

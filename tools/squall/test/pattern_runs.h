@@ -12,7 +12,8 @@ namespace squall::tools {
 // For all needs but the table [kubernetes].
 void apply_needs(const scenarios::RunNeeds& needs, scenarios::Scenario& scenario);
 
-// Whether the pattern's faults had an effect in the run with this report, and a program met an error that the pattern is for.
-[[nodiscard]] bool was_tested(const std::string& pattern, const scenarios::Scenario& scenario, JsonView run);
+// Whether the pattern's faults had an effect in the run with this report, and the application met an error that it is for.
+[[nodiscard]] bool was_tested(const std::string& pattern, const std::string& application, const scenarios::Scenario& scenario,
+                              JsonView run);
 
 }  // namespace squall::tools

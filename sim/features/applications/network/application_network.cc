@@ -144,8 +144,9 @@ class ApplicationNetwork::Member final : public ProgramNetwork {
 
   void connecting(supervisor::ConnectionId connection, supervisor::Address to) override {
     if (!cluster_.target.has_process(options_.node)) return program_.refuse(connection, ENETUNREACH);
-    const auto [fixed, has_changed_hands] = state_.pods ? state_.pods->destination_of(to) : PodAddresses::Destination{to};
-    if (has_changed_hands && options_.is_replica) state_.traffic.met_error(met::new_address);
+    const auto [fixed, is_reassigned] = state_.pods ? state_.pods->destination_of(to) : PodAddresses::Destination{to};
+    if (is_reassigned && options_.is_replica)
+      state_.traffic.met_error(cluster_.plan.applications[options_.application].name, met::new_address);
     if (!fixed)
       return add_relay(connection, std::make_unique<RelayLayer>())
           ->connect({std::string{sim::silent_host}, to.port}, state_.host.mode());
@@ -342,6 +343,10 @@ class ApplicationNetwork::Member final : public ProgramNetwork {
   std::set<std::string> problems_;
   std::uint32_t local_connections_ = 0;
 };
+
+void ApplicationNetwork::heal() {
+  if (state_->pods) state_->pods->heal();
+}
 
 ApplicationNetwork::ApplicationNetwork(ClusterRun& run, supervisor::Host& host, std::vector<NetworkApplication> applications,
                                        TrafficWatch& traffic)

@@ -100,6 +100,9 @@ class ApplicationNetwork {
   ApplicationNetwork(const ApplicationNetwork&) = delete;
   ApplicationNetwork& operator=(const ApplicationNetwork&) = delete;
 
+  // Each replica's name leads to its pod again.
+  void heal();
+
   // For `HostOptions::host_names`: "kafka", the brokers, each application, and its replicas as NAME-1, NAME-2 and so on.
   [[nodiscard]] static std::map<std::string, std::uint32_t> host_names(const Plan& plan,
                                                                        const std::vector<NetworkApplication>& applications);

@@ -61,7 +61,7 @@ class KafkaTap final : public RelayLayer {
   void connect_failed() override { network_failed(); }
 
   void network_failed() override {
-    if (options_.traffic != nullptr) options_.traffic->met_error(met::disconnect);
+    if (options_.traffic != nullptr) options_.traffic->met_error(options_.source.application, met::disconnect);
   }
 
   void detached() override {

@@ -63,6 +63,13 @@ void PodAddresses::started(std::size_t application, std::size_t replica) {
   });
 }
 
+void PodAddresses::heal() {
+  for (const auto& [pod, moves] : moves_) {
+    books_[pod.first].publish(static_cast<sim::AddressBook::Holder>(pod.second));
+    copy_replica_name(pod.first, pod.second);
+  }
+}
+
 PodAddresses::Destination PodAddresses::destination_of(supervisor::Address to) const {
   if (const auto address = sim::address_with_ip(to.ip)) {
     sim::Network& network = cluster_.target.simulated_world()->network();

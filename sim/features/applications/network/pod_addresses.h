@@ -30,10 +30,12 @@ class PodAddresses {
   // The replica's pod is deleted, and its process has ended.
   void replace(std::size_t application, std::size_t replica);
   void started(std::size_t application, std::size_t replica);
+  // Every name leads to its pod.
+  void heal();
 
   struct Destination {
     std::optional<supervisor::Address> fixed;  // as `RouteTable` knows it; empty if no pod has the address
-    bool has_changed_hands = false;            // a pod has left the address, or has moved to it
+    bool is_reassigned = false;                // a pod has left the address, or has moved to it
   };
   [[nodiscard]] Destination destination_of(supervisor::Address to) const;
 

@@ -38,7 +38,7 @@ void deploy_application(RunningStep& step, Deployment& deployment, Random& rando
     replica.reconfigure(change.command, change.env);
     if (!replica.is_active()) continue;
     replica.hold(ApplicationReplica::Holder::step);
-    replica.stop();
+    replica.restart();
     step.wait_until("the exit of " + replica.name(), [&] { return !replica.is_running(); });
     step.sleep(step.spec.value("for").draw_duration(random));
     replica.release(ApplicationReplica::Holder::step);
@@ -140,7 +140,7 @@ AppliedFault ApplicationFaults::take_down(const FaultSpec& spec, ApplicationRepl
   const FaultId id = cluster_.target.record_fault(fault_info(spec.kind).name, replica.name());
   if (was_running || spec.kind == FaultKind::wipe) cluster_.target.fault_statistics().hit(id, cluster_.now());
   replica.hold(ApplicationReplica::Holder::fault);
-  spec.kind == FaultKind::restart ? replica.stop() : replica.kill();
+  spec.kind == FaultKind::restart ? replica.restart() : replica.kill();
   std::string effect = fmt::format("killed, down for {}", show(lasts));
   if (spec.kind == FaultKind::restart)
     effect = fmt::format("gets {}, and is restarted after {}", replica.spec().stop_signal, show(lasts));

@@ -208,9 +208,22 @@ void ApplicationReplica::kill() {
   end_run(ProgramRun::End::killed, ProcessChange::killed);
 }
 
+void ApplicationReplica::restart() {
+  if (is_running()) return stop();
+  if (!runs_.empty()) replace_pod();
+}
+
 void ApplicationReplica::wipe() {
   program_.empty_scratch_folder();
+  replace_pod();
+}
+
+// A new pod does not wait for the backoff of the old one.
+void ApplicationReplica::replace_pod() {
+  if (!cluster_.scenario.kubernetes) return;
   program_.replace_pod();
+  forget_restarts();
+  next_start_ = {};
 }
 
 void ApplicationReplica::delay_restart() {
@@ -240,8 +253,7 @@ void ApplicationReplica::end_run(ProgramRun::End end, ProcessChange change) {
   if (runs_.back().is_stopped_by_probe) {
     delay_restart();
   } else if (is_stopping_) {
-    program_.replace_pod();
-    pod_backoff_ = {};
+    replace_pod();
   }
   is_stopping_ = false;
   readiness_.cancel();
@@ -269,7 +281,7 @@ void ApplicationReplica::jump_clock(Duration by) {
 }
 
 void ApplicationReplica::heal() {
-  pod_backoff_ = {};
+  forget_restarts();
   if (next_start_ > cluster_.now() + program_back_off_max && cluster_.scenario.kubernetes) {
     next_start_ = {};
     start_at(cluster_.now());

@@ -45,6 +45,8 @@ class ApplicationReplica {
   void release(Holder holder);
   // Sends the stop signal, and kills the program after its `stop_timeout`.
   void stop();
+  // Call it while the replica is held. Like `stop`, but it also replaces a pod whose process is down.
+  void restart();
   void kill();
   // Records the stacks of a program that hangs, and stops it for good. Advances the run.
   void stop_with_stacks(RunDriver& driver);
@@ -62,6 +64,8 @@ class ApplicationReplica {
   void jump_clock(Duration by);
   // Ends the holds of faults, all pauses and the clock skew.
   void heal();
+  // The pod's next restart counts as its first.
+  void forget_restarts() { pod_backoff_ = {}; }
   // For the following starts. An empty `command` keeps the present one.
   void reconfigure(const CommandWords& command, const Variables& env);
 
@@ -98,6 +102,7 @@ class ApplicationReplica {
   void watch_memory();
   void probed(bool must_stop);
   void delay_restart();
+  void replace_pod();
   void exited(supervisor::Exit exit);
   void end_run(ProgramRun::End end, ProcessChange change);
   bool reach_moment(const RequestMoment& moment);

@@ -20,7 +20,9 @@ constexpr std::int64_t crash_loop_exits = 5;
 constexpr Duration crash_loop_time = std::chrono::seconds{75};
 constexpr Duration stable_uptime_min = std::chrono::seconds{10};
 
-bool is_failed_run(const ProgramRun& run) { return run.end == ProgramRun::End::exited && !is_clean_exit(run.exit); }
+bool is_failed_run(const ProgramRun& run) {
+  return run.is_stopped_by_probe || (run.end == ProgramRun::End::exited && !is_clean_exit(run.exit));
+}
 bool is_completed_run(const ProgramRun& run) { return run.end == ProgramRun::End::exited && is_clean_exit(run.exit); }
 
 bool has_been_ready(const ApplicationReplica& replica) {
@@ -55,9 +57,13 @@ void ProgramChecks::exited(const ApplicationReplica& replica) const {
   if (replica.is_finished() && (has_failed || spec.runs_until_stopped())) {
     return fail(replica, "stays_down", fmt::format("{}, and restart = \"{}\" does not start it again", how, spec.restart));
   }
+  check_crash_loop(replica, how);
+}
+
+void ProgramChecks::check_crash_loop(const ApplicationReplica& replica, const std::string& how) const {
   const std::int64_t failures = std::ranges::count_if(
       replica.runs(), [this](const ProgramRun& run) { return is_failed_run(run) && run.ended > healed_at_; });
-  if (has_failed && failures >= crash_loop_exits && cluster_.now() - healed_at_ >= crash_loop_time) {
+  if (is_failed_run(replica.runs().back()) && failures >= crash_loop_exits && cluster_.now() - healed_at_ >= crash_loop_time) {
     return fail(replica, "crash_loop",
                 fmt::format("is in a crash loop: it failed {} times in the {} after the heal, and last {}", failures,
                             show(cluster_.now() - healed_at_), how));

@@ -16,6 +16,8 @@ class ProgramChecks {
   void healed() { healed_at_ = cluster_.now(); }
   // The program has exited without a stop signal.
   void exited(const ApplicationReplica& replica) const;
+  // `how` says how its last process has ended.
+  void check_crash_loop(const ApplicationReplica& replica, const std::string& how) const;
   void setup_finished(const ApplicationSpec& spec, const FinishedCommand& command) const;
   void check_finished(const ApplicationSpec& spec, const FinishedCommand& command);
   [[nodiscard]] int check_exit_code() const { return check_exit_code_; }

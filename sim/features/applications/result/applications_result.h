@@ -115,9 +115,10 @@ struct ApplicationsResult {
   std::shared_ptr<const ActivityLog> activities;
   std::vector<WrittenFile> written_files;
   std::vector<IdleFault> idle_faults;
-  std::map<std::string, std::set<std::string>> errors_met;  // by fault: those during it, or soon after
-  std::vector<std::string> faults_run;                      // the names of the scenario's faults that had an effect
-  std::vector<std::string> notes;                           // sentences for the report
+  // By application and fault: the errors during the fault, or soon after it.
+  std::map<std::string, std::map<std::string, std::set<std::string>>> errors_met;
+  std::vector<std::string> faults_run;        // the names of the scenario's faults that had an effect
+  std::vector<std::string> notes;             // sentences for the report
   std::map<std::string, std::string> inputs;  // `Host::inputs`, if a check failed or with `RunnerOptions::record_inputs`
   std::string preemptions;                    // `PreemptionPoints::text`, which a replay needs
   int check_exit_code = 0;                    // of the last `check` command; a failed one ends the run

@@ -1,4 +1,4 @@
-// When the applications have met each kind of error: one of Kafka's error codes, or a word of met_errors.h.
+// When each application has met each kind of error: one of Kafka's error codes, or a word of met_errors.h.
 #pragma once
 
 #include <algorithm>
@@ -15,17 +15,19 @@ namespace squall::scenarios {
 class MetErrorsLog {
  public:
   // `error` must be a literal.
-  void add(std::string_view error, Instant now) {
+  void add(const std::string& application, std::string_view error, Instant now) {
     constexpr Duration resolution = std::chrono::milliseconds{100};
-    std::vector<Instant>& times = times_[error];
+    std::vector<Instant>& times = times_[application][error];
     // The last time stays exact.
     if (times.size() > 1 && now - times[times.size() - 2] < resolution) times.pop_back();
     times.push_back(now);
   }
 
-  [[nodiscard]] std::set<std::string> between(Instant from, Instant until) const {
+  [[nodiscard]] std::set<std::string> between(const std::string& application, Instant from, Instant until) const {
     std::set<std::string> errors;
-    for (const auto& [error, times] : times_) {
+    const auto found = times_.find(application);
+    if (found == times_.end()) return errors;
+    for (const auto& [error, times] : found->second) {
       const auto first = std::ranges::lower_bound(times, from);
       if (first != times.end() && *first <= until) errors.emplace(error);
     }
@@ -33,7 +35,7 @@ class MetErrorsLog {
   }
 
  private:
-  std::map<std::string_view, std::vector<Instant>> times_;
+  std::map<std::string, std::map<std::string_view, std::vector<Instant>>> times_;
 };
 
 }  // namespace squall::scenarios

@@ -74,12 +74,13 @@ void TrafficMonitor::request(TrafficConnectionId connection, const TrafficSource
 
 void TrafficMonitor::note_login(Call& call, ByteView body, Instant now) {
   const std::string earlier = std::exchange(call.client->last_login, std::string{as_text(body)});
-  if (!earlier.empty() && earlier != call.client->last_login) met_errors_.add(met::new_login, now);
+  if (!earlier.empty() && earlier != call.client->last_login)
+    met_errors_.add(call.client->source.application, met::new_login, now);
   // Each version of the response starts with its error code.
-  call.finish = [this](const Call& /*finished*/, protocol::Reader* reader, Instant at) {
+  call.finish = [this](const Call& finished, protocol::Reader* reader, Instant at) {
     if (reader == nullptr || reader->rest().size() < sizeof(std::int16_t)) return;
     if (const auto code = load_be<std::int16_t>(reader->rest().data()); code != 0)
-      met_errors_.add(protocol::to_string(protocol::error_from_wire(code)), at);
+      met_errors_.add(finished.client->source.application, protocol::to_string(protocol::error_from_wire(code)), at);
   };
 }
 
@@ -105,7 +106,7 @@ void TrafficMonitor::response(TrafficConnectionId connection, ByteView frame, In
 void TrafficMonitor::finish_call(const Call& call, protocol::Reader* reader, Instant now) {
   if (now > call.deadline) {
     disturb(*call.client, now);
-    met_errors_.add(met::timeout, now);
+    met_errors_.add(call.client->source.application, met::timeout, now);
   }
   call.client->deadlines.erase(call.client->deadlines.find(call.deadline));
   note_ = {};
@@ -209,7 +210,7 @@ bool TrafficMonitor::succeeded(const Call& call, std::string_view role, std::int
   const bool is_commit = call.api == static_cast<std::int16_t>(protocol::ApiKey::offset_commit);
   const bool is_routine = error == member_id_required || (error == rebalance_in_progress && !is_commit);
   if (note_.error.empty()) note_.error = protocol::to_string(error);
-  met_errors_.add(protocol::to_string(error), now);
+  met_errors_.add(call.client->source.application, protocol::to_string(error), now);
   note_.has_failed = note_.has_failed || !is_routine;
   if (!is_routine) ++errors_[{role, protocol::to_string(error)}];
   disturb(*call.client, now);
@@ -228,10 +229,11 @@ void TrafficMonitor::observe(Call& call, const protocol::MetadataRequest& /*requ
       call, [this](const Call& finished, const protocol::MetadataResponse& response, Instant now) {
         for (const auto& topic : response.topics) {
           const protocol::ErrorCode error = protocol::error_from_wire(topic.error_code);
-          if (topic.error_code != 0) met_errors_.add(protocol::to_string(error), now);
+          if (topic.error_code != 0) met_errors_.add(finished.client->source.application, protocol::to_string(error), now);
           for (const auto& partition : topic.partitions) {
             if (partition.error_code != 0)
-              met_errors_.add(protocol::to_string(protocol::error_from_wire(partition.error_code)), now);
+              met_errors_.add(finished.client->source.application,
+                              protocol::to_string(protocol::error_from_wire(partition.error_code)), now);
           }
           const bool is_being_created = error == protocol::ErrorCode::leader_not_available && topic.partitions.empty();
           if (topic.name && (error == protocol::ErrorCode::unknown_topic_or_partition || is_being_created)) {

@@ -250,10 +250,12 @@ void TrafficWatch::process_failed(const TrafficSource& source, FindingKind kind,
 
 LeaderLogs& TrafficWatch::logs() { return state_->leaders; }
 
-void TrafficWatch::met_error(std::string_view error) { state_->monitor.met_errors().add(error, state_->now()); }
+void TrafficWatch::met_error(const std::string& application, std::string_view error) {
+  state_->monitor.met_errors().add(application, error, state_->now());
+}
 
-std::set<std::string> TrafficWatch::errors_met(Instant from, Instant until) const {
-  return state_->monitor.met_errors().between(from, until);
+std::set<std::string> TrafficWatch::errors_met(const std::string& application, Instant from, Instant until) const {
+  return state_->monitor.met_errors().between(application, from, until);
 }
 
 void TrafficWatch::topic_deleted(const std::string& topic) { state_->monitor.topic_deleted(topic); }

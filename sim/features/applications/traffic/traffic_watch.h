@@ -52,9 +52,9 @@ class TrafficWatch {
 
   [[nodiscard]] LeaderLogs& logs();
   // For what the frames do not show. `error` is a word of met_errors.h.
-  void met_error(std::string_view error);
+  void met_error(const std::string& application, std::string_view error);
   // The errors that the applications have met in that time.
-  [[nodiscard]] std::set<std::string> errors_met(Instant from, Instant until) const;
+  [[nodiscard]] std::set<std::string> errors_met(const std::string& application, Instant from, Instant until) const;
   // An operator is about to delete the topic, or has done so.
   void topic_deleted(const std::string& topic);
 

@@ -42,6 +42,35 @@ class Compose(ScratchCase):
         self.assertRegex(env["N"], r"^postgres://app:[\w-]+@db/x\?user=me@corp$")
         self.assertRegex(env["I"], r"^http://a:80,http://u:[\w-]+@b:80$")
 
+    def test_a_mounted_script_creates_the_only_topics(self):
+        self.write("topics.sh", "#!/bin/bash\ncd /opt/kafka/bin\n./kafka-topics.sh --create --topic orders --partitions 5\n")
+        job = "  init: {image: apache/kafka, entrypoint: [bash, /topics.sh], volumes: ['./topics.sh:/topics.sh']}\n"
+        self.imported(BROKER.replace("}", ", environment: {KAFKA_AUTO_CREATE_TOPICS_ENABLE: 'false'}}") + job + APP % "init")
+        self.assertEqual([(topic["name"], topic["partitions"]) for topic in self.scenario()["topic"]], [("orders", 5)])
+        self.assertEqual(list(self.applications()), ["app"])
+        self.assertEqual(str(self.scenario()["cluster"]["config"]["auto.create.topics.enable"]).lower(), "false")
+
+    def test_paths_in_variables_and_the_names_of_the_registry_work_in_a_run(self):
+        self.write("shared/names.py", "REGISTRY = 'http://ms-registry:8081/subjects'")
+        self.write("certs/ca.pem", "")
+        self.write("app/main.py", "import names, os, urllib.request\nopen(os.environ['CA_FILE'])\nprint('got', urllib.request.urlopen(names.REGISTRY).read())")
+        self.write("Dockerfile", 'FROM python\nWORKDIR /app\nCOPY app .\nCOPY shared /lib/shared\nENV PYTHONPATH=/lib/shared:${PYTHONPATH} TAG=$BASE\n'
+                                 'CMD ["/usr/bin/python3", "main.py"]')
+        text = (BROKER + "  registry: {image: confluentinc/cp-schema-registry, container_name: ms-registry}\n"
+                "  app: {build: ., volumes: ['./certs:/pem'], environment: {CA_FILE: /pem/ca.pem, URL_PATH: /orders}}\n")
+        self.assertIn("the variable TAG in the Dockerfile of app", self.notes(text, "ignored"))
+        self.assertEqual(self.applications()["app"]["env"]["URL_PATH"], "/orders")
+        self.assertIn("got b'[]'", self.squall(0, "run", "out/compose.toml", "--verbose", "--time", "virtual", "--set", "expect.requests_min=0"))
+
+    def test_a_worker_has_no_port_and_its_volume_stays_in_the_run(self):
+        self.write("Dockerfile", 'FROM debian\nEXPOSE 8000\nCMD ["true"]')
+        text = (BROKER + "  api: {build: ., volumes: ['logs:/var/log/api']}\n"
+                "  worker: {build: ., command: 'true', volumes: ['data:/data'], environment: {DB: 'sqlite:////data/a.db', DIR: /data, URL: 'http://data/a'}}\n")
+        self.assertIn("Does api write to /var/log/api?", self.imported(text))
+        api, worker = self.applications().values()
+        self.assertEqual((api["port"], worker.get("port")), (8000, None))
+        self.assertEqual(worker["env"], {"DB": "sqlite:///${SQUALL_SHARED}/a.db", "DIR": "${SQUALL_SHARED}", "URL": "http://data/a"})
+
     def test_a_malformed_topic_is_listed(self):
         text = "services:\n  kafka: {image: wurstmeister/kafka, environment: {KAFKA_CREATE_TOPICS: 'a:2:1,b:two:1,c:1:1 d:1:1,e:1:1:compact'}}\n" + APP % ""
         self.assertRegex(self.notes(text, "ignored"), r"the entry b:two:1 of KAFKA_CREATE_TOPICS.*\nthe entry c:1:1 d:1:1 of")

@@ -70,6 +70,11 @@ RegistryService::RegistryService(Cluster& cluster) : cluster_{cluster}, api_{clu
 void RegistryService::listen(ApplicationNetwork& network) {
   if (has_registry_application(cluster_.scenario)) return;
   NetworkService service{.hosts = {"schema-registry", "schemaregistry"}, .port = registry_port};
+  for (const ApplicationSpec& application : cluster_.scenario.applications) {
+    for (const auto& [alias, name] : application.hosts) {
+      if (name == service.hosts.front()) service.hosts.push_back(alias);
+    }
+  }
   const char* const inherited_url = std::getenv("SCHEMA_REGISTRY_URL");  // allowed: the programs inherit the same environment
   if (!wants_registry_at_localhost(cluster_.scenario, inherited_url))
     service.localhost_remedy = "if it needs a schema registry there, set SCHEMA_REGISTRY_URL=http://localhost:8081";

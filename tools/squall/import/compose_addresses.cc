@@ -48,7 +48,8 @@ Variables AddressMap::aliases(const ComposeService& service, bool has_brokers) c
   Variables hosts;
   for (const auto& [host, owner] : by_host_) {
     const bool is_broker = owner->role == ServiceRole::broker;
-    if ((is_broker ? !has_brokers : owner != &service) || !RE2::FullMatch(host, R"([\w.-]{1,253})")) continue;
+    const bool is_squalls = is_broker || owner->role == ServiceRole::schema_registry;
+    if ((is_squalls ? !has_brokers : owner != &service) || !RE2::FullMatch(host, R"([\w.-]{1,253})")) continue;
     // Squall has these names itself, such as db-1 for a replica of db.
     std::string stem = host;
     RE2::Replace(&stem, "-[0-9]+$", "");

@@ -147,6 +147,9 @@ std::string compose_cluster_text(const std::vector<ComposeService>& services, Im
   }
   result.note(NoteKind::assumed, first->source, "one controller on its own machine, and listeners without TLS or SASL");
   doctor::Settings settings = result.usable_settings(first->source, "the brokers", tools::scenario_broker_settings(all));
+  if (const auto found = all.find("auto.create.topics.enable");
+      found != all.end() && RE2::FullMatch(found->second, "(?i)false|no"))
+    settings[found->first] = "false";
   add_default_settings(all, settings, first->source, result);
   std::string text =
       fmt::format("\n[cluster]\nemulate = \"kafka\"\nbrokers = {}\ncontrollers = 1\ncosts = {{ network_hop = \"2ms\" }}\n{}",

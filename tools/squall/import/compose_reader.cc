@@ -7,6 +7,7 @@
 #include <cctype>
 
 #include "core/base/config_text.h"
+#include "tools/squall/host/library.h"
 #include "tools/squall/import/compose.h"
 
 namespace squall::imports {
@@ -104,6 +105,7 @@ class ComposeReader {
   ComposeService read(const std::string& name, const Yaml& source) {
     if (source["extends"]) source["extends"].fail("`extends` is not supported; import the output of `docker compose config`");
     ComposeService service = read_keys(name, source, std::nullopt);
+    inline_topic_script(service);
     service.role = role_of(service);
     if (!source["profiles"].items().empty() && !is_profile_active(source["profiles"])) service.role = ServiceRole::in_profile;
     if (service.role != ServiceRole::application) return service;
@@ -120,6 +122,18 @@ class ComposeReader {
   }
 
  private:
+  // A job may have its `kafka-topics` commands in a mounted file.
+  void inline_topic_script(ComposeService& service) {
+    constexpr std::size_t bytes_max = std::size_t{64} << 10U;
+    std::string script;
+    const std::string line = fmt::to_string(fmt::join(service.command, " "));
+    if (service.is_built || !RE2::FullMatch(line, R"((?:(?:\S*/)?(?:ba)?sh\s+(?:-c\s+)?)*(\S+\.sh)\s*)", &script)) return;
+    const std::filesystem::path local = service.files.local_path(script);
+    const std::string text = local.empty() ? "" : tools::read_input_file(local.string(), bytes_max).value_or("");
+    if (RE2::PartialMatch(text, "kafka-topics|rpk .*topic create") && !RE2::PartialMatch(text, "kafka-server-start|/run\\b"))
+      service.command = secrets_.command({"sh", "-c", text});
+  }
+
   std::string project_name(const Yaml& document) {
     const auto chosen = expand_.values().find("COMPOSE_PROJECT_NAME");
     std::string name = chosen != expand_.values().end() ? chosen->second : expand_(document["name"]);
@@ -195,10 +209,19 @@ class ComposeReader {
     service.files = std::move(built.files);
     if (source["working_dir"]) service.files.working_directory = expand_(source["working_dir"]);
     for (const auto& [name, value] : built.env) {
-      // These describe the image's own file system.
-      if (!value.contains('$') && !name.ends_with("PATH") && !name.ends_with("HOME"))
-        service.env[name] = secrets_.variable(name, value);
+      if (RE2::FullMatch(name, "(LD_LIBRARY_|GO)?PATH|.*HOME")) continue;  // these describe the image's own file system
+      std::string known = value;
+      RE2::GlobalReplace(&known, fmt::format(R"(:\$\{{?{0}\}}?|\$\{{?{0}\}}?:)", RE2::QuoteMeta(name)),
+                         "");  // a list that it extends
+      if (known.contains('$')) {
+        result_.note(ignored, source["build"],
+                     fmt::format("the variable {} in the Dockerfile of {}, which needs its base image", name, service.name));
+      } else {
+        service.env[name] = secrets_.variable(name, known);
+      }
     }
+    // A worker often shares the Dockerfile of a server, and does not listen.
+    if (source["command"] || source["entrypoint"]) return;
     for (const std::string& port : built.ports) add_port(port, service);
   }
 

@@ -119,6 +119,11 @@ class ApplicationWriter {
       if (!program.replaced_image.empty())
         result_.note(assumed, service.source,
                      fmt::format("{} runs this machine's {} in place of its image", service.name, program.replaced_image));
+      if (!program.unplaced_volumes.empty())
+        result_.note(question, service.source["volumes"],
+                     fmt::format("Does {} write to {}? Without its saved image, that is a path of this machine; give it "
+                                 "${{SQUALL_SHARED}} instead.",
+                                 service.name, fmt::join(program.unplaced_volumes, ", ")));
       if (!program.dropped.empty())
         result_.note(
             ignored, service.source,
@@ -130,6 +135,12 @@ class ApplicationWriter {
                    fmt::format("Set `command` of {}, import its saved image, or remove that application: {}.",
                                application_name(service.name), program.obstacle));
       return true;
+    }
+    if (is_needed(service) && !program.replaced_image.empty()) {
+      result_.note(
+          required, service.source,
+          fmt::format("Install {} and import again, or import the saved image of {}.", program.replaced_image, service.name));
+      return false;
     }
     if (is_needed(service)) {
       result_.note(question, service.source,

@@ -109,7 +109,7 @@ LocalProgram local_postgres(const ComposeService& service) {
       .command = {(folder / "postgres").string(), "-p", "${PORT}", "--unix_socket_directories=", "--fsync=off"},
       .directory = scripts.empty() ? "/" : service.context,
       .env = {{"PGDATA", "${SQUALL_SCRATCH}/data"}},
-      .replaced_image = "PostgreSQL",
+      .replaced_image = folder.empty() ? "PostgreSQL" : "PostgreSQL " + folder.parent_path().filename().string(),
       .setup = {"sh", "-c", fmt::to_string(fmt::join(steps, " && "))},
       .user = "postgres",
       .ready_output = "ready to accept connections",
@@ -147,6 +147,38 @@ std::string local_word(const std::string& word, const ContainerFiles& files, con
   if (local.empty() || (!word.starts_with('/') && fs::equivalent(local, directory / word, ignored))) return word;
   const fs::path relative = local.lexically_relative(directory);
   return relative.has_parent_path() || relative == "." ? relative.string() : "./" + relative.string();
+}
+
+// The variables that name files of the container, with the local paths.
+Variables local_path_variables(const ComposeService& service, const fs::path& directory) {
+  Variables changed;
+  for (const auto& [name, value] : service.env) {
+    if (!RE2::FullMatch(name, "(?i).*(path|file|dir|directory|folder|location|config)")) continue;
+    std::vector<std::string> paths;
+    std::istringstream list{value};
+    for (std::string path; std::getline(list, path, ':');)
+      paths.push_back(path.starts_with('/') && !path.starts_with("//") ? local_word(path, service.files, directory) : path);
+    const std::string local = fmt::format("{}{}", fmt::join(paths, ":"), value.ends_with(':') ? ":" : "");
+    if (local != value) changed[name] = local;
+  }
+  return changed;
+}
+
+// Points the variables that name a path in a named volume to the run's shared directory.
+void place_named_volumes(const ComposeService& service, LocalProgram& program) {
+  for (const ComposeVolume& volume : service.volumes) {
+    if (!RE2::FullMatch(volume.source, R"(\w[\w.-]*)") || volume.target.contains("node_modules")) continue;
+    const std::string target = (fs::path{volume.target} / "").parent_path();
+    const RE2 inside{fmt::format(R"((|[\w+]+:(?://+)?){}(|/.*))", RE2::QuoteMeta(target))};
+    bool is_placed = false;
+    for (const auto& [name, value] : service.env) {
+      if (std::string scheme, rest; RE2::FullMatch(value, inside, &scheme, &rest)) {
+        program.env[name] = fmt::format("{}${{SQUALL_SHARED}}{}", scheme, rest);
+        is_placed = true;
+      }
+    }
+    if (!is_placed) program.unplaced_volumes.push_back(target);
+  }
 }
 
 std::string local_shell_line(const std::string& line, const ContainerFiles& files, const fs::path& directory) {
@@ -190,14 +222,17 @@ LocalProgram find_local_program(const ComposeService& service) {
   const std::vector<std::string> words = is_shell_line(program.command) ? split_words(program.command[2]) : program.command;
   if (RE2::FullMatch(first_program(program.command), "np[mx]|yarn|pnpm"))
     program.env = {{"npm_config_cache", "${SQUALL_SCRATCH}/npm"}, {"npm_config_update_notifier", "false"}};
+  place_named_volumes(service, program);
+  program.env.merge(local_path_variables(service, program.directory));
   const auto is_missing_file = [&](const std::string& word) {
     std::error_code ignored;
     return RE2::FullMatch(word, R"([^-$][^=$]*\.(jar|py|m?js|sh|rb|dll))") && !fs::exists(program.directory / word, ignored);
   };
   const auto missing = std::ranges::find_if(words, is_missing_file);
   if (program.command.empty() || program.command.front().starts_with('-')) {
-    program.obstacle =
-        service.is_built ? "its Dockerfile is missing, or names no command" : "its command is in the image " + service.image;
+    program.obstacle = !service.is_built         ? "its command is in the image " + service.image
+                       : program.command.empty() ? "its Dockerfile is missing, or names no command"
+                                                 : "its entrypoint is in the base image of its Dockerfile";
   } else if (!can_run_here(program.command, program.directory)) {
     program.obstacle = fmt::format("its program {} is not on this machine", first_program(program.command));
   } else if (missing != words.end()) {

@@ -21,7 +21,8 @@ struct LocalProgram {
   std::string ready_output{};
   std::string stop_signal{};
   std::int64_t port = 0;
-  std::vector<std::string> dropped{};  // the variables and files that have no effect
+  std::vector<std::string> dropped{};           // the variables and files that have no effect
+  std::vector<std::string> unplaced_volumes{};  // their paths, which no variable names
 };
 
 [[nodiscard]] LocalProgram find_local_program(const ComposeService& service);

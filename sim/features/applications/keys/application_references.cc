@@ -57,7 +57,8 @@ class ApplicationReferences {
     }
     if (waits_for_itself(spec)) fail("after", "leads back to this application, so it would never start; remove one entry");
     for (const auto& [alias, name] : spec.hosts) {
-      if (name != "kafka" && find(name) == nullptr) fail("hosts", unknown(name) + R"(; a broker is "kafka")");
+      if (name != "kafka" && name != "schema-registry" && find(name) == nullptr)
+        fail("hosts", unknown(name) + R"(; a broker is "kafka")");
       if (const std::string flaw = flaw_of_alias(alias, name); !flaw.empty())
         fail("hosts", fmt::format("\"{}\" {}", alias, flaw));
     }

@@ -13,7 +13,9 @@ namespace squall::scenarios {
 [[nodiscard]] inline std::map<std::string, std::uint32_t> with_host_aliases(const Scenario& scenario,
                                                                             std::map<std::string, std::uint32_t> addresses) {
   for (const ApplicationSpec& application : scenario.applications) {
-    for (const auto& [alias, name] : application.hosts) addresses.emplace(alias, addresses.at(name));
+    for (const auto& [alias, name] : application.hosts) {
+      if (addresses.contains(name)) addresses.emplace(alias, addresses.at(name));  // Squall's registry adds its own
+    }
   }
   return addresses;
 }

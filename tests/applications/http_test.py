@@ -113,6 +113,11 @@ class Long(Case):
             self.assertIn("this is the same run", self.squall(1, "replay", "squall-test/failure.json", FIXED=""))
             self.assertIn("at-least-once, from", self.squall(0, "test", "--runs", "3", "--jobs", "1", *options, FIXED="true"))
 
+    def test_requests_go_to_the_only_application_with_a_port(self):
+        (self.folder / "s.toml").write_text('title = "t"\n[[application]]\nname = "idle"\ncommand = ["sh", "-c", "echo up; exec sleep 9999"]\nready.output = "up"\n'
+                                            f'[[application]]\nname = "api"\nport = 8080\ncommand = {json.dumps([str(word) for word in INTAKE[1:]])}\n')
+        self.assertIn("api accepted", self.squall(0, "test", "s.toml", "--http-request", "POST /orders", "--runs", "1", "--jobs", "1", FIXED="true"))
+
     def test_hints_name_the_options(self):
         self.assertRegex(self.squall(2, "test", *INTAKE, PORT="5000"), "listens on port 5000.*--http-request")
         self.assertIn("status 501", self.squall(2, "test", "--http-request", "PUT /", "--", "env", "PORT=5000", *INTAKE[1:]))

@@ -26,6 +26,21 @@
 namespace squall::tools {
 namespace {
 
+// What a run that the budget has ended was busy with.
+std::string slowness_text(const scenarios::ApplicationsResult& programs) {
+  const scenarios::ReplicaResult* busiest = nullptr;
+  for (const scenarios::ReplicaResult& replica : programs.replicas) {
+    if (replica.runs.empty()) continue;
+    if (std::ranges::none_of(replica.runs,
+                             [](const auto& run) { return run.ready || run.end == scenarios::ProgramRun::End::exited; }))
+      return fmt::format("{} was not ready yet; --verbose shows its output", replica.node);
+    if (busiest == nullptr || replica.requests > busiest->requests) busiest = &replica;
+  }
+  return fmt::format(
+      "{}A program that sends or polls in a loop must also sleep in it",
+      busiest == nullptr ? "" : fmt::format("{} sent the most Kafka requests ({}). ", busiest->node, busiest->requests));
+}
+
 using scenarios::ApplicationSpec;
 using scenarios::Scenario;
 using scenarios::TrafficProfile;
@@ -134,9 +149,8 @@ class BaselineRuns {
         return std::unexpected("the budget ended during the runs without faults; raise --budget. They ran in " +
                                scenarios::time_mode_text(*ran->applications));
       }
-      return std::unexpected(
-          "the budget ended during the runs without faults; raise --budget. "
-          "A program that sends or polls in a loop must also sleep in it");
+      return std::unexpected(fmt::format("the budget ended during the runs without faults; raise --budget. {}",
+                                         ran->applications ? slowness_text(*ran->applications) : ""));
     }
     into.wall_seconds = std::chrono::duration<double>{std::chrono::steady_clock::now() - begun}.count();
     into.scenario = std::move(*parsed);

@@ -113,6 +113,20 @@ std::expected<void, std::string> add_http_stubs(const TestArguments& arguments, 
   return {};
 }
 
+// Those with a port. Of several, one that another waits for is taken for a database.
+std::vector<std::string> likely_http_servers(const Scenario& scenario) {
+  std::vector<std::string> names;
+  for (const ApplicationSpec& one : scenario.applications) {
+    if (one.port != 0) names.push_back(one.name);
+  }
+  const auto is_awaited = [&](const std::string& name) {
+    return std::ranges::any_of(scenario.applications,
+                               [&](const ApplicationSpec& one) { return std::ranges::count(one.after, name) > 0; });
+  };
+  if (names.size() > 1) std::erase_if(names, is_awaited);
+  return names;
+}
+
 // The applications that listen, but get no requests from Squall or from another application.
 std::vector<std::string> idle_listeners(const Baseline& baseline) {
   std::vector<std::string> sentences;
@@ -142,11 +156,16 @@ bool finishes_no_input(const Baseline& baseline) {
 std::expected<void, std::string> read_http_options(const TestArguments& arguments, TestRequest& request) {
   if (arguments.http_requests.empty() && arguments.http_stubs.empty() && arguments.port == 0) return {};
   Scenario& scenario = request.scenario;
-  if (arguments.command.empty() && scenario.applications.size() > 1)
-    return std::unexpected(
-        "the scenario has several applications, so give it a [[stub]] or a [[workload]] with `http` instead of options");
-  ApplicationSpec& subject =
-      arguments.command.empty() ? scenario.applications.front() : application_named(scenario, std::string{command_application});
+  std::string name{command_application};
+  if (arguments.command.empty()) name = scenario.applications.front().name;
+  if (arguments.command.empty() && scenario.applications.size() > 1) {
+    const std::vector<std::string> servers = likely_http_servers(scenario);
+    if (servers.size() != 1 || !arguments.http_stubs.empty() || arguments.port != 0)
+      return std::unexpected(
+          "the scenario has several applications, so give it a [[stub]] or a [[workload]] with `http` instead of options");
+    name = servers.front();
+  }
+  ApplicationSpec& subject = application_named(scenario, name);
   if (arguments.port != 0) subject.port = arguments.port;
   if (auto added = add_http_requests(arguments, subject, scenario); !added) return added;
   return add_http_stubs(arguments, subject, scenario);
@@ -181,7 +200,7 @@ std::optional<HttpObstacle> http_obstacle(const Baseline& baseline) {
       return HttpObstacle{"it accepted no HTTP request",
                           "send what it expects, with --http-request, --http-body and --http-header"};
     const auto awaits_port = [&](const scenarios::ReplicaResult& one) {
-      return one.awaits_port && one.node == result.findings.front().subject.node &&
+      return one.awaits_port && one.application == counts.application && one.node == result.findings.front().subject.node &&
              one.runs.back().end != scenarios::ProgramRun::End::exited;
     };
     if (result.findings.empty() || result.findings.front().code != "not_ready" ||

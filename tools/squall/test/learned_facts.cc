@@ -34,6 +34,11 @@ using scenarios::ProgramFacts;
 using scenarios::Scenario;
 using scenarios::TrafficProfile;
 
+bool has_retry_word(std::string_view text) {
+  return std::ranges::any_of(std::array{"retry", "RETRY", "dlt", "DLT", "dlq", "DLQ"},
+                             [&](const char* word) { return text.contains(word); });
+}
+
 bool has_check_command(const Scenario& scenario) {
   return std::ranges::any_of(scenario.applications, [](const ApplicationSpec& one) { return !one.check.empty(); });
 }
@@ -381,11 +386,12 @@ bool is_state_topic(const Scenario& scenario, const std::string& topic) {
 }
 
 bool is_retry_topic(const std::string& topic, const std::set<std::string>& read) {
+  // The main topic of orders.retry may be orders or orders.created.
+  const std::size_t last_word = topic.find_last_of("._-") + 1;
   return std::ranges::any_of(read, [&](const std::string& main) {
-    if (!topic.starts_with(main)) return false;
-    const std::string suffix = topic.substr(main.size());
-    return std::ranges::any_of(std::array{"retry", "RETRY", "dlt", "DLT", "dlq", "DLQ"},
-                               [&](const char* word) { return suffix.contains(word); });
+    const bool is_sibling = last_word > 0 && !has_retry_word(main) && main.starts_with(topic.substr(0, last_word));
+    if (!topic.starts_with(main) && !is_sibling) return false;
+    return has_retry_word(topic.substr(topic.starts_with(main) ? main.size() : last_word));
   });
 }
 

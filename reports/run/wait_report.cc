@@ -247,6 +247,9 @@ std::string WaitReport::detail_text(const WaitPart& part) const {
     if (time < part.length / 5) break;
     if (obstacle.kind == exited || (obstacle.kind == starting && obstacle.exit != not_recorded))
       return fmt::format(", after a fatal error of {}", node);
+    if (obstacle.kind == link_cut && obstacle.fault != not_recorded &&
+        result_.record.faults.at(obstacle.fault).kind == FaultKind::dns)
+      return fmt::format(", while the name of {} did not lead to it", node);
     if (obstacle.kind == replica_offline) return fmt::format(", with the replica on {} offline", node);
     if (obstacle.kind == loading_logs) return fmt::format(", with {} loading its logs", node);
     if (obstacle.kind == catching_up) return fmt::format(", with {} catching up", node);

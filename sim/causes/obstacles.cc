@@ -158,6 +158,10 @@ Obstacle Obstacles::link(RecordIndex peer, RecordIndex server) const {
     cut.fault = active_fault([&](const RecordedFault& one) { return blocks_link(one.kind) && one.is_between(peer, server); });
     return cut.fault == not_recorded ? Obstacle{} : cut;
   }
+  if (machines_->has_late_name(server)) {
+    cut.fault = active_fault([server](const RecordedFault& one) { return one.kind == FaultKind::dns && one.is_on(server); });
+    if (cut.fault != not_recorded) return cut;
+  }
   const FaultId id = machines_->cut_by(peer, server);
   cut.fault = record_.fault_with_id(id);
   return id == 0 ? Obstacle{} : cut;

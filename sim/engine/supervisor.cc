@@ -125,14 +125,18 @@ void Supervisor::started_serving(NodeIndex node) {
 }
 
 void Supervisor::start_failed(NodeIndex node, const std::string& reason, bool corrupt_metadata) {
+  bool awaits_format = false;  // a pod formats its empty disks by itself, so its user sees no error
   if (ServerNode* server = cluster_.server_at(node)) {
+    const NodeId id = server->plan->id;
+    awaits_format =
+        cluster_.scenario.kubernetes && corrupt_metadata && model_.atlas.wipes(id) > 0 && !model_.atlas.had_metadata_damage(id);
     server->dir_failed = true;
     server->metadata_damaged = corrupt_metadata;
     Check{checks_, metadata_loads_check}.expect(
         !corrupt_metadata || may_have_corrupt_metadata(*server), "corrupt", {.server = server->plan->id},
         "{} reports corrupt metadata at its start, but no fault has damaged it: {}", server->name, reason);
   }
-  cluster_.record.add_exit(node, cluster_.now(), reason, /*is_at_start=*/true);
+  if (!awaits_format) cluster_.record.add_exit(node, cluster_.now(), reason, /*is_at_start=*/true);
   cluster_.timeline.add(cluster_.now(), EntryKind::event, "failed to start: " + reason, cluster_.node_names[node]).code =
       EntryCode::start_failed;
 }

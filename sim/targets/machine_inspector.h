@@ -50,6 +50,8 @@ class MachineInspector {
   [[nodiscard]] virtual const MachineLoad& load(NodeIndex node) const = 0;
   // The fault that blocks all packets in one of the two directions; 0 if there is none.
   [[nodiscard]] virtual FaultId cut_by(NodeIndex one, NodeIndex other) const = 0;
+  // The node has moved, and its name does not give its new address yet.
+  [[nodiscard]] virtual bool has_late_name(NodeIndex node) const = 0;
   // The first call after `sample` costs O(connections).
   [[nodiscard]] virtual PathState path(NodeIndex client, NodeIndex server) = 0;
   [[nodiscard]] virtual bool is_throttled(NodeIndex client, NodeIndex server) const = 0;

@@ -63,11 +63,14 @@ class KubernetesFeature::Pods {
     follow_misrouted_clients();
   }
 
+  // A preload restarts the servers.
+  void forget_restarts() {
+    for (auto& [node, pod] : pods_) pod.backoff = {};
+  }
+
   void heal() {
-    for (auto& [node, pod] : pods_) {
-      pod.backoff = {};
-      publish(node);
-    }
+    forget_restarts();
+    for (const auto& [node, pod] : pods_) publish(node);
     sim::Network& network = simulation_.network();
     for (const sim::Stream* stream : misrouted_clients())
       network.reset_connections(*stream->sides[0].node, *stream->sides[1].node, 0);
@@ -113,7 +116,7 @@ class KubernetesFeature::Pods {
       reached<"kubernetes: a server outlasts its grace period">();
       run_.faults.inject_by_load({.kind = FaultKind::crash,
                                   .node = node,
-                                  .name = "grace-period",
+                                  .name = is_by_probe ? "liveness-probe" : "grace-period",
                                   .description = fmt::format("{} gets SIGKILL, because it still runs {} after SIGTERM",
                                                              cluster_.node_names[node], show(spec_.grace_period)),
                                   .is_by_load = is_by_probe});
@@ -244,6 +247,7 @@ KubernetesFeature::KubernetesFeature(ClusterRun& run) {
     if (const auto alive = weak.lock()) alive->process_ended(node.index());
   });
   run.hooks.on_sample([&pods] { pods.sample(); });
+  run.hooks.on(RunStage::started, [&pods] { pods.forget_restarts(); }, Turn::early);
   run.hooks.on(RunStage::heal, [&pods] { pods.heal(); });
   run.hooks.on(RunStage::before_recovery, [&pods] { pods.await_restarts(); }, Turn::early);
   run.hooks.on(RunStage::stop, [&pods] { pods.end(); }, Turn::late);

@@ -97,6 +97,11 @@ FaultId SimulatedMachines::cut_by(NodeIndex one, NodeIndex other) const {
   return 0;
 }
 
+bool SimulatedMachines::has_late_name(NodeIndex node) const {
+  const sim::AddressBook& addresses = simulation_.network().addresses();
+  return addresses.look_up(node) != addresses.address_of(node);
+}
+
 PathState SimulatedMachines::path(NodeIndex client, NodeIndex server) {
   if (!paths_) {
     paths_.emplace();

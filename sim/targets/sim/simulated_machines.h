@@ -21,6 +21,7 @@ class SimulatedMachines final : public MachineInspector {
   void sample() override;
   [[nodiscard]] const MachineLoad& load(NodeIndex node) const override { return machines_.at(node).load; }
   [[nodiscard]] FaultId cut_by(NodeIndex one, NodeIndex other) const override;
+  [[nodiscard]] bool has_late_name(NodeIndex node) const override;
   [[nodiscard]] PathState path(NodeIndex client, NodeIndex server) override;
   [[nodiscard]] bool is_throttled(NodeIndex client, NodeIndex server) const override;
 

@@ -55,6 +55,11 @@ class Addresses(Case):
         # The client first waits for the silent address, so it notices later.
         self.assertGreater(self.outage('dns_delay = "20s"'), 24)
 
+    def test_a_wait_names_the_late_name(self):
+        report = self.run_scenario(scenario('dns_delay = "25s"', '{ at = "2s", restart = { node = "broker.1", for = "1s" } }', replication=1))
+        self.assertRegex(report, r"likely cause .*broker-1 has a new address; its name gives the old one for 25s")
+        self.assertIn("while the name of broker-1 did not lead to it", report)
+
     def test_a_crash_keeps_the_address(self):
         crash = '{ at = "2s", crash = { node = "broker.1" } }'
         self.assertAlmostEqual(self.outage('dns_delay = "40s"', crash), self.outage(None, crash), delta=1)
@@ -85,6 +90,15 @@ class Restarts(Case):
         text = self.timeline(scenario("", ", ".join([*crashes, '{ at = "110s", restart = { node = "broker.1" } }']), "150s"))
         self.assertEqual([wait for _, wait in events(text, r"its next start waits for (\w+)")], ["10s", "20s", "40s"])
         self.assertTrue(any(111 < at < 125 for at, in events(text, "broker-1: node-started")))
+
+    def test_a_preload_is_no_restart(self):
+        source = scenario("", '{ at = "2s", crash = { node = "broker.1", for = "1s" } }', "10s").replace("partitions = 3,", 'partitions = 3, preload = "1MB",')
+        self.assertNotIn("CrashLoopBackOff", self.timeline(source))
+
+    def test_a_pod_formats_its_empty_disks_without_an_error(self):
+        faults = '{ at = "2s", wipe = { node = "broker.1", for = "1s" } }'
+        self.assertNotIn("fatal error", self.run_scenario(scenario("", faults, cluster="controllers = 3, combined = true")))
+        self.assertIn("not formatted", self.run_scenario(scenario(None, faults, cluster="controllers = 3, combined = true")))
 
     def test_ephemeral_volumes_lose_the_only_replica(self):
         restart = '{ at = "10s", restart = { node = "broker.1" } }'

@@ -185,7 +185,7 @@ class RunPageTest(unittest.TestCase):
         lost, acked = (sum(run["impact"][key] for run in runs) for key in ("records_lost", "records_acked"))
         worst = max(runs, key=lambda run: run["impact"]["outage_s"])
         self.assertRegex(self.squall("run", "s.toml", "--seeds", "1..2"),
-                         rf"\A.*{lost} of {acked} acknowledged records lost.*write outage {int(worst['impact']['outage_s'])}\S* \(seed {worst['seed']}\).*\n\Z")
+                         rf"\A(known differences: .*\n)?.*{lost} of {acked} acknowledged records lost.*write outage {int(worst['impact']['outage_s'])}\S* \(seed {worst['seed']}\).*\n\Z")
         brief = self.squall("run", "s.toml", "--brief")
         self.assertIn(runs[0]["impact"]["summary"], brief)
         self.assertLess(len(brief), len(self.squall("run", "s.toml", "--details")))

@@ -5,7 +5,7 @@ import signal
 import threading
 import time
 
-from confluent_kafka import Consumer
+from confluent_kafka import Consumer  # type: ignore
 
 MEMBERSHIPS: dict[str, dict[str, str]] = {
     "eager": {"partition.assignment.strategy": "range"},

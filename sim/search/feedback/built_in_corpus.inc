@@ -1,4 +1,5 @@
-// Written by tools/checks/fuzz_coverage.py --distil, except for the seeds below 100, each of which catches a written mutant.
+// Written by tools/checks/fuzz_coverage.py --distil, except for the seeds below 100, each of which catches a written mutant,
+// and the runs for kubernetes, which come from `squall fuzz --save-corpus`.
 R"(
 {"focus":"security","seed":763000601,"run_seed":763000601}
 {"focus":"all","seed":761000061,"run_seed":462049,"resamples":[{"prefix":"fault/2/","seed":905241},{"prefix":"disk patterns/","seed":976546}]}
@@ -205,4 +206,9 @@ R"(
 {"focus":"tiered","seed":761000212,"run_seed":761000212}
 {"focus":"all","seed":761000311,"run_seed":901015,"resamples":[{"prefix":"fault/","seed":648062}]}
 {"focus":"all","seed":761000054,"run_seed":480265,"resamples":[{"prefix":"fault/","seed":749455}]}
+{"focus":"kubernetes","seed":872000081,"run_seed":872000081}
+{"focus":"kubernetes","seed":872000129,"run_seed":872000129}
+{"focus":"kubernetes","seed":872000058,"run_seed":872000058}
+{"focus":"kubernetes","seed":872000023,"run_seed":872000023}
+{"focus":"kubernetes","seed":872000167,"run_seed":872000167}
 )"

@@ -195,6 +195,8 @@ std::map<std::string_view, PrinterSample> printer_samples() {
       {"cluster.disk", {"", "{ iops = 7 }"}},
       {"cluster.instance", {"", "'m5.large'"}},
       {"application.liveness", {"port = 1\n", "{ period = '7s' }"}},
+      {"application.mounts", {"image = 'a.tar'\n", "{ '/data' = 'data' }"}},
+      {"application.hosts", {"", "{ broker = 'kafka' }"}},
       {"kubernetes.liveness", {"", "{ period = '7s' }"}},
       {"liveness.command", {"", "['true']"}},
       {"liveness.http", {"", "'/health'"}},

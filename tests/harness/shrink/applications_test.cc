@@ -80,15 +80,18 @@ TEST(AimedFaults, EveryPatternIsValidAndDestroysNoData) {
   service.http_responses = service.stub_requests = service.requests["ShareFetch"] = 200;
   service.requests["OffsetFetch"] = service.requests["Heartbeat"] = service.requests["InitProducerId"] = 1;
   service.requests.erase("EndTxn");
-  service.uses_registry = service.uses_librdkafka = true;
+  service.uses_registry = service.uses_librdkafka = service.uses_tokens = service.may_get_repeats = true;
+  service.fed_topics = service.topics_to_recreate = {"in"};
   std::set<std::string_view> used;
   for (const ProgramFacts& facts : {busy_pipeline(), short_job, service}) {
-    AimedSearch search{{facts}, *choose_patterns({}, {}), 1};
-    for (int count = 0; count < 60; ++count) {
+    AimedSearch search{{facts}, *choose_patterns({"default", "bad-input"}, {}), 1};
+    for (int count = 0; count < 70; ++count) {
       const AimedRun run = search.next();
       used.insert(run.patterns.begin(), run.patterns.end());
       const Scenario scenario = scenario_of(run);
       for (const FaultSpec& fault : scenario.faults) EXPECT_EQ(fault_info(fault.kind).harm, Harm::none) << fault.name;
+      EXPECT_EQ(std::ranges::count(scenario.faults, FaultKind::recreate_topic, &FaultSpec::kind) > 0,
+                run.needs.deletes_records);
     }
   }
   EXPECT_EQ(used.size(), aimed_patterns().size());

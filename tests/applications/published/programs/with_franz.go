@@ -37,6 +37,20 @@ func produce(ctx context.Context, options []kgo.Opt) {
 	}
 }
 
+// Records without a key may go to any partition that has a leader.
+func produceKeyless(ctx context.Context, options []kgo.Opt) {
+	client, err := kgo.NewClient(options...)
+	check(err)
+	defer client.Close()
+	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+		client.Produce(context.Background(), kgo.StringRecord(fmt.Sprint(rand.Int63())), func(record *kgo.Record, err error) {
+			check(err)
+			fmt.Println("sent", string(record.Value))
+		})
+	}
+	check(client.Flush(context.Background()))
+}
+
 func transact(ctx context.Context, options []kgo.Opt) {
 	session, err := kgo.NewGroupTransactSession(append(options, kgo.TransactionalID("app-"+os.Getenv("SQUALL_REPLICA")),
 		kgo.ConsumerGroup("app"), kgo.ConsumeTopics("in"), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.RequireStableFetchOffsets())...)
@@ -63,5 +77,6 @@ func main() {
 	options := []kgo.Opt{kgo.SeedBrokers(strings.Split(os.Getenv("BOOTSTRAP_SERVERS"), ",")...), kgo.DefaultProduceTopic("out"),
 		kgo.RecordDeliveryTimeout(settings.RecordDeliveryTimeout), kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelWarn, nil))}
 	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	map[string]func(context.Context, []kgo.Opt){"producer": produce, "transactional": transact}[os.Args[1]](ctx, options)
+	map[string]func(context.Context, []kgo.Opt){"producer": produce, "keyless-producer": produceKeyless,
+		"transactional": transact}[os.Args[1]](ctx, options)
 }

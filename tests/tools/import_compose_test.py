@@ -30,7 +30,8 @@ class Compose(ScratchCase):
                    "B": "https://discord.com/api/webhooks/1/hunter", "C": "postgres://u:a,hunter@db/x", "D": "postgres://u:123/hunter@db/x",
                    "E": "https://u:12/hunter@api:8080/x", "F": "redis://:1,hunter@cache", "G": "https://blob.example/a?sv=1&sig=hunter",
                    "H": "run --webhook-url https://chat.example/hunter", "I": "http://a:80,http://u:hunter,1@b:80",
-                   "N": "postgres://app:p@ss?hunter@db/x?user=me@corp"}
+                   "N": "postgres://app:p@ss?hunter@db/x?user=me@corp", "P": 'postgres://app:"hunter"@db/x', "Q": '{"dsn":"postgres://app:a\\",hunter@db/x"}',
+                   "R": "https://u:hunter@api.example/x?me@corp.com"}
         plain = {"TOKEN_URL": "https://login.example/token", "WEBHOOK_URL": "http://api:8080/events", "SECRET_SERVICE_URL": "http://vault:8200",
                  "J": "http://api:8080/users/me@example.com", "K": "postgres://db:5432/x?user=me@corp", "L": "mongodb://a:1,b:2/x", "M": "http://npm:4873/@shop/a",
                  "O": '{"url":"http://api:8080","mail":"ops@shop.io"}'}
@@ -39,27 +40,35 @@ class Compose(ScratchCase):
         env = self.applications()["app"]["env"]
         self.assertEqual({name: env[name] for name in plain}, plain)
         self.assertRegex(env["D"], r"^postgres://u:[\w-]+@db/x$")
+        self.assertRegex(env["R"], r"^https://u:[\w-]+@api.example/x\?me@corp.com$")
         self.assertRegex(env["N"], r"^postgres://app:[\w-]+@db/x\?user=me@corp$")
         self.assertRegex(env["I"], r"^http://a:80,http://u:[\w-]+@b:80$")
 
     def test_a_mounted_script_creates_the_only_topics(self):
-        self.write("topics.sh", "#!/bin/bash\ncd /opt/kafka/bin\n./kafka-topics.sh --create --topic orders --partitions 5\n")
+        self.write("topics.sh", "#!/bin/bash\nKT=/opt/kafka-topics.sh\n$KT --create --topic logs\n$KT --create --topic orders --partitions 5\n"
+                                "# $KT --create --topic old\n")
         job = "  init: {image: apache/kafka, entrypoint: [bash, /topics.sh], volumes: ['./topics.sh:/topics.sh']}\n"
         self.imported(BROKER.replace("}", ", environment: {KAFKA_AUTO_CREATE_TOPICS_ENABLE: 'false'}}") + job + APP % "init")
-        self.assertEqual([(topic["name"], topic["partitions"]) for topic in self.scenario()["topic"]], [("orders", 5)])
+        self.assertEqual([(topic["name"], topic["partitions"]) for topic in self.scenario()["topic"]], [("logs", 3), ("orders", 5)])
         self.assertEqual(list(self.applications()), ["app"])
         self.assertEqual(str(self.scenario()["cluster"]["config"]["auto.create.topics.enable"]).lower(), "false")
+
+    def test_a_script_that_starts_a_program_is_no_topic_job(self):
+        self.write("run.sh", "kafka-topics --create --topic a\nexec ./worker\n")
+        self.imported(BROKER + "  app: {image: worker, command: [bash, /run.sh], volumes: ['./run.sh:/run.sh'], depends_on: [kafka]}\n")
+        self.assertEqual(list(self.applications()), ["app"])
 
     def test_paths_in_variables_and_the_names_of_the_registry_work_in_a_run(self):
         self.write("shared/names.py", "REGISTRY = 'http://ms-registry:8081/subjects'")
         self.write("certs/ca.pem", "")
-        self.write("app/main.py", "import names, os, urllib.request\nopen(os.environ['CA_FILE'])\nprint('got', urllib.request.urlopen(names.REGISTRY).read())")
-        self.write("Dockerfile", 'FROM python\nWORKDIR /app\nCOPY app .\nCOPY shared /lib/shared\nENV PYTHONPATH=/lib/shared:${PYTHONPATH} TAG=$BASE\n'
+        self.write("app/main.py", "import names, os, urllib.request\nopen(os.environ['CA_FILE'])\nopen(os.environ['DB'], 'w')\n"
+                                  "print('got', urllib.request.urlopen(names.REGISTRY).read())")
+        self.write("Dockerfile", 'FROM python\nWORKDIR /app\nCOPY app .\nCOPY shared /lib/shared\nENV PYTHONPATH=/lib/shared:${PYTHONPATH} TAG=a:$TAG_BASE\n'
                                  'CMD ["/usr/bin/python3", "main.py"]')
         text = (BROKER + "  registry: {image: confluentinc/cp-schema-registry, container_name: ms-registry}\n"
-                "  app: {build: ., volumes: ['./certs:/pem'], environment: {CA_FILE: /pem/ca.pem, URL_PATH: /orders}}\n")
+                "  app: {build: ., volumes: ['./certs:/pem', 'db:/db'], environment: {CA_FILE: /pem/ca.pem, DB: /db/a, URL_PATH: /app}}\n")
         self.assertIn("the variable TAG in the Dockerfile of app", self.notes(text, "ignored"))
-        self.assertEqual(self.applications()["app"]["env"]["URL_PATH"], "/orders")
+        self.assertEqual(self.applications()["app"]["env"]["URL_PATH"], "/app")
         self.assertIn("got b'[]'", self.squall(0, "run", "out/compose.toml", "--verbose", "--time", "virtual", "--set", "expect.requests_min=0"))
 
     def test_a_worker_has_no_port_and_its_volume_stays_in_the_run(self):
@@ -69,7 +78,7 @@ class Compose(ScratchCase):
         self.assertIn("Does api write to /var/log/api?", self.imported(text))
         api, worker = self.applications().values()
         self.assertEqual((api["port"], worker.get("port")), (8000, None))
-        self.assertEqual(worker["env"], {"DB": "sqlite:///${SQUALL_SHARED}/a.db", "DIR": "${SQUALL_SHARED}", "URL": "http://data/a"})
+        self.assertEqual(worker["env"], {"DB": "sqlite:///${SQUALL_SHARED}/volumes/data/a.db", "DIR": "${SQUALL_SHARED}/volumes/data", "URL": "http://data/a"})
 
     def test_a_malformed_topic_is_listed(self):
         text = "services:\n  kafka: {image: wurstmeister/kafka, environment: {KAFKA_CREATE_TOPICS: 'a:2:1,b:two:1,c:1:1 d:1:1,e:1:1:compact'}}\n" + APP % ""

@@ -69,7 +69,8 @@ bool add_created_topic(const std::string& command, ComposeTopics& topics) {
 
 void add_topics_of_script(const ComposeService& service, ComposeTopics& topics, Imported& result) {
   std::string script = fmt::to_string(fmt::join(service.command, " "));
-  RE2::GlobalReplace(&script, R"(\\\n)", " ");
+  RE2::GlobalReplace(&script, R"((?m)^\s*#.*|\\\n)", " ");
+  RE2::GlobalReplace(&script, R"(\n\s*([^\s-][^\n]*--create))", R"(;\1)");
   RE2::GlobalReplace(&script, R"(\s+)", " ");
   RE2::GlobalReplace(&script, R"(kafka-topics|rpk |;|&&)", "\n");
   re2::StringPiece rest{script};

@@ -130,7 +130,9 @@ class ComposeReader {
     if (service.is_built || !RE2::FullMatch(line, R"((?:(?:\S*/)?(?:ba)?sh\s+(?:-c\s+)?)*(\S+\.sh)\s*)", &script)) return;
     const std::filesystem::path local = service.files.local_path(script);
     const std::string text = local.empty() ? "" : tools::read_input_file(local.string(), bytes_max).value_or("");
-    if (RE2::PartialMatch(text, "kafka-topics|rpk .*topic create") && !RE2::PartialMatch(text, "kafka-server-start|/run\\b"))
+    const bool starts_a_program =
+        RE2::PartialMatch(text, R"(kafka-server-start|redpanda start|/run\b|\bexec\s|\b(python3?|java|node)\s)");
+    if (!starts_a_program && RE2::PartialMatch(text, "(?s)kafka-topics.*--create|rpk .*topic create"))
       service.command = secrets_.command({"sh", "-c", text});
   }
 
@@ -211,7 +213,7 @@ class ComposeReader {
     for (const auto& [name, value] : built.env) {
       if (RE2::FullMatch(name, "(LD_LIBRARY_|GO)?PATH|.*HOME")) continue;  // these describe the image's own file system
       std::string known = value;
-      RE2::GlobalReplace(&known, fmt::format(R"(:\$\{{?{0}\}}?|\$\{{?{0}\}}?:)", RE2::QuoteMeta(name)),
+      RE2::GlobalReplace(&known, fmt::format(R"(:\$(\{{{0}\}}|{0}\b)|\$(\{{{0}\}}|{0}):)", RE2::QuoteMeta(name)),
                          "");  // a list that it extends
       if (known.contains('$')) {
         result_.note(ignored, source["build"],
@@ -221,8 +223,15 @@ class ComposeReader {
       }
     }
     // A worker often shares the Dockerfile of a server, and does not listen.
-    if (source["command"] || source["entrypoint"]) return;
-    for (const std::string& port : built.ports) add_port(port, service);
+    const std::string line = fmt::to_string(fmt::join(service.command, " "));
+    for (const std::string& port : built.ports) {
+      if (!(source["command"] || source["entrypoint"]) || line.contains(port.substr(0, port.find('/')))) {
+        add_port(port, service);
+      } else if (!source["ports"] && !source["expose"]) {
+        result_.note(assumed, source,
+                     fmt::format("{} has its own command, so it does not listen on the port of its Dockerfile", service.name));
+      }
+    }
   }
 
   void read_environment(ComposeService& service) {

@@ -239,6 +239,14 @@ class ApplicationWriter {
     if (port > 0) text += fmt::format("port = {}\n", port);
     if (service.memory > 0) text += fmt::format("memory = \"{}\"\n", size_text(service.memory));
     text += order_lines(service, programs) + readiness_line(service, program) + stop_lines(service, program);
+    std::vector<std::string> moved;
+    for (const auto& [name, value] : program.env) {
+      if (program.replaced_image.empty() && service.env.contains(name)) moved.push_back(name);
+    }
+    if (!moved.empty())
+      result_.note(
+          assumed, service.source,
+          fmt::format("local paths replace those of the container of {}, in {}", service.name, tools::short_list(moved)));
     Variables env = program.env;
     if (program.replaced_image.empty()) env.insert(service.env.begin(), service.env.end());
     note_placeholders(service, env);

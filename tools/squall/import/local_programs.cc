@@ -149,11 +149,16 @@ std::string local_word(const std::string& word, const ContainerFiles& files, con
   return relative.has_parent_path() || relative == "." ? relative.string() : "./" + relative.string();
 }
 
+bool may_name_url_path(const std::string& variable) {
+  return RE2::FullMatch(variable, "(?i)(.*_)?((context|base|url|api|root|servlet)_?path|prefix|route|endpoint)");
+}
+
 // The variables that name files of the container, with the local paths.
 Variables local_path_variables(const ComposeService& service, const fs::path& directory) {
   Variables changed;
   for (const auto& [name, value] : service.env) {
-    if (!RE2::FullMatch(name, "(?i).*(path|file|dir|directory|folder|location|config)")) continue;
+    if (may_name_url_path(name) || !RE2::FullMatch(name, "(?i).*path|(.*_)?(file|dir|directory|folder|location|config)"))
+      continue;
     std::vector<std::string> paths;
     std::istringstream list{value};
     for (std::string path; std::getline(list, path, ':');)
@@ -170,14 +175,16 @@ void place_named_volumes(const ComposeService& service, LocalProgram& program) {
     if (!RE2::FullMatch(volume.source, R"(\w[\w.-]*)") || volume.target.contains("node_modules")) continue;
     const std::string target = (fs::path{volume.target} / "").parent_path();
     const RE2 inside{fmt::format(R"((|[\w+]+:(?://+)?){}(|/.*))", RE2::QuoteMeta(target))};
+    const std::string folder = "${SQUALL_SHARED}/volumes/" + volume.source;
     bool is_placed = false;
     for (const auto& [name, value] : service.env) {
-      if (std::string scheme, rest; RE2::FullMatch(value, inside, &scheme, &rest)) {
-        program.env[name] = fmt::format("{}${{SQUALL_SHARED}}{}", scheme, rest);
+      if (std::string scheme, rest; !may_name_url_path(name) && RE2::FullMatch(value, inside, &scheme, &rest)) {
+        program.env[name] = fmt::format("{}{}{}", scheme, folder, rest);
         is_placed = true;
       }
     }
-    if (!is_placed) program.unplaced_volumes.push_back(target);
+    if (is_placed && program.setup.empty()) program.setup = {"mkdir", "-p"};
+    is_placed ? program.setup.push_back(folder) : program.unplaced_volumes.push_back(target);
   }
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <re2/re2.h>
 
+#include <algorithm>
 #include <array>
 
 namespace squall::imports {
@@ -76,7 +77,7 @@ std::string SecretMask::if_named(std::string_view name, const std::string& value
 // `rest` follows the scheme.
 std::string SecretMask::masked_url(const std::string& rest, bool is_http) {
   // A password may have any character. It ends at the last `@` before the query.
-  static const RE2 with_password{R"(([^/:]*:)([^@]*(?:@[^@?]*(?:\?[^@=?]*)*)*)(@.*))"};
+  static const RE2 with_password{R"(([^/:]*:)([^@]*(?:@[^@?/]*(?:\?[^@=?/]*)*|@[^@?]*)*)(@.*))"};
   // A webhook has its token in the path, and a signed address in the query.
   static const RE2 webhook{
       R"(^((?:hooks?\.[^/]*|[^/]*\.webhook\.[^/]*|[^/]*\.[^/]*/(?:[^?]*/)?(?:webhooks?|hooks))/|api\.telegram\.org/bot)([^"',;]+))"};
@@ -95,7 +96,7 @@ std::string SecretMask::masked_url(const std::string& rest, bool is_http) {
   return text;
 }
 
-// A URL ends at a space, a double quote or the next URL, because its password may have a comma.
+// A URL ends at a space, with its JSON string or at the next URL, because its password may have a comma.
 std::string SecretMask::within_urls(const std::string& text) {
   constexpr std::string_view separator = "://";
   std::string result;
@@ -105,7 +106,9 @@ std::string SecretMask::within_urls(const std::string& text) {
     const bool is_http = result.ends_with("http") || result.ends_with("https");
     at += separator.size();
     const std::string_view rest = std::string_view{text}.substr(at, text.find(separator, at) - at);
-    const std::string url{rest.substr(0, rest.find_first_of(" \t\r\n\""))};
+    std::string url{rest.substr(0, rest.find_first_of(" \t\r\n"))};
+    const bool is_in_string = std::ranges::count(result, '"') % 2 == 1;
+    if (std::string inside; is_in_string && RE2::PartialMatch(url, R"re(^((?:[^"\\]|\\.)*)"[,}\]])re", &inside)) url = inside;
     result.append(separator).append(masked_url(url, is_http));
     copied = at + url.size();
   }

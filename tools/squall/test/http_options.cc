@@ -113,7 +113,7 @@ std::expected<void, std::string> add_http_stubs(const TestArguments& arguments, 
   return {};
 }
 
-// Those with a port. Of several, one that another waits for is taken for a database.
+// Those with a port. One that another waits for is taken for a database.
 std::vector<std::string> likely_http_servers(const Scenario& scenario) {
   std::vector<std::string> names;
   for (const ApplicationSpec& one : scenario.applications) {
@@ -123,7 +123,7 @@ std::vector<std::string> likely_http_servers(const Scenario& scenario) {
     return std::ranges::any_of(scenario.applications,
                                [&](const ApplicationSpec& one) { return std::ranges::count(one.after, name) > 0; });
   };
-  if (names.size() > 1) std::erase_if(names, is_awaited);
+  std::erase_if(names, is_awaited);
   return names;
 }
 

@@ -84,7 +84,7 @@ class Roles(AwsTest):
     def test_an_upload_continues_after_expired_token_with_the_rotated_token_file(self):
         def expire(request):
             self.record(request)
-            self.token.write_text("rotated\n")
+            pathlib.Path(self.file(b"rotated\n")).replace(self.token)  # in one step, because a refresh may read it meanwhile
             return request.operation == "part" and "ROLE1/" in request.headers["authorization"] and request.error(400, "ExpiredToken")
 
         self.s3.hook = expire

@@ -265,7 +265,7 @@ class ComposeReader {
       if (volume.kind() == Yaml::Kind::map) {
         from = expand_(volume["source"]);
         to = expand_(volume["target"]);
-        if (volume["type"].text() == "bind" && !RE2::PartialMatch(from, "^[./~]")) from = "./" + from;
+        if (volume["type"].text() == "bind" && !RE2::PartialMatch(from, "^[./~]")) from.insert(0, "./");
       } else if (!RE2::PartialMatch(expand_(volume), "^([^:]+):([^:]+)", &from, &to)) {
         to = expand_(volume);
       }

@@ -90,14 +90,13 @@ def copier():
     consumer.close()
 
 
-def one_shot():
-    """Writes each record with a new producer, which never has stale metadata."""
+def without_acks():
+    """Gets no Produce response, so it cannot meet a leadership error."""
+    producer = confluent_kafka.Producer(settings() | {"acks": 0})
     while True:
-        producer = confluent_kafka.Producer(settings())
         producer.produce("out", b"x")
-        producer.flush()
-        del producer
-        time.sleep(3)
+        producer.poll(0)
+        time.sleep(0.5)
 
 
 def echo():

@@ -159,8 +159,9 @@ class Routine(Case):
         self.run_scenario(COPIER + outcome + application("app", "copier deduplicates"), "10s")
 
     def test_a_pattern_counts_only_if_its_error_was_met(self):
-        options = ("--json", "--rounds", "1", "--faults", "leader-moves")
-        self.assertEqual(self.squall(1, "test", *options, "--", sys.executable, PROGRAMS, "one_shot")["patterns"], {"leader-moves": 0})
+        options = ("--json", "--rounds", "1", "--faults", "leader-moves", "--allow", "acknowledged_records_lost")
+        report = self.squall(1, "test", *options, "--", sys.executable, PROGRAMS, "without_acks")
+        self.assertEqual((report["verdict"], report["patterns"]), ("did-nothing", {"leader-moves": 0}))
         self.assertEqual(self.search(0, "copier", "--faults leader-moves")["patterns"], {"leader-moves": 1})
 
     def test_the_errors_met_belong_to_their_fault(self):

@@ -8,7 +8,9 @@
 namespace squall::tools {
 
 inline void add_test_http_options(CLI::App& command, TestArguments& test) {
-  command.add_option("--http-request", test.http_requests, "send the program requests such as 'POST /orders'; may be repeated")
+  command
+      .add_option("--http-request", test.http_requests,
+                  "send the program requests such as 'POST /orders' or 'POST http://NAME/orders'; may be repeated")
       ->allow_extra_args(false);
   command.add_option("--http-body", test.http_body, "template of their bodies (default: JSON with a unique id)")
       ->needs("--http-request");

@@ -98,7 +98,7 @@ class KubernetesFeature::Pods {
     RestartBackoff backoff{};
     std::function<void()> end_backoff{};
     std::int64_t probe_stops_after_heal = 0;
-    // Of the process that the last sample saw.
+    // The fields below describe the server process that ran at the last sample.
     std::uint32_t incarnation = 0;
     Instant started{};
     Instant next_probe{};

@@ -77,9 +77,11 @@ void ProgressLine::show(std::uint64_t seed, const scenarios::Progress& progress)
   if (!is_status_due()) return;
   const Duration at = progress.at.time_since_epoch();
   const std::string share = at < duration_ ? fmt::format(" ({}%)", at / (duration_ / 100 + Duration{1})) : "";
-  const std::string line =
-      fmt::format("seed {}: {} at {}{}, {} acknowledged, {} read", seed, progress.phase, scenarios::show_time(progress.at),
-                  share, progress.tally.records_acked * factor_, progress.tally.records_read * factor_);
+  std::string line = fmt::format("seed {}: {} at {}{}", seed, progress.phase, scenarios::show_time(progress.at), share);
+  // The tally counts only the simulated workloads, and not applications.
+  if (progress.tally.records_acked + progress.tally.records_read > 0)
+    line += fmt::format(", {} acknowledged, {} read", progress.tally.records_acked * factor_,
+                        progress.tally.records_read * factor_);
   show_status(line);
 }
 

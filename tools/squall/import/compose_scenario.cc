@@ -54,7 +54,10 @@ class ApplicationWriter {
     if (programs.size() > applications_max) fail_at_limit(programs);
     std::string text;
     for (const ComposeService& service : services_) {
-      if (programs.contains(service.name)) text += table_of(service, programs);
+      if (!programs.contains(service.name)) continue;
+      if (text.empty())
+        result_.note(assumed, service.source, "a service that fails is restarted, and its files last only for one run");
+      text += table_of(service, programs);
     }
     return text;
   }
@@ -237,6 +240,11 @@ class ApplicationWriter {
     std::int64_t port = addresses_.used_port(service);
     if (port == 0) port = program.port > 0 || service.ports.empty() ? program.port : service.ports.front();
     if (port > 0) text += fmt::format("port = {}\n", port);
+    if (port > 0 && service.source["ports"] && (service.is_built || addresses_.uses_kafka(service)))
+      result_.note(
+          question, service.source["ports"],
+          fmt::format("Does {0} take HTTP requests? Send them with --http-request 'POST http://{0}/PATH' --http-body JSON.",
+                      application_name(service.name)));
     if (service.memory > 0) text += fmt::format("memory = \"{}\"\n", size_text(service.memory));
     text += order_lines(service, programs) + readiness_line(service, program) + stop_lines(service, program);
     std::vector<std::string> moved;
@@ -271,7 +279,6 @@ void write_compose_scenario(std::vector<ComposeService> services, const std::fil
   text += compose_cluster_text(services, result);
   text +=
       ApplicationWriter{std::move(services), std::filesystem::weakly_canonical(std::filesystem::absolute(out)), result}.write();
-  result.note(assumed, source, "a service that fails is restarted, and its files last only for one run");
   result.has_applications = true;
   result.files.push_back({"compose.toml", std::move(text), source});
 }

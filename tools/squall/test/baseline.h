@@ -19,6 +19,7 @@ struct Baseline {
   scenarios::RunResult result{};
   double wall_seconds = 0;
   std::set<std::string> fed_topics{};      // by Squall's choice, and not by the scenario file
+  std::set<std::string> unfed_topics{};    // a run failed while they had default records, and the services have other work
   std::set<std::string> repeating_jobs{};  // producers that send the same records again at each start
   bool has_default_records = false;
   bool has_inferred_outcomes = false;

@@ -65,24 +65,33 @@ std::expected<scenarios::FeedSpec, std::string> request_content(const TestArgume
   return content;
 }
 
-std::expected<void, std::string> add_http_requests(const TestArguments& arguments, ApplicationSpec& subject,
+// `subject` gets the requests that name no application. It is null if there is no obvious one.
+std::expected<void, std::string> add_http_requests(const TestArguments& arguments, ApplicationSpec* subject,
                                                    Scenario& scenario) {
-  static const RE2 form{"(?:([^/ ]+) +)?([/{].*)"};
+  static const RE2 form{R"((?:([^/ ]+) +)?(?:http://([\w.-]+))?([/{].*))"};
   const auto content = request_content(arguments);
   if (!content) return std::unexpected(content.error());
   for (const std::string& text : arguments.http_requests) {
     HttpFeedSpec& feed = scenario.http_feeds.emplace_back();
-    if (!RE2::FullMatch(text, form, &feed.method, &feed.path))
+    if (!RE2::FullMatch(text, form, &feed.method, &feed.application, &feed.path))
       return std::unexpected(fmt::format(
           "--http-request: \"{}\" must be a method and a path, such as 'POST /orders'; the port goes in --port", text));
     if (feed.method.empty()) feed.method = "POST";
-    feed.application = subject.name;
+    if (feed.application.empty() && subject != nullptr) feed.application = subject->name;
+    const auto server = std::ranges::find(scenario.applications, feed.application, &ApplicationSpec::name);
+    if (server == scenario.applications.end()) {
+      std::vector<std::string_view> names;
+      for (const ApplicationSpec& one : scenario.applications) names.emplace_back(one.name);
+      return std::unexpected(
+          fmt::format("--http-request: \"{}\" must name its application, as in '{} http://NAME{}'; the names are {}", text,
+                      feed.method, feed.path, fmt::join(names, ", ")));
+    }
     feed.records = *content;
     feed.records.first_n = ((std::ssize(scenario.http_feeds) - 1) * 1'000'000) + 1;  // keeps their ids apart
     const scenarios::FeedSpec whole = scenarios::request_feed_of(feed);
     if (const auto made = scenarios::FeedRecords::create_requests(whole); !made)
       return std::unexpected("--http-request: " + made.error().message);
-    if (subject.port == 0) subject.port = default_http_port;
+    if (server->port == 0) server->port = default_http_port;
   }
   return {};
 }
@@ -127,11 +136,13 @@ std::vector<std::string> likely_http_servers(const Scenario& scenario) {
   return names;
 }
 
-// The applications that listen, but get no requests from Squall or from another application.
+// The likely HTTP servers, if Squall sends no requests.
 std::vector<std::string> idle_listeners(const Baseline& baseline) {
   std::vector<std::string> sentences;
+  const std::vector<std::string> servers = likely_http_servers(baseline.scenario);
   for (const auto& [name, ports] : baseline.result.applications->listened_ports) {
-    if (baseline.scenario.applications.size() == 1 && baseline.scenario.http_feeds.empty())
+    const bool is_server = baseline.scenario.applications.size() == 1 || std::ranges::count(servers, name) > 0;
+    if (is_server && baseline.scenario.http_feeds.empty())
       sentences.push_back(fmt::format("{} listens on port {}", name, fmt::join(ports, " and ")));
   }
   return sentences;
@@ -160,14 +171,14 @@ std::expected<void, std::string> read_http_options(const TestArguments& argument
   if (arguments.command.empty()) name = scenario.applications.front().name;
   if (arguments.command.empty() && scenario.applications.size() > 1) {
     const std::vector<std::string> servers = likely_http_servers(scenario);
-    if (servers.size() != 1 || !arguments.http_stubs.empty() || arguments.port != 0)
-      return std::unexpected(
-          "the scenario has several applications, so give it a [[stub]] or a [[workload]] with `http` instead of options");
+    if (!arguments.http_stubs.empty() || arguments.port != 0)
+      return std::unexpected("the scenario has several applications, so give it a [[stub]] or a `port` instead of options");
+    if (servers.size() != 1) return add_http_requests(arguments, nullptr, scenario);
     name = servers.front();
   }
   ApplicationSpec& subject = application_named(scenario, name);
   if (arguments.port != 0) subject.port = arguments.port;
-  if (auto added = add_http_requests(arguments, subject, scenario); !added) return added;
+  if (auto added = add_http_requests(arguments, &subject, scenario); !added) return added;
   return add_http_stubs(arguments, subject, scenario);
 }
 

@@ -201,6 +201,7 @@ std::string profile_sentence(const TrafficProfile& profile) {
 std::string outcome_source_text(const scenarios::OutcomeSource& source) {
   if (source.is_http()) return describe(source);
   if (source.topic == "*") return "an output topic";
+  if (names_all_topics(source)) return "one of " + describe(source);
   if (!source.topic.empty()) return "topic " + source.topic;
   if (!source.file.empty()) return "file " + source.file;
   return "the output of " + (source.output.empty() ? command_text(source.command) : source.output);
@@ -285,6 +286,26 @@ void describe_last_error(const Baseline& baseline, reports::TestSetup& setup) {
     setup.learned.push_back(fmt::format("the last line on stderr of {}: {}", last->node, without_middle(last->text, size_max)));
 }
 
+// A run that exercises only a program's error handling says little about its normal work.
+void describe_rejected_input(const Baseline& baseline, reports::TestSetup& setup) {
+  for (const std::string& topic : baseline.unfed_topics) {
+    setup.not_checked.push_back(
+        fmt::format("records in {0}, which stays empty because a run with default records failed: add --feed {0}=FILE", topic));
+  }
+  const auto is_error_topic = [](const auto& one) { return has_retry_word(one.first) || one.first.contains("dead"); };
+  for (const TrafficProfile& profile : profiles_of(baseline.result)) {
+    std::int64_t read = 0;
+    for (const auto& one : profile.topics_read) read += is_error_topic(one) ? 0 : one.second.records;
+    for (const auto& one : profile.topics_written) {
+      if (read == 0 || !is_error_topic(one) || 10 * one.second.records < 9 * read) continue;
+      setup.not_checked.push_back(fmt::format(
+          "the normal work of {}, which read {} and wrote {} to {}: give it input that it accepts, with --value, --feed or "
+          "--http-body",
+          profile.application, counted(read, "record"), one.second.records, one.first));
+    }
+  }
+}
+
 void describe_outcomes(const Baseline& baseline, reports::TestSetup& setup) {
   const std::vector<OutcomeSpec>& outcomes = baseline.scenario.outcomes;
   for (const OutcomeSpec& outcome : outcomes) {
@@ -294,7 +315,7 @@ void describe_outcomes(const Baseline& baseline, reports::TestSetup& setup) {
     setup.checked.push_back(fmt::format("{}, from {}", fmt::join(outcome.promises(), " and "), path));
     if (baseline.has_inferred_outcomes) setup.learned.push_back("every record gets from " + path);
   }
-  const auto takes_any_topic = [](const OutcomeSpec& one) { return one.results.front().topic == "*"; };
+  const auto takes_any_topic = [](const OutcomeSpec& one) { return names_all_topics(one.results.front()); };
   std::set<std::string> outputs;
   for (const TrafficProfile& profile : profiles_of(baseline.result)) {
     for (const auto& [topic, use] : profile.topics_written) {
@@ -496,6 +517,7 @@ reports::TestSetup describe_setup(const TestArguments& arguments, const Baseline
   if (programs.registry.requests > 0)
     setup.not_checked.emplace_back("schema compatibility: Squall's registry accepts every valid schema");
   describe_http(baseline, setup);
+  describe_rejected_input(baseline, setup);
   describe_outcomes(baseline, setup);
   const auto profiles = profiles_of(baseline.result);
   if (!arguments.aborts && !baseline.fed_topics.empty() && std::ranges::any_of(profiles, &TrafficProfile::reads_uncommitted)) {

@@ -4,11 +4,13 @@
 #include <chrono>
 #include <utility>
 
+#include "sim/features/applications/outcome/record_ids.h"
 #include "sim/features/applications/result/applications_result.h"
 #include "sim/features/applications/traffic/application_report.h"
 #include "sim/scenario/language/print.h"
 #include "tools/squall/test/schema_options.h"
 #include "tools/squall/test/topic_roles.h"
+#include "tools/squall/test/untestable.h"
 
 namespace squall::tools {
 
@@ -51,6 +53,8 @@ void ScenarioDraft::adapt(bool is_discovery) {
   adapt_to_offset_resets();
   adapt_to_commits();
   if (!is_discovery && !baseline_.scenario.feeds.empty()) adapt_to_consumers();
+  adapt_request_rates();
+  remove_harmful_feeds();
   add_outcome_of_options();
 }
 
@@ -58,6 +62,7 @@ Json ScenarioDraft::save() const {
   return Json::object({{"scenario", print_scenario(draft_)},
                        {"written", Json::array(written_)},
                        {"fed", Json::array(baseline_.fed_topics)},
+                       {"unfed", Json::array(baseline_.unfed_topics)},
                        {"default_records", baseline_.has_default_records}});
 }
 
@@ -68,6 +73,7 @@ bool ScenarioDraft::restore(JsonView saved) {
   draft_ = std::move(*parsed);
   for (const JsonView topic : saved["written"].elements()) written_.emplace(topic.string().value_or(""));
   for (const JsonView topic : saved["fed"].elements()) baseline_.fed_topics.emplace(topic.string().value_or(""));
+  for (const JsonView topic : saved["unfed"].elements()) baseline_.unfed_topics.emplace(topic.string().value_or(""));
   baseline_.has_default_records = saved["default_records"].boolean().value_or(false);
   return true;
 }
@@ -105,7 +111,7 @@ void ScenarioDraft::adapt_topics() {
   if (request_.outcome) outcomes.push_back(*request_.outcome);
   for (const scenarios::OutcomeSpec& outcome : outcomes) {
     for (const scenarios::OutcomeSource& results : outcome.results) {
-      if (!results.topic.contains('*')) used.insert(results.topic);
+      if (!results.topic.contains('*') && !names_all_topics(results)) used.insert(results.topic);
     }
   }
   for (const auto* topics : {&used, &read, &written_}) {
@@ -164,7 +170,7 @@ void ScenarioDraft::choose_fed_topics(const std::set<std::string>& read) {
   std::map<Role, std::vector<std::string>> candidates;
   for (const std::string& topic : read) {
     if (written_.contains(topic) || !is_user_topic(topic) || baseline_.fed_topics.contains(topic) ||
-        is_retry_topic(topic, read))
+        baseline_.unfed_topics.contains(topic) || is_retry_topic(topic, read))
       continue;
     const auto is_input = [&](const TrafficProfile& one) { return is_group_input(one, topic); };
     const auto compacts = [&](const TrafficProfile& one) { return one.topics_compacted.contains(topic); };
@@ -188,8 +194,32 @@ void ScenarioDraft::choose_fed_topics(const std::set<std::string>& read) {
   }
   // A topic between two stages looks like an input until the first stage has work.
   for (const std::string& topic : written_) {
-    if (draft_.feeds.size() < 2 || request_.feeds.contains(topic) || baseline_.fed_topics.erase(topic) == 0) continue;
-    std::erase_if(draft_.feeds, [&](const FeedSpec& feed) { return feed.topic == topic; });
+    if (draft_.feeds.size() > 1 || is_self_driven()) remove_chosen_feed(topic);
+  }
+}
+
+// Whether the services give each other work without any feed.
+bool ScenarioDraft::is_self_driven() const {
+  const auto is_source = [](const TrafficProfile& one) { return one.topics_read.empty() && !one.topics_written.empty(); };
+  return profiles().size() > 1 && (!draft_.http_feeds.empty() || std::ranges::any_of(profiles(), is_source));
+}
+
+bool ScenarioDraft::remove_chosen_feed(const std::string& topic) {
+  if (request_.feeds.contains(topic) || baseline_.fed_topics.erase(topic) == 0) return false;
+  std::erase_if(draft_.feeds, [&](const FeedSpec& feed) { return feed.topic == topic; });
+  baseline_.has_default_records = std::ranges::any_of(draft_.feeds, [this](const FeedSpec& feed) {
+    return baseline_.fed_topics.contains(feed.topic) && feed.file.empty() && !feed.value;
+  });
+  return true;
+}
+
+// A service may read a topic that the others write only rarely, and need not understand Squall's default records there.
+void ScenarioDraft::remove_harmful_feeds() {
+  if (result().findings.empty() || !is_self_driven()) return;
+  const std::string_view check = result().findings.front().check;
+  if (!scenarios::judges_applications(check) || advice_on_records(baseline_, check, "").empty()) return;
+  for (const FeedSpec& feed : baseline_.scenario.feeds) {
+    if (!feed.value && feed.file.empty() && remove_chosen_feed(feed.topic)) baseline_.unfed_topics.insert(feed.topic);
   }
 }
 
@@ -269,21 +299,41 @@ bool ScenarioDraft::should_always_restart(const TrafficProfile& profile) const {
          has_input(profile, draft_) && std::ranges::any_of(profile.groups, commits);
 }
 
+bool ScenarioDraft::needs_slower_input(const TrafficProfile& profile) const {
+  return profile.last_request_at - result().applications->load_ended_at > std::chrono::seconds{45} && arguments_.rate.empty() &&
+         result().verdict != Verdict::failed;
+}
+
+// 70% of what the program managed of the default 10 records a second.
+scenarios::Value ScenarioDraft::sustainable_rate(const TrafficProfile& profile) const {
+  const std::int64_t percent =
+      70 * baseline_.scenario.run.duration / (profile.last_request_at - result().applications->ready_at);
+  return scenarios::Value::fixed(std::max<std::int64_t>(percent, 1) * 100, scenarios::Unit::rate);
+}
+
+// A server may accept requests faster than the consumers behind it can handle them.
+void ScenarioDraft::adapt_request_rates() {
+  const auto slowest = std::ranges::max_element(profiles(), {}, &TrafficProfile::last_request_at);
+  if (has_slowed_requests_ || !needs_slower_input(*slowest) || !arguments_.http_file.empty()) return;
+  // Those of --http-request are the last.
+  for (scenarios::HttpFeedSpec& feed : std::span{draft_.http_feeds}.last(arguments_.http_requests.size()))
+    feed.records.rate = sustainable_rate(*slowest);
+  has_slowed_requests_ = true;
+}
+
 void ScenarioDraft::adapt_to_consumers() {
   const scenarios::ApplicationsResult& programs = *result().applications;
   for (const TrafficProfile& profile : profiles()) {
     const bool completed = has_completed(programs, profile.application);
     if (completed && should_always_restart(profile)) application_named(draft_, profile.application).restart = "always";
-    const bool is_slow = profile.last_request_at - programs.load_ended_at > std::chrono::seconds{45} && !has_slowed_down_ &&
-                         arguments_.rate.empty() && result().verdict != Verdict::failed;
+    const bool is_slow = needs_slower_input(profile) && !has_slowed_down_;
     for (FeedSpec& feed : draft_.feeds) {
       if (!is_own_input(feed, profile)) continue;
       if (completed && !should_always_restart(profile)) {  // a batch job
         feed.count = feed.file.empty() ? 100 : 0;
         feed.preload = INT64_MAX;
       } else if (is_slow && feed.file.empty()) {
-        const std::int64_t percent = 70 * draft_.run.duration / (profile.last_request_at - programs.ready_at);
-        feed.rate = scenarios::Value::fixed(std::max<std::int64_t>(percent, 1) * 100, scenarios::Unit::rate);
+        feed.rate = sustainable_rate(profile);
         feed.preload = std::min<std::int64_t>(feed.preload, 15);
         has_slowed_down_ = true;
       }

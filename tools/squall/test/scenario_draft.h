@@ -40,6 +40,10 @@ class ScenarioDraft {
   void adopt_requested_settings();
   void adapt_state_topics();
   void choose_fed_topics(const std::set<std::string>& read);
+  [[nodiscard]] bool is_self_driven() const;
+  // Returns false if the user has asked for that feed, or if there is none.
+  bool remove_chosen_feed(const std::string& topic);
+  void remove_harmful_feeds();
   void separate_feed_numbers();
   void adapt_duration();
   void adapt_to_offset_resets();
@@ -47,6 +51,9 @@ class ScenarioDraft {
   [[nodiscard]] bool commits_one_too_low(const scenarios::TrafficProfile& profile) const;
   void adapt_to_commits();
   [[nodiscard]] bool is_own_input(const scenarios::FeedSpec& feed, const scenarios::TrafficProfile& profile) const;
+  [[nodiscard]] bool needs_slower_input(const scenarios::TrafficProfile& profile) const;
+  [[nodiscard]] scenarios::Value sustainable_rate(const scenarios::TrafficProfile& profile) const;
+  void adapt_request_rates();
   void adapt_to_consumers();
   void add_outcome_of_options();
 
@@ -57,6 +64,7 @@ class ScenarioDraft {
   std::set<std::string> written_;  // topics, in any run so far
   std::set<std::string> created_;
   bool has_slowed_down_ = false;
+  bool has_slowed_requests_ = false;
 };
 
 }  // namespace squall::tools

@@ -272,10 +272,13 @@ class ApplicationTest {
         continue;
       }
       const Json silences = report_of(failed->run.failure)["applications"]["silences"];
-      const bool is_silent = !silences.elements().empty();
-      const std::optional<bool> has_ended_work = is_silent ? forgets_ended_work(failed->run, silences) : false;
-      if (!has_ended_work) return std::unexpected(keep_undecided_silence(failed->run));
-      if (*has_ended_work) {
+      const std::optional<bool> has_ended_work =
+          silences.elements().empty() ? false : forgets_ended_work(failed->run, silences);
+      if (!has_ended_work && failed->run.failure.check == "no_progress")
+        return std::unexpected(keep_undecided_silence(failed->run));
+      // Any other failure stands without the silence, and gets the usual run without faults.
+      const bool is_silent = has_ended_work && !silences.elements().empty();
+      if (has_ended_work == true) {
         faults.repeat(std::move(*failed));
         continue;
       }

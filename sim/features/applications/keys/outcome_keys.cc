@@ -94,7 +94,8 @@ Keys keys_of(OutcomeSource& spec) {
   Keys keys{"outcome source",
             "`inputs` and `results` of an [[outcome]]. Set one of `topic`, `file`, `command`, `output`, `requests` and `stub`",
             &spec.place};
-  keys.add("topic", &spec.topic, any_text(), "", "the committed records of a topic; * matches any part of a name");
+  keys.add("topic", &spec.topic, any_text(), "",
+           "the committed records of a topic; * matches any part of a name, and !(a|b) any topic but these");
   keys.add("file", &spec.file, any_text(), "", R"(the lines of all files that match, such as "${SQUALL_SCRATCH}/*.txt")");
   keys.add("command", "", "the lines that this command prints at the end of the run")
       .reads([&](Section& in, KeyName key) { spec.command = parse_command_words(in, key); })

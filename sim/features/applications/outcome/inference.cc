@@ -1,6 +1,7 @@
 #include "sim/features/applications/outcome/inference.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -209,6 +210,28 @@ std::optional<InferredOutcome> infer_from_place(const InferenceInput& seen, cons
   return inferred;
 }
 
+// In a pipeline, the topics before the input topic have the same ids. Empty if there is no such topic.
+std::optional<SourceRecords> without_earlier_stages(const InferenceInput& seen, const SourceRecords& topics) {
+  const std::optional<DetectedIds> ids = detect_ids(seen.inputs, topics);
+  if (!ids) return std::nullopt;
+  OutcomeRecords records{seen.inputs, {topics}};
+  records.inputs.source.id = ids->input;
+  records.results.front().source.id =
+      ids->evidence == IdEvidence::distinctive ? std::vector<std::string>{"contains"} : ids->result;
+  const MatchedRecords matched{records};
+  std::set<std::string> earlier;
+  for (const MatchedRecord& input : matched.inputs) {
+    for (const PlacedRecord& result : input.group->results) {
+      if (input.rank == 1 && result.record->at < input.record->at) earlier.insert(result.stream->name);
+    }
+  }
+  if (earlier.empty()) return std::nullopt;
+  SourceRecords later = topics;
+  later.source.topic = fmt::format("!({})", fmt::join(earlier, "|"));
+  std::erase_if(later.streams, [&](const RecordStream& one) { return earlier.contains(one.name); });
+  return later;
+}
+
 // Replaces each word that has a digit, such as a replica's number, a process id or a date.
 std::string with_wildcards_for_numbers(std::string pattern) {
   static const BytePattern numbered = BytePattern::parse(R"([-0-9a-f]*[0-9][-0-9a-f]*)").value();
@@ -267,6 +290,9 @@ InferredOutcome infer_outcome(const InferenceInput& seen, const ProcessHistory& 
     const bool is_settled = best && best->is_certain;
     if (is_settled && (place.source.file.empty() || best->spec.results.front().file.empty())) break;
     std::optional<InferredOutcome> one = infer_from_place(seen, place, history);
+    if (one && !one->is_certain && !place.source.topic.empty() && !seen.inputs.source.is_http()) {
+      if (const auto later = without_earlier_stages(seen, place)) one = infer_from_place(seen, *later, history);
+    }
     if (!one || (best && !one->is_certain)) continue;
     if (!is_settled) {
       best = std::move(one);

@@ -170,7 +170,7 @@ class Outcomes::State {
     const auto is_owner = [&](const ApplicationSpec& one) { return std::ranges::count(one.state_topics, topic) > 0; };
     const bool is_internal = topic.starts_with("__") || topic.ends_with("-changelog") || topic.ends_with("-repartition") ||
                              std::ranges::any_of(scenario_.applications, is_owner);
-    return source.topic == topic || (!is_internal && ::fnmatch(source.topic.c_str(), topic.c_str(), 0) == 0);
+    return source.topic == topic || (!is_internal && ::fnmatch(source.topic.c_str(), topic.c_str(), FNM_EXTMATCH) == 0);
   }
 
   [[nodiscard]] bool is_fed(const std::string& topic) const {

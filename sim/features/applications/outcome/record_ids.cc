@@ -58,7 +58,10 @@ bool is_only_in_longer_numbers(std::string_view id, std::string_view text) {
 
 }  // namespace
 
+bool names_all_topics(const OutcomeSource& source) { return source.topic == "*" || source.topic.starts_with("!("); }
+
 std::string describe(const OutcomeSource& source) {
+  if (source.topic.starts_with("!(")) return "the output topics except " + source.topic.substr(2, source.topic.rfind(')') - 2);
   if (!source.topic.empty()) return source.topic == "*" ? "the output topics" : "the topic " + source.topic;
   if (!source.requests.empty()) return "the HTTP requests to " + source.requests;
   if (!source.stub.empty()) return source.stub == "*" || source.stub == "stub" ? "the stub" : "the stub " + source.stub;

@@ -24,6 +24,8 @@ struct OutcomeRecords {
   std::vector<SourceRecords> results{};
 };
 
+// Whether its topic is `*`, or a pattern such as `!(orders|payments)`, which leaves out those two.
+[[nodiscard]] bool names_all_topics(const OutcomeSource& source);
 // Such as `the topic orders`. Not printable yet.
 [[nodiscard]] std::string describe(const OutcomeSource& source);
 

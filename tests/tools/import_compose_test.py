@@ -31,10 +31,10 @@ class Compose(ScratchCase):
                    "E": "https://u:12/hunter@api:8080/x", "F": "redis://:1,hunter@cache", "G": "https://blob.example/a?sv=1&sig=hunter",
                    "H": "run --webhook-url https://chat.example/hunter", "I": "http://a:80,http://u:hunter,1@b:80",
                    "N": "postgres://app:p@ss?hunter@db/x?user=me@corp", "P": 'postgres://app:"hunter"@db/x', "Q": '{"dsn":"postgres://app:a\\",hunter@db/x"}',
-                   "R": "https://u:hunter@api.example/x?me@corp.com"}
+                   "R": "https://u:hunter@api.example/x?me@corp.com", "S": "postgres://app:p@s/s?hunter@db/x", "T": 'url="postgres://db:5432";pw="p@hunter"'}
         plain = {"TOKEN_URL": "https://login.example/token", "WEBHOOK_URL": "http://api:8080/events", "SECRET_SERVICE_URL": "http://vault:8200",
                  "J": "http://api:8080/users/me@example.com", "K": "postgres://db:5432/x?user=me@corp", "L": "mongodb://a:1,b:2/x", "M": "http://npm:4873/@shop/a",
-                 "O": '{"url":"http://api:8080","mail":"ops@shop.io"}'}
+                 "O": '{"url":"http://api:8080","mail":"ops@shop.io"}', "U": 'url="http://api:8080";mail="ops@shop.io"'}
         report = self.imported(BROKER + f"  app: {{build: ., command: 'true', environment: {json.dumps(secrets | plain)}}}")
         self.assertNotIn("hunter", report + (self.folder / "out/compose.toml").read_text())
         env = self.applications()["app"]["env"]
@@ -46,7 +46,7 @@ class Compose(ScratchCase):
 
     def test_a_mounted_script_creates_the_only_topics(self):
         self.write("topics.sh", "#!/bin/bash\nKT=/opt/kafka-topics.sh\n$KT --create --topic logs\n$KT --create --topic orders --partitions 5\n"
-                                "# $KT --create --topic old\n")
+                                "# $KT --create --topic old, on each node first\n")
         job = "  init: {image: apache/kafka, entrypoint: [bash, /topics.sh], volumes: ['./topics.sh:/topics.sh']}\n"
         self.imported(BROKER.replace("}", ", environment: {KAFKA_AUTO_CREATE_TOPICS_ENABLE: 'false'}}") + job + APP % "init")
         self.assertEqual([(topic["name"], topic["partitions"]) for topic in self.scenario()["topic"]], [("logs", 3), ("orders", 5)])
@@ -54,7 +54,7 @@ class Compose(ScratchCase):
         self.assertEqual(str(self.scenario()["cluster"]["config"]["auto.create.topics.enable"]).lower(), "false")
 
     def test_a_script_that_starts_a_program_is_no_topic_job(self):
-        self.write("run.sh", "kafka-topics --create --topic a\nexec ./worker\n")
+        self.write("run.sh", "kafka-topics --create --topic a\n./worker\n")
         self.imported(BROKER + "  app: {image: worker, command: [bash, /run.sh], volumes: ['./run.sh:/run.sh'], depends_on: [kafka]}\n")
         self.assertEqual(list(self.applications()), ["app"])
 
@@ -123,6 +123,16 @@ class Compose(ScratchCase):
         self.assertIn("REDIS_ARGS, the file /etc/r.conf of cache", self.imported(text))
         cache = self.applications()["cache"]
         self.assertEqual((cache["command"][1:5], cache["port"]), (["--maxmemory", "9mb", "--port", "${PORT}"], 6379))
+
+    def test_a_missing_server_is_required(self):
+        self.options["env"]["PATH"] = str(self.folder)
+        report = json.loads(self.imported(BROKER + "  cache: {image: redis}\n  app: {build: ., command: /bin/true, depends_on: [cache]}\n", "--json", code=1))
+        self.assertRegex(report["required"][0]["text"], "Install .*(?i:redis).* and import again")
+
+    def test_a_published_port_leads_to_a_question_about_requests(self):
+        api = "  api: {build: ., command: 'true', ports: ['80:8000']}\n"
+        self.assertIn("--http-request 'POST http://api/PATH'", self.notes(BROKER + api, "questions"))
+        self.assertNotIn("--http-request", self.notes(BROKER + APP % "kafka", "questions"))
 
     def test_redpanda_becomes_the_cluster(self):
         report = self.imported("""services:

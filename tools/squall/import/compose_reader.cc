@@ -130,9 +130,12 @@ class ComposeReader {
     if (service.is_built || !RE2::FullMatch(line, R"((?:(?:\S*/)?(?:ba)?sh\s+(?:-c\s+)?)*(\S+\.sh)\s*)", &script)) return;
     const std::filesystem::path local = service.files.local_path(script);
     const std::string text = local.empty() ? "" : tools::read_input_file(local.string(), bytes_max).value_or("");
+    std::string code = text;
+    RE2::GlobalReplace(&code, R"((?m)(^|\s)#.*)", "");
     const bool starts_a_program =
-        RE2::PartialMatch(text, R"(kafka-server-start|redpanda start|/run\b|\bexec\s|\b(python3?|java|node)\s)");
-    if (!starts_a_program && RE2::PartialMatch(text, "(?s)kafka-topics.*--create|rpk .*topic create"))
+        RE2::PartialMatch(code, R"(kafka-server-start|redpanda start|/run\b|\bexec\s|\b(python3?|java|node)\s)") ||
+        !RE2::PartialMatch(service.image, "kafka|redpanda|confluent");
+    if (!starts_a_program && RE2::PartialMatch(code, "(?s)kafka-topics.*--create|rpk .*topic create"))
       service.command = secrets_.command({"sh", "-c", text});
   }
 

@@ -56,7 +56,9 @@ class ApplicationWriter {
     for (const ComposeService& service : services_) {
       if (!programs.contains(service.name)) continue;
       if (text.empty())
-        result_.note(assumed, service.source, "a service that fails is restarted, and its files last only for one run");
+        result_.note(assumed, service.source,
+                     "a service that fails is restarted, also without a `restart` policy; --forbid exited_with_error fails the "
+                     "test instead. Its files last only for one run");
       text += table_of(service, programs);
     }
     return text;

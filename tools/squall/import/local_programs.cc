@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <map>
+#include <set>
 #include <sstream>
 
 #include "core/base/text.h"
@@ -150,7 +151,8 @@ std::string local_word(const std::string& word, const ContainerFiles& files, con
 }
 
 bool may_name_url_path(const std::string& variable) {
-  return RE2::FullMatch(variable, "(?i)(.*_)?((context|base|url|api|root|servlet)_?path|prefix|route|endpoint)");
+  return RE2::FullMatch(variable,
+                        "(?i)(.*_)?((context|base|url|api|root|servlet|health|metrics|ws)_?path|prefix|route|endpoint)");
 }
 
 // The variables that name files of the container, with the local paths.
@@ -176,15 +178,16 @@ void place_named_volumes(const ComposeService& service, LocalProgram& program) {
     const std::string target = (fs::path{volume.target} / "").parent_path();
     const RE2 inside{fmt::format(R"((|[\w+]+:(?://+)?){}(|/.*))", RE2::QuoteMeta(target))};
     const std::string folder = "${SQUALL_SHARED}/volumes/" + volume.source;
-    bool is_placed = false;
+    std::set<std::string> folders;
     for (const auto& [name, value] : service.env) {
       if (std::string scheme, rest; !may_name_url_path(name) && RE2::FullMatch(value, inside, &scheme, &rest)) {
         program.env[name] = fmt::format("{}{}{}", scheme, folder, rest);
-        is_placed = true;
+        folders.insert(folder + rest.substr(0, rest.rfind('/')));
       }
     }
-    if (is_placed && program.setup.empty()) program.setup = {"mkdir", "-p"};
-    is_placed ? program.setup.push_back(folder) : program.unplaced_volumes.push_back(target);
+    if (folders.empty()) program.unplaced_volumes.push_back(target);
+    if (!folders.empty() && program.setup.empty()) program.setup = {"mkdir", "-p"};
+    program.setup.insert(program.setup.end(), folders.begin(), folders.end());
   }
 }
 

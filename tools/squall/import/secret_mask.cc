@@ -77,7 +77,9 @@ std::string SecretMask::if_named(std::string_view name, const std::string& value
 // `rest` follows the scheme.
 std::string SecretMask::masked_url(const std::string& rest, bool is_http) {
   // A password may have any character. It ends at the last `@` before the query.
-  static const RE2 with_password{R"(([^/:]*:)([^@]*(?:@[^@?/]*(?:\?[^@=?/]*)*|@[^@?]*)*)(@.*))"};
+  static const RE2 with_password{R"(([^/:]*:)([^@]*(?:@[^@?]*(?:\?[^@=?]*)*)*)(@.*))"};
+  // The query of an HTTP address need not have a `=`.
+  static const RE2 with_http_password{R"(([^/:]*:)([^@]*(?:@[^@?/]*(?:\?[^@=?/]*)*|@[^@?]*)*)(@.*))"};
   // A webhook has its token in the path, and a signed address in the query.
   static const RE2 webhook{
       R"(^((?:hooks?\.[^/]*|[^/]*\.webhook\.[^/]*|[^/]*\.[^/]*/(?:[^?]*/)?(?:webhooks?|hooks))/|api\.telegram\.org/bot)([^"',;]+))"};
@@ -86,7 +88,8 @@ std::string SecretMask::masked_url(const std::string& rest, bool is_http) {
   std::string user;
   std::string password;
   std::string after;
-  if (RE2::FullMatch(text, with_password, &user, &password, &after) && !is_port_and_path(password, after.substr(1), is_http))
+  if (RE2::FullMatch(text, is_http ? with_http_password : with_password, &user, &password, &after) &&
+      !is_port_and_path(password, after.substr(1), is_http))
     text = user +
            (password.starts_with('$') && !password.contains(':') ? if_named("password", password) : placeholder(password)) +
            after;
@@ -108,7 +111,8 @@ std::string SecretMask::within_urls(const std::string& text) {
     const std::string_view rest = std::string_view{text}.substr(at, text.find(separator, at) - at);
     std::string url{rest.substr(0, rest.find_first_of(" \t\r\n"))};
     const bool is_in_string = std::ranges::count(result, '"') % 2 == 1;
-    if (std::string inside; is_in_string && RE2::PartialMatch(url, R"re(^((?:[^"\\]|\\.)*)"[,}\]])re", &inside)) url = inside;
+    if (std::string inside; is_in_string && RE2::PartialMatch(url, R"re(^((?:[^"\\]|\\.)*)"[,}\];>&)])re", &inside))
+      url = inside;
     result.append(separator).append(masked_url(url, is_http));
     copied = at + url.size();
   }

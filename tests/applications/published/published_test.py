@@ -2,7 +2,7 @@
 
 The verdicts are `found` (a failure with the bug's signature), `other` (any other failure), `passed` and `error`.
 An affected version's failure is `other` too if the fixed version fails in the same way in the same scenario.
-Only the first failure is scored, whatever --failures allows.
+A search of the set `unseen` goes on after a failure, and finds its bug if any failure does. For the other sets, only the first failure is scored.
 """
 
 import argparse
@@ -146,7 +146,7 @@ def main():
     parser.add_argument("--side", choices=SIDES, help="only this version")
     parser.add_argument("--budget", type=int, default=300, help="CPU-seconds for each version (default: 300)")
     parser.add_argument("--confirm", action="store_true", help="run each row's own scenario instead of the search")
-    parser.add_argument("--failures", type=int, default=1, help="end each search after this many distinct failures; 0: never (default: 1)")
+    parser.add_argument("--failures", type=int, help="end each search after this many distinct failures; 0: never (default: 1, and 0 for `unseen`)")
     parser.add_argument("--out", type=pathlib.Path, default=install.BUILD / "published", help="the folder for results")
     options = parser.parse_args()
     bugs = tomllib.loads((HERE / "bugs.toml").read_text())
@@ -155,14 +155,17 @@ def main():
     if options.budget < 1:
         parser.error("--budget must be at least 1")
     bugs = {name: bug for name, bug in bugs.items() if not options.names or {name, bug["set"]} & set(options.names)}
+    bugs = {name: bug for name, bug in bugs.items() if "scenario" in bug or not options.confirm}
     action, good = confirm if options.confirm else search, []
-    limits = [f"--cpu-budget={options.budget}s", f"--failures={options.failures}"]
     for side in [options.side] if options.side else SIDES:
         scored = []
         for name, bug in bugs.items():
+            scores_all = bug["set"] == "unseen"
+            failures = options.failures if options.failures is not None else 0 if scores_all else 1
+            limits = [f"--cpu-budget={options.budget}s", f"--failures={failures}"]
             results = resume(action, bug, side, options.out.resolve() / action.__name__ / name / side, limits)
             print(name, side, bug[side], ", then ".join(map(json.dumps, results)), flush=True)
-            verdict = results[0]["verdict"]
+            verdict = "found" if scores_all and any(result["verdict"] == "found" for result in results) else results[0]["verdict"]
             scored.append(verdict)
             if verdict == "error":
                 good.append(False)

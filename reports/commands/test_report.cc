@@ -105,6 +105,7 @@ std::string test_coverage_text(const TestReport& report) {
   }
   for (const auto& [name, runs] : report.warnings) {
     warnings.push_back(fmt::format("{0} in {1}; to fail on it, add --forbid {0}", name, counted(runs, "run")));
+    if (report.warning_examples.contains(name)) warnings.push_back("  first seen: " + report.warning_examples.at(name));
     warnings.push_back("  " + scenarios::finding_explanation(name));
   }
   std::vector<std::string> gaps = report.setup.not_checked;

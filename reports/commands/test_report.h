@@ -61,7 +61,8 @@ struct TestReport {
   std::uint64_t inconclusive = 0;
   std::string inconclusive_reason{};  // the first
   std::vector<PatternUse> patterns{};
-  std::map<std::string, std::uint64_t> warnings{};  // runs by finding
+  std::map<std::string, std::uint64_t> warnings{};        // runs by finding
+  std::map<std::string, std::string> warning_examples{};  // the first evidence of each
   std::set<std::string> problems{};
   scenarios::DifferenceCounts differences{};
   std::vector<TestFailure> failures{};  // the first decides the verdict

@@ -249,7 +249,7 @@ std::string WaitReport::detail_text(const WaitPart& part) const {
       return fmt::format(", after a fatal error of {}", node);
     if (obstacle.kind == link_cut && obstacle.fault != not_recorded &&
         result_.record.faults.at(obstacle.fault).kind == FaultKind::dns)
-      return fmt::format(", while the name of {} did not lead to it", node);
+      return fmt::format(", while the DNS name of {} did not resolve to its new address", node);
     if (obstacle.kind == replica_offline) return fmt::format(", with the replica on {} offline", node);
     if (obstacle.kind == loading_logs) return fmt::format(", with {} loading its logs", node);
     if (obstacle.kind == catching_up) return fmt::format(", with {} catching up", node);

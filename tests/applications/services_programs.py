@@ -41,7 +41,7 @@ def source(topic, delay="0"):
 
 
 def stage(topic, output, mode=""):
-    """Copies records. An `eager` stage commits each record long before it writes the copy."""
+    """Copies records to topics or to a FILE. An `eager` stage commits each record long before it writes the copy."""
     consumer = confluent_kafka.Consumer(SETTINGS | {"group.id": topic, "auto.offset.reset": "earliest", "enable.auto.commit": False})
     consumer.subscribe([topic])
     while not STOP.is_set():
@@ -50,7 +50,12 @@ def stage(topic, output, mode=""):
         if mode == "eager":
             consumer.commit(record, asynchronous=False)
             time.sleep(0.3)
-        send(output, record.value())
+        for one in output.split(","):
+            if one == "FILE":
+                with open(f"{os.environ['SQUALL_SCRATCH']}/orders.txt", "ab") as file:
+                    file.write(record.value() + b"\n")
+            else:
+                send(one, record.value())
         consumer.commit(record, asynchronous=False)
     consumer.close()
 

@@ -34,9 +34,9 @@ class Services(unittest.TestCase):
         return tomllib.loads((self.folder / "squall-test/scenario.toml").read_text()).get("workload", [])
 
     def test_a_request_names_its_application(self):
-        programs = {"shop": "api orders", "admin": "api orders", "worker": "worker orders"}
+        programs = {"shop": "api orders", "admin": "api orders", "worker": "worker orders", "source": "source heartbeats"}
         for request in ("POST /orders", "POST http://shpo/orders"):
-            self.assertIn("'POST http://NAME/orders'; the names are shop, admin, worker", self.search(2, programs, *ORDERS, request)["error"])
+            self.assertIn("'POST http://NAME/orders'; the names are shop, admin, worker, source", self.search(2, programs, *ORDERS, request)["error"])
         self.search(0, programs, *ORDERS, "POST http://admin/orders")
         self.assertEqual([(one["http"], one["rate"]) for one in self.workloads()], [("admin", "10/s")])
 
@@ -50,7 +50,7 @@ class Services(unittest.TestCase):
         self.assertRegex("\n".join(report["not_checked"]), "(?s)shop listens on port 8000.*records in refunds, which stays empty")
 
     def test_a_program_without_other_work_must_accept_the_default_records(self):
-        self.assertIn("fails on Squall's default records", self.search(2, {"worker": "worker orders"})["error"])
+        self.assertIn("fails on Squall's default records", self.search(2, {"source": "source heartbeats", "worker": "worker orders"})["error"])
 
     def test_a_topic_of_a_late_producer_is_not_fed(self):
         self.search(0, {"source": "source orders 12", "worker": "worker orders 0 orders.dlq"})
@@ -60,9 +60,15 @@ class Services(unittest.TestCase):
         programs = {"source": "source a", "first": "stage a b", "second": "stage b c"}
         checked = self.search(0, programs, faults="kill-after-commit")["checked"]
         self.assertIn("at-least-once, from topic b to one of the output topics except a", checked)
-        failure = self.search(1, programs | {"second": "stage b c eager"}, faults="kill-after-commit")["failure"]
+        failure = self.search(1, programs | {"first": "stage a b,audit", "second": "stage b FILE eager"}, faults="kill-after-commit")["failure"]
         self.assertEqual(failure["check"], "outcome_at_least_once")
         self.assertRegex(failure["what"], "^b: ")
+
+    def test_an_ended_budget_blames_no_program_that_has_not_started(self):
+        (self.folder / "s.toml").write_text('title = "t"\n[[application]]\nname = "db"\ncommand = ["sleep", "999"]\nready.output = "up"\n')
+        done = subprocess.run([BUILD / "tools/squall", "test", "s.toml", "--budget=1ms", "--time=virtual"], cwd=self.folder, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("the budget ended during the runs without faults; raise --budget. No program had started yet", done.stderr)
 
     def test_input_that_ends_as_dead_letters_is_reported(self):
         programs = {"worker": "worker orders.created,orders.retry 0 orders.dlq"}

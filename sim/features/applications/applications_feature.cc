@@ -125,6 +125,8 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
       result_.errors_met[spec.name] = errors_met_by_fault(spec.name, cluster_, traffic_);
     if (!is_virtual() && cluster_.scenario.kubernetes)
       result_.notes.emplace_back("applications see changed addresses only in virtual time");
+    if (!is_virtual() && std::ranges::any_of(cluster_.plan.applications, [](const auto& one) { return !one.hosts.empty(); }))
+      result_.notes.emplace_back("the names in `hosts` resolve only in virtual time");
     if (!is_virtual() && cluster_.scenario.run.date) result_.notes.emplace_back("the date can be set only in virtual time");
     if (host_ && records_inputs) result_.inputs = host_->inputs();
     if (host_ && records_inputs) result_.inputs.merge(image_inputs(cluster_.scenario));

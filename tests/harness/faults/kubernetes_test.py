@@ -58,7 +58,7 @@ class Addresses(Case):
     def test_a_wait_names_the_late_name(self):
         report = self.run_scenario(scenario('dns_delay = "25s"', '{ at = "2s", restart = { node = "broker.1", for = "1s" } }', replication=1))
         self.assertRegex(report, r"likely cause .*broker-1 has a new address; its name gives the old one for 25s")
-        self.assertIn("while the name of broker-1 did not lead to it", report)
+        self.assertIn("while the DNS name of broker-1 did not resolve to its new address", report)
 
     def test_a_crash_keeps_the_address(self):
         crash = '{ at = "2s", crash = { node = "broker.1" } }'

@@ -26,7 +26,7 @@
 namespace squall::tools {
 namespace {
 
-// What a run that the budget has ended was busy with.
+// Explains why a run exceeded the budget.
 std::string slowness_text(const scenarios::ApplicationsResult& programs) {
   const scenarios::ReplicaResult* busiest = nullptr;
   for (const scenarios::ReplicaResult& replica : programs.replicas) {
@@ -36,9 +36,9 @@ std::string slowness_text(const scenarios::ApplicationsResult& programs) {
       return fmt::format("{} was not ready yet; --verbose shows its output", replica.node);
     if (busiest == nullptr || replica.requests > busiest->requests) busiest = &replica;
   }
-  return fmt::format(
-      "{}A program that sends or polls in a loop must also sleep in it",
-      busiest == nullptr ? "" : fmt::format("{} sent the most Kafka requests ({}). ", busiest->node, busiest->requests));
+  if (busiest == nullptr) return "No program had started yet";
+  return fmt::format("{} sent the most Kafka requests ({}). A program that sends or polls in a loop must also sleep in it",
+                     busiest->node, busiest->requests);
 }
 
 using scenarios::ApplicationSpec;

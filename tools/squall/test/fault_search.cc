@@ -342,7 +342,11 @@ void FaultSearch::count_pass(JsonView run, const Planned& planned, std::span<con
   }
   std::set<std::string> warnings;
   for (const JsonView finding : run["application"]["findings"].elements()) {
-    if (finding["level"].string() != "info") warnings.insert(reports::text_of(finding, "name"));
+    if (finding["level"].string() == "info") continue;
+    const std::string name = reports::text_of(finding, "name");
+    warnings.insert(name);
+    if (const std::vector<JsonView> evidence = finding["evidence"].elements(); !evidence.empty())
+      report_.warning_examples.try_emplace(name, evidence.front().string().value_or(""));
   }
   for (const std::string& name : warnings) ++report_.warnings[name];
   constexpr std::string_view ambiguous =

@@ -5,6 +5,7 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "core/base/config_text.h"
@@ -74,8 +75,10 @@ std::expected<void, std::string> add_http_requests(const TestArguments& argument
   for (const std::string& text : arguments.http_requests) {
     HttpFeedSpec& feed = scenario.http_feeds.emplace_back();
     if (!RE2::FullMatch(text, form, &feed.method, &feed.application, &feed.path))
-      return std::unexpected(fmt::format(
-          "--http-request: \"{}\" must be a method and a path, such as 'POST /orders'; the port goes in --port", text));
+      return std::unexpected(
+          fmt::format("--http-request: \"{}\" must be a method and a path, such as 'POST /orders'; the port goes in --port or "
+                      "the application's `port`",
+                      text));
     if (feed.method.empty()) feed.method = "POST";
     if (feed.application.empty() && subject != nullptr) feed.application = subject->name;
     const auto server = std::ranges::find(scenario.applications, feed.application, &ApplicationSpec::name);
@@ -122,7 +125,7 @@ std::expected<void, std::string> add_http_stubs(const TestArguments& arguments, 
   return {};
 }
 
-// Those with a port. One that another waits for is taken for a database.
+// The applications with a port, except the dependencies of others, which are likely to be databases.
 std::vector<std::string> likely_http_servers(const Scenario& scenario) {
   std::vector<std::string> names;
   for (const ApplicationSpec& one : scenario.applications) {
@@ -184,12 +187,16 @@ std::expected<void, std::string> read_http_options(const TestArguments& argument
 
 bool adopt_listened_port(const TestArguments& arguments, const Baseline& baseline, Scenario& draft) {
   if (arguments.http_requests.empty() || arguments.port != 0 || !baseline.result.applications) return false;
-  ApplicationSpec& subject = application_named(draft, draft.http_feeds.back().application);
   const auto& listened = baseline.result.applications->listened_ports;
-  const auto ports = listened.find(subject.name);
-  if (subject.port != default_http_port || ports == listened.end() || ports->second.size() != 1) return false;
-  subject.port = *ports->second.begin();
-  return subject.port != default_http_port;
+  bool has_changed = false;
+  for (const HttpFeedSpec& feed : std::span{draft.http_feeds}.last(arguments.http_requests.size())) {
+    ApplicationSpec& subject = application_named(draft, feed.application);
+    const auto ports = listened.find(subject.name);
+    if (subject.port != default_http_port || ports == listened.end() || ports->second.size() != 1) continue;
+    subject.port = *ports->second.begin();
+    has_changed = has_changed || subject.port != default_http_port;
+  }
+  return has_changed;
 }
 
 std::optional<HttpObstacle> http_obstacle(const Baseline& baseline) {
@@ -220,7 +227,8 @@ std::optional<HttpObstacle> http_obstacle(const Baseline& baseline) {
     const auto ports = programs.listened_ports.find(counts.application);
     if (ports != programs.listened_ports.end() && programs.mode == supervisor::TimeMode::virtual_time)
       return HttpObstacle{fmt::format("it listens on port {}", fmt::join(ports->second, " and ")),
-                          "name its HTTP port with --port"};
+                          baseline.scenario.applications.size() == 1 ? "name its HTTP port with --port"
+                                                                     : fmt::format("set the `port` of {}", counts.application)};
     return HttpObstacle{"it does not listen",
                         "it must listen on the port in PORT; as an argument, write '${PORT}' in single quotes"};
   }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <fnmatch.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 #include <array>
@@ -234,7 +235,7 @@ void describe_inputs_without_outcome(const Baseline& baseline, reports::TestSetu
     // Inputs from a file or a command may list the fed records.
     const auto covers = [&](const OutcomeSpec& one) {
       return (one.inputs.topic.empty() && !one.inputs.is_http()) ||
-             ::fnmatch(one.inputs.topic.c_str(), feed.topic.c_str(), 0) == 0;
+             ::fnmatch(one.inputs.topic.c_str(), feed.topic.c_str(), FNM_EXTMATCH) == 0;
     };
     if (std::ranges::any_of(baseline.scenario.outcomes, covers) || !setup.unchecked_inputs.insert(feed.topic).second) continue;
     if (!has_reasons)
@@ -292,7 +293,9 @@ void describe_rejected_input(const Baseline& baseline, reports::TestSetup& setup
     setup.not_checked.push_back(
         fmt::format("records in {0}, which stays empty because a run with default records failed: add --feed {0}=FILE", topic));
   }
-  const auto is_error_topic = [](const auto& one) { return has_retry_word(one.first) || one.first.contains("dead"); };
+  const auto is_error_topic = [](const auto& one) {
+    return has_retry_word(one.first) || RE2::PartialMatch(one.first, "(?i)dead[._-]?letter");
+  };
   for (const TrafficProfile& profile : profiles_of(baseline.result)) {
     std::int64_t read = 0;
     for (const auto& one : profile.topics_read) read += is_error_topic(one) ? 0 : one.second.records;

@@ -53,7 +53,7 @@ void ScenarioDraft::adapt(bool is_discovery) {
   adapt_to_offset_resets();
   adapt_to_commits();
   if (!is_discovery && !baseline_.scenario.feeds.empty()) adapt_to_consumers();
-  adapt_request_rates();
+  if (!is_discovery) adapt_request_rates();
   remove_harmful_feeds();
   add_outcome_of_options();
 }
@@ -193,15 +193,32 @@ void ScenarioDraft::choose_fed_topics(const std::set<std::string>& read) {
     for (scenarios::ApplicationSpec& application : draft_.applications) std::erase(application.state_topics, topic);
   }
   // A topic between two stages looks like an input until the first stage has work.
+  const std::set<std::string> busy = services_with_own_work();
   for (const std::string& topic : written_) {
-    if (draft_.feeds.size() > 1 || is_self_driven()) remove_chosen_feed(topic);
+    const auto writes_it = [&](const TrafficProfile& one) {
+      return busy.contains(one.application) && one.topics_written.contains(topic);
+    };
+    if (draft_.feeds.size() > 1 || std::ranges::any_of(profiles(), writes_it)) remove_chosen_feed(topic);
   }
 }
 
-// Whether the services give each other work without any feed.
-bool ScenarioDraft::is_self_driven() const {
-  const auto is_source = [](const TrafficProfile& one) { return one.topics_read.empty() && !one.topics_written.empty(); };
-  return profiles().size() > 1 && (!draft_.http_feeds.empty() || std::ranges::any_of(profiles(), is_source));
+bool ScenarioDraft::gets_requests(const TrafficProfile& profile) const {
+  return std::ranges::count(draft_.http_feeds, profile.application, &scenarios::HttpFeedSpec::application) > 0;
+}
+
+// Those that have work without a feed: producers, servers that get requests, and the readers of what these write.
+std::set<std::string> ScenarioDraft::services_with_own_work() const {
+  std::set<std::string> services;
+  std::set<std::string> topics;
+  const auto has_records = [&](const auto& one) { return topics.contains(one.first); };
+  for (std::size_t pass = 0; profiles().size() > 1 && pass < profiles().size(); ++pass) {
+    for (const TrafficProfile& one : profiles()) {
+      if (!one.topics_read.empty() && !gets_requests(one) && std::ranges::none_of(one.topics_read, has_records)) continue;
+      services.insert(one.application);
+      for (const auto& [topic, use] : one.topics_written) topics.insert(topic);
+    }
+  }
+  return services;
 }
 
 bool ScenarioDraft::remove_chosen_feed(const std::string& topic) {
@@ -215,11 +232,18 @@ bool ScenarioDraft::remove_chosen_feed(const std::string& topic) {
 
 // A service may read a topic that the others write only rarely, and need not understand Squall's default records there.
 void ScenarioDraft::remove_harmful_feeds() {
-  if (result().findings.empty() || !is_self_driven()) return;
+  const bool has_feed_options = arguments_.aborts || !arguments_.key.empty() || !request_.input_schemas.empty() ||
+                                (!arguments_.rate.empty() && arguments_.http_requests.empty());
+  if (result().findings.empty() || has_feed_options) return;
   const std::string_view check = result().findings.front().check;
   if (!scenarios::judges_applications(check) || advice_on_records(baseline_, check, "").empty()) return;
+  const std::set<std::string> busy = services_with_own_work();
   for (const FeedSpec& feed : baseline_.scenario.feeds) {
-    if (!feed.value && feed.file.empty() && remove_chosen_feed(feed.topic)) baseline_.unfed_topics.insert(feed.topic);
+    const auto needs_it = [&](const TrafficProfile& one) {
+      return one.topics_read.contains(feed.topic) && !busy.contains(one.application);
+    };
+    if (feed.value || !feed.file.empty() || busy.empty() || std::ranges::any_of(profiles(), needs_it)) continue;
+    if (remove_chosen_feed(feed.topic)) baseline_.unfed_topics.insert(feed.topic);
   }
 }
 
@@ -315,7 +339,13 @@ scenarios::Value ScenarioDraft::sustainable_rate(const TrafficProfile& profile) 
 void ScenarioDraft::adapt_request_rates() {
   const auto slowest = std::ranges::max_element(profiles(), {}, &TrafficProfile::last_request_at);
   if (has_slowed_requests_ || !needs_slower_input(*slowest) || !arguments_.http_file.empty()) return;
-  // Those of --http-request are the last.
+  // A producer that never ends keeps the run going too.
+  const auto is_producer = [this](const TrafficProfile& one) {
+    return one.topics_read.empty() && !one.topics_written.empty() && !gets_requests(one) &&
+           one.last_record_at > result().applications->load_ended_at + std::chrono::seconds{45};
+  };
+  if (std::ranges::any_of(profiles(), is_producer)) return;
+  // The feeds from --http-request come last.
   for (scenarios::HttpFeedSpec& feed : std::span{draft_.http_feeds}.last(arguments_.http_requests.size()))
     feed.records.rate = sustainable_rate(*slowest);
   has_slowed_requests_ = true;

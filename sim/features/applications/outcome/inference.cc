@@ -210,8 +210,10 @@ std::optional<InferredOutcome> infer_from_place(const InferenceInput& seen, cons
   return inferred;
 }
 
-// In a pipeline, the topics before the input topic have the same ids. Empty if there is no such topic.
-std::optional<SourceRecords> without_earlier_stages(const InferenceInput& seen, const SourceRecords& topics) {
+// In a pipeline, the topics of the other stages have the same ids. Empty if no stage comes before the input topic.
+// The processes in `history` are the readers of that topic.
+std::optional<SourceRecords> without_other_stages(const InferenceInput& seen, const SourceRecords& topics,
+                                                  const ProcessHistory& history) {
   const std::optional<DetectedIds> ids = detect_ids(seen.inputs, topics);
   if (!ids) return std::nullopt;
   OutcomeRecords records{seen.inputs, {topics}};
@@ -219,16 +221,24 @@ std::optional<SourceRecords> without_earlier_stages(const InferenceInput& seen, 
   records.results.front().source.id =
       ids->evidence == IdEvidence::distinctive ? std::vector<std::string>{"contains"} : ids->result;
   const MatchedRecords matched{records};
-  std::set<std::string> earlier;
+  const auto is_written_by_reader = [&](const std::string& topic) {
+    const auto writers = history.topic_writers.find(topic);
+    return writers != history.topic_writers.end() &&
+           std::ranges::any_of(history.processes, [&](const auto& one) { return writers->second.contains(one.application); });
+  };
+  bool has_earlier_stage = false;
+  std::set<std::string> others;
   for (const MatchedRecord& input : matched.inputs) {
     for (const PlacedRecord& result : input.group->results) {
-      if (input.rank == 1 && result.record->at < input.record->at) earlier.insert(result.stream->name);
+      const bool is_earlier = input.rank == 1 && result.record->at < input.record->at;
+      has_earlier_stage = has_earlier_stage || is_earlier;
+      if (is_earlier || !is_written_by_reader(result.stream->name)) others.insert(result.stream->name);
     }
   }
-  if (earlier.empty()) return std::nullopt;
+  if (!has_earlier_stage) return std::nullopt;
   SourceRecords later = topics;
-  later.source.topic = fmt::format("!({})", fmt::join(earlier, "|"));
-  std::erase_if(later.streams, [&](const RecordStream& one) { return earlier.contains(one.name); });
+  later.source.topic = fmt::format("!({})", fmt::join(others, "|"));
+  std::erase_if(later.streams, [&](const RecordStream& one) { return others.contains(one.name); });
   return later;
 }
 
@@ -291,7 +301,7 @@ InferredOutcome infer_outcome(const InferenceInput& seen, const ProcessHistory& 
     if (is_settled && (place.source.file.empty() || best->spec.results.front().file.empty())) break;
     std::optional<InferredOutcome> one = infer_from_place(seen, place, history);
     if (one && !one->is_certain && !place.source.topic.empty() && !seen.inputs.source.is_http()) {
-      if (const auto later = without_earlier_stages(seen, place)) one = infer_from_place(seen, *later, history);
+      if (const auto later = without_other_stages(seen, place, history)) one = infer_from_place(seen, *later, history);
     }
     if (!one || (best && !one->is_certain)) continue;
     if (!is_settled) {

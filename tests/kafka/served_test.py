@@ -83,8 +83,13 @@ class Served(ServeCase):
         result = self.stop(code)
         return result, {one["name"]: one for one in result["application"]["findings"]}
 
-    def assert_no_false_finding(self, permitted):
+    def assert_no_false_finding(self, permitted, retries_commits=False):
         result, findings = self.end(0)
+        # librdkafka retries a commit after NOT_COORDINATOR, and its next automatic commit can overtake that one.
+        was_rejected = any(error["name"] == "NOT_COORDINATOR" for error in result["impact"]["errors"])
+        if retries_commits and was_rejected and (rewind := findings.pop("offset_rewind", None)):
+            for line in rewind["evidence"]:
+                self.assertRegex(line, r"committed offset \d+ after \d+")
         if "redelivered_after_rebalance" in permitted and (resent := findings.pop("records_resent", None)):
             # A relay writes a redelivered record again.
             self.assertLessEqual(resent["count"], sum(findings[name]["count"] for name in REDELIVERY & set(findings)), resent)
@@ -93,7 +98,7 @@ class Served(ServeCase):
         self.assertTrue(result["impact"]["complete"] and result["impact"]["errors"])
         self.assertGreaterEqual(result["impact"]["records_acked"], 2 * len(self.written))
 
-    def relay(self, create):
+    def relay(self, create, retries_commits=False):
         """A second process with the same client.id joins under the faults."""
         self.begin(FAULTS)
         first = create()
@@ -102,7 +107,7 @@ class Served(ServeCase):
         self.launch(applications.Application(first.command, self.folder / "second.log"))
         self.keep_writing(FAULTS_S * 2 / 3)
         self.follow(lambda: set(self.seen) == set(self.written))
-        self.assert_no_false_finding(REDELIVERY)
+        self.assert_no_false_finding(REDELIVERY, retries_commits)
 
     def transact(self, create):
         self.begin(FAULTS)
@@ -131,10 +136,10 @@ class Served(ServeCase):
         self.relay(lambda: self.java("consumer"))
 
     def test_librdkafka_classic(self):
-        self.relay(lambda: self.librdkafka("classic"))
+        self.relay(lambda: self.librdkafka("classic"), retries_commits=True)
 
     def test_librdkafka_consumer_protocol(self):
-        self.relay(lambda: self.librdkafka("consumer"))
+        self.relay(lambda: self.librdkafka("consumer"), retries_commits=True)
 
     def test_kafkajs(self):
         self.relay(self.kafkajs)

@@ -167,7 +167,9 @@ class OnKafka(Programs):
         faults = '{ at = "2s", crash = { node = "broker.1" } }, { at = "2s", disk_stall = { node = "broker.1", for = "40s" } }'
         source = scenario('liveness = { initial_delay = "20s", period = "1s" }, grace_period = "5s"', faults, "60s", "controllers = 1")
         text = self.timeline(source, "--target", KAFKA)
-        self.assertRegex(text, r"(?s)broker-1: gets SIGTERM: its liveness probe failed.*broker-1 gets SIGKILL")
+        # The disk stalls before Kafka has installed its shutdown hook, so SIGTERM ends the JVM at once.
+        self.assertRegex(text, r"broker-1: gets SIGTERM: its liveness probe failed.*\n.*broker-1: CrashLoopBackOff")
+        self.assertRegex(text, "slow start +broker-1 took .* stopped by its liveness probe")
 
 
 unittest.main()

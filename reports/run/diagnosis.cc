@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <iterator>
 #include <ranges>
+#include <set>
 #include <vector>
 
 #include "core/base/assert.h"
@@ -96,9 +97,19 @@ std::vector<std::string> last_output_lines(const ApplicationsResult& programs, b
   constexpr std::size_t whole_lines = 3;
   constexpr std::size_t whole_width_max = 2'000;
   constexpr std::size_t width_max = 400;
+  // A database logs its shutdown last. Its lines count only if it has failed.
+  std::set<std::string> quiet;
+  for (const ReplicaResult& one : programs.replicas) {
+    const bool has_worked =
+        std::ranges::all_of(one.runs, [](const ProgramRun& run) { return run.ready && run.end != ProgramRun::End::exited; });
+    if (one.is_service && one.requests == 0 && has_worked &&
+        std::ranges::count(programs.http, one.application, &HttpCounts::application) == 0)
+      quiet.insert(one.node);
+  }
   std::vector<std::string> lines;
   for (const OutputLine& line : programs.output | std::views::reverse) {
     if (lines.size() == lines_max || line.at < since) break;
+    if (quiet.contains(line.node)) continue;
     if (only_errors && line.stream != supervisor::OutputStream::error) continue;
     lines.insert(lines.begin(),
                  fmt::format("{} {}: {}", show_time(line.at), line.node,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <span>
 #include <utility>
 
@@ -156,8 +157,15 @@ std::string time_mode_text(const ApplicationsResult& programs) {
 
 std::string problems_text(const ApplicationsResult& programs) {
   std::string text;
+  constexpr std::int64_t alike_max = 3;
+  std::map<std::string, std::int64_t> by_remedy;
   for (const ProgramProblem& one : programs.problems) {
+    if (++by_remedy[one.problem.remedy] > alike_max) continue;
     text += labelled_line("problem", one.node + ": " + one.problem.what) + labelled_line("remedy", one.problem.remedy);
+  }
+  for (const auto& [remedy, count] : by_remedy) {
+    if (count > alike_max)
+      text += labelled_line("problems", fmt::format("{} more with this remedy: {}", count - alike_max, remedy));
   }
   return text;
 }

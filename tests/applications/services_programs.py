@@ -62,7 +62,8 @@ def stage(topic, output, mode=""):
 
 def worker(topics, seconds="0", dead_letters=""):
     """Copies orders to `done`. Any other record stops it, unless it has a dead-letter topic."""
-    consumer = confluent_kafka.Consumer(SETTINGS | {"group.id": "g", "auto.offset.reset": "earliest", "enable.auto.offset.store": False})
+    consumer = confluent_kafka.Consumer(SETTINGS | {"group.id": "g", "auto.offset.reset": os.environ.get("OFFSET_RESET", "earliest"),
+                                                    "enable.auto.offset.store": False})
     consumer.subscribe(topics.split(","))
     while not STOP.is_set():
         record = consumer.poll(0.5)

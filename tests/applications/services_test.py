@@ -1,12 +1,14 @@
 """How `squall test` chooses the input and the outcomes of several services."""
 
 import json
+import os
 import pathlib
 import subprocess
 import sys
 import tempfile
 import tomllib
 import unittest
+from unittest import mock
 
 from round_trips import BUILD
 
@@ -69,6 +71,20 @@ class Services(unittest.TestCase):
         done = subprocess.run([BUILD / "tools/squall", "test", "s.toml", "--budget=1ms", "--time=virtual"], cwd=self.folder, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 2)
         self.assertIn("the budget ended during the runs without faults; raise --budget. No program had started yet", done.stderr)
+
+    def test_requests_wait_for_a_consumer_that_starts_at_the_latest_offset(self):
+        with mock.patch.dict(os.environ, OFFSET_RESET="latest"):
+            report = self.search(0, {"shop": "api orders", "worker": "worker orders"}, *ORDERS, "POST /orders")
+        self.assertIn("from topic orders to", "\n".join(report["checked"]))
+        self.assertNotIn("records_skipped", report["warnings"])
+
+    def test_the_only_topic_between_services_is_the_input_of_the_results(self):
+        report = self.search(0, {"source": "source orders", "worker": "worker orders"}, "--results", "topic:done")
+        self.assertIn("at-least-once, from topic orders to topic done", report["checked"])
+
+    def test_a_service_that_cannot_start_is_named(self):
+        error = self.search(2, {"broken": "misspelt", "worker": "worker orders"})["error"]
+        self.assertRegex(error, "(?s)a service failed before its first Kafka request.*broken-1.*KeyError")
 
     def test_input_that_ends_as_dead_letters_is_reported(self):
         programs = {"worker": "worker orders.created,orders.retry 0 orders.dlq"}

@@ -326,8 +326,9 @@ void describe_outcomes(const Baseline& baseline, reports::TestSetup& setup) {
     }
   }
   if (outputs.size() > 1 && std::ranges::any_of(outcomes, takes_any_topic)) {
-    setup.not_checked.push_back(fmt::format(
-        "a loss in only one of {}, since a result in any of them counts: add --results topic:NAME", fmt::join(outputs, ", ")));
+    setup.not_checked.push_back(
+        fmt::format("a loss in only one of {}, since a result in any of them counts: add {}--results topic:NAME",
+                    fmt::join(outputs, ", "), profiles_of(baseline.result).size() > 1 ? "--inputs topic:NAME " : ""));
   }
   const auto unless_promised = [&](bool OutcomeSpec::* promise, const char* gap) {
     if (!outcomes.empty() && std::ranges::none_of(outcomes, promise)) setup.not_checked.emplace_back(gap);

@@ -202,6 +202,11 @@ void ScenarioDraft::choose_fed_topics(const std::set<std::string>& read) {
   }
 }
 
+// The feeds from --http-request come last.
+std::span<scenarios::HttpFeedSpec> ScenarioDraft::requests_of_options() {
+  return std::span{draft_.http_feeds}.last(arguments_.http_requests.size());
+}
+
 bool ScenarioDraft::gets_requests(const TrafficProfile& profile) const {
   return std::ranges::count(draft_.http_feeds, profile.application, &scenarios::HttpFeedSpec::application) > 0;
 }
@@ -280,6 +285,11 @@ void ScenarioDraft::adapt_to_offset_resets() {
       feed.preload = 0;
       feed.start = scenarios::Value::fixed(start.count(), scenarios::Unit::duration);
     }
+    for (scenarios::HttpFeedSpec& feed : requests_of_options()) {
+      const bool has_time = 2 * start < draft_.run.duration;
+      if (has_time && feed.records.start.least() == 0)
+        feed.records.start = scenarios::Value::fixed(start.count(), scenarios::Unit::duration);
+    }
   }
 }
 
@@ -345,9 +355,7 @@ void ScenarioDraft::adapt_request_rates() {
            one.last_record_at > result().applications->load_ended_at + std::chrono::seconds{45};
   };
   if (std::ranges::any_of(profiles(), is_producer)) return;
-  // The feeds from --http-request come last.
-  for (scenarios::HttpFeedSpec& feed : std::span{draft_.http_feeds}.last(arguments_.http_requests.size()))
-    feed.records.rate = sustainable_rate(*slowest);
+  for (scenarios::HttpFeedSpec& feed : requests_of_options()) feed.records.rate = sustainable_rate(*slowest);
   has_slowed_requests_ = true;
 }
 
@@ -383,8 +391,13 @@ std::set<std::string> ScenarioDraft::input_topics() const {
 void ScenarioDraft::add_outcome_of_options() {
   if (!request_.outcome) return;
   draft_.outcomes = request_.scenario.outcomes;
-  const std::set<std::string> topics = input_topics();
+  std::set<std::string> topics = input_topics();
   const bool has_only_requests = topics.empty() && !draft_.http_feeds.empty();
+  if (topics.empty() && !has_only_requests && profiles().size() > 1) {  // a producer among the services writes the input
+    for (const TrafficProfile& profile : profiles()) {
+      for (const auto& [topic, use] : profile.topics_read) topics.insert(topic);
+    }
+  }
   if (arguments_.inputs.empty() && topics.size() != 1 && !has_only_requests) return;
   draft_.outcomes.push_back(*request_.outcome);
   if (!arguments_.inputs.empty()) return;

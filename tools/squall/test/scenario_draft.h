@@ -40,6 +40,7 @@ class ScenarioDraft {
   void adopt_requested_settings();
   void adapt_state_topics();
   void choose_fed_topics(const std::set<std::string>& read);
+  [[nodiscard]] std::span<scenarios::HttpFeedSpec> requests_of_options();
   [[nodiscard]] bool gets_requests(const scenarios::TrafficProfile& profile) const;
   [[nodiscard]] std::set<std::string> services_with_own_work() const;
   // Returns false if the user has asked for that feed, or if there is none.

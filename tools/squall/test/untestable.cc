@@ -52,17 +52,19 @@ class TestObstacles {
       return advice("it found a coordinator, but joined no group",
                     fmt::format("if it uses a share group, {}", scenarios::share_group_remedy));
     if (const auto obstacle = http_obstacle(baseline_)) return advice(obstacle->why, obstacle->remedy);
-    if (finding != nullptr && finding->check == "application_runs" && profiles().empty()) {
-      return advice("it failed before its first Kafka request",
-                    "fix the error in its output. The brokers are in BOOTSTRAP_SERVERS, and a service that it needs must be an "
-                    "[[application]] of a scenario, or an --http-stub");
+    const bool has_records =
+        std::ranges::any_of(profiles(), [](const TrafficProfile& one) { return one.first_record_at.has_value(); });
+    if (finding != nullptr && finding->check == "application_runs" &&
+        (profiles().empty() || (!has_records && has_failed_without_request(*finding)))) {
+      return advice(
+          profiles().empty() ? "it failed before its first Kafka request" : "a service failed before its first Kafka request",
+          "fix the error in its output. The brokers are in BOOTSTRAP_SERVERS, and a service that it needs must be an "
+          "[[application]] of a scenario, or an --http-stub");
     }
     if (lacks_unnamed_topic()) {
       return advice("it needs a topic that it names in no request, as kafka-go's Writer does",
                     "create the topic with --topic NAME");
     }
-    const bool has_records =
-        std::ranges::any_of(profiles(), [](const TrafficProfile& one) { return one.first_record_at.has_value(); });
     const auto has_exited = [&](const ApplicationSpec& one) { return has_completed(*result().applications, one.name); };
     if (!has_records && result().applications && std::ranges::all_of(draft_.applications, has_exited)) {
       if (finding != nullptr && !profiles().empty() && input_topics_.empty()) return "";
@@ -149,6 +151,12 @@ class TestObstacles {
     const scenarios::Finding& finding = result().findings.front();
     const Json diagnosis = result().applications ? diagnosis_json(result()) : Json{};
     return fmt::format("{}: {}", finding.check, diagnosis["what"].string().value_or(finding.what));
+  }
+
+  [[nodiscard]] bool has_failed_without_request(const scenarios::Finding& finding) const {
+    return std::ranges::any_of(result().applications->replicas, [&](const scenarios::ReplicaResult& one) {
+      return one.node == finding.subject.node && one.requests == 0;
+    });
   }
 
   // As a share consumer does that catches the client's exception.

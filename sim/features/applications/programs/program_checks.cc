@@ -94,9 +94,11 @@ bool ProgramChecks::has_started(const ApplicationReplica& replica) const {
 
 void ProgramChecks::check_start_time(const ApplicationReplica& replica) const {
   if (has_started(replica) || !is_start_overdue(replica)) return;
+  const auto failures = std::ranges::count_if(replica.runs(), is_failed_run);
   fail(replica, "not_ready",
-       fmt::format("was not ready within {} (`ready.timeout`): {}", show(replica.spec().ready.timeout),
-                   replica.unmet_condition()));
+       fmt::format("was not ready within {} (`ready.timeout`): {}{}", show(replica.spec().ready.timeout),
+                   replica.unmet_condition(),
+                   failures > 0 ? fmt::format("; {} of its starts ended with an error", failures) : ""));
 }
 
 bool ProgramChecks::has_recovered(const ApplicationReplica& replica) const {

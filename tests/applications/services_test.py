@@ -76,6 +76,7 @@ class Services(unittest.TestCase):
         with mock.patch.dict(os.environ, OFFSET_RESET="latest"):
             report = self.search(0, {"shop": "api orders", "worker": "worker orders"}, *ORDERS, "POST /orders")
         self.assertIn("from topic orders to", "\n".join(report["checked"]))
+        self.assertIn("before the first start of worker, which would skip them", "\n".join(report["not_checked"]))
         self.assertNotIn("records_skipped", report["warnings"])
 
     def test_the_only_topic_between_services_is_the_input_of_the_results(self):

@@ -522,6 +522,12 @@ reports::TestSetup describe_setup(const TestArguments& arguments, const Baseline
     setup.not_checked.emplace_back("schema compatibility: Squall's registry accepts every valid schema");
   describe_http(baseline, setup);
   describe_rejected_input(baseline, setup);
+  for (const TrafficProfile& profile : profiles_of(baseline.result)) {
+    if (std::ranges::any_of(profile.groups, [](const auto& one) { return one.second.reset_policy == "latest"; }))
+      setup.not_checked.push_back(
+          fmt::format("records that arrive before the first start of {}, which would skip them: it starts at the latest offset",
+                      profile.application));
+  }
   describe_outcomes(baseline, setup);
   const auto profiles = profiles_of(baseline.result);
   if (!arguments.aborts && !baseline.fed_topics.empty() && std::ranges::any_of(profiles, &TrafficProfile::reads_uncommitted)) {

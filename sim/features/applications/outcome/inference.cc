@@ -301,7 +301,8 @@ InferredOutcome infer_outcome(const InferenceInput& seen, const ProcessHistory& 
     if (is_settled && (place.source.file.empty() || best->spec.results.front().file.empty())) break;
     std::optional<InferredOutcome> one = infer_from_place(seen, place, history);
     if (one && !one->is_certain && !place.source.topic.empty() && !seen.inputs.source.is_http()) {
-      if (const auto later = without_other_stages(seen, place, history)) one = infer_from_place(seen, *later, history);
+      const std::optional<SourceRecords> own = without_other_stages(seen, place, history);
+      if (auto narrower = own ? infer_from_place(seen, *own, history) : std::nullopt) one = std::move(narrower);
     }
     if (!one || (best && !one->is_certain)) continue;
     if (!is_settled) {

@@ -58,9 +58,14 @@ def succeed(api, values):
     raise AssertionError((api, response))
 
 
-def prepare(api, name, limits):
+def prepare(api, name, limits, error):
     """Returns the values of a request that would succeed."""
     values = {**COMMON, "group_id": name, "group_ids": [name], "groups_names": [name], "key": name}
+    if error == "STALE_MEMBER_EPOCH":
+        values.update(member_id=name.ljust(22, "A"), subscribed_topic_names=["in"], topic_partitions=[])
+        epoch = succeed("ConsumerGroupHeartbeat", values)["member_epoch"]
+        group = {"group_id": name, "member_id": values["member_id"], "member_epoch": epoch, "topics": None}
+        return {**values, "generation_id_or_member_epoch": epoch} if api == "OffsetCommit" else {"groups": [group]}
     if api in ("JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup", "OffsetCommit", "TxnOffsetCommit"):
         values.update(member_id=succeed("JoinGroup", values)["member_id"], generation_id=1, generation_id_or_member_epoch=1)
         succeed("SyncGroup", values)
@@ -99,7 +104,7 @@ def state(api, values):
 
 def check(number, row):
     api, effect = row["api"], row["effect"]
-    values = prepare(api, f"row{number}", row["limits"])
+    values = prepare(api, f"row{number}", row["limits"], row["error"])
     before = state(api, values)
     print(f"row {number}: {row}")
     started = time.time()

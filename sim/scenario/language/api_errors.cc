@@ -97,6 +97,8 @@ void add_state_errors(Rows& rows) {
            unknown_member_id, evicted, "The member's session expired", member);
   rows.add({consumer_group_heartbeat, share_group_heartbeat}, fenced_member_epoch, rejected, "The member missed an epoch",
            member);
+  rows.add({offset_commit, offset_fetch}, stale_member_epoch, rejected,
+           "A KIP-848 member got a new epoch while its request was in flight", member, since(9));
   rows.add({init_producer_id, add_partitions_to_txn, add_offsets_to_txn, end_txn}, concurrent_transactions, rejected,
            "The previous state change is not complete", transactional);
   constexpr std::string_view bumped = "The transaction timed out, or another instance started";

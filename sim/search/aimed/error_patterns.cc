@@ -69,7 +69,7 @@ bool times_out(const ApiError* row) { return row->code == protocol::ErrorCode::r
 bool ends_generation(const ApiError* row) {
   return row->effect == ErrorEffect::evicted || row->effect == ErrorEffect::fenced ||
          row->code == protocol::ErrorCode::illegal_generation || row->code == protocol::ErrorCode::rebalance_in_progress ||
-         row->code == protocol::ErrorCode::fenced_member_epoch;
+         row->code == protocol::ErrorCode::fenced_member_epoch || row->code == protocol::ErrorCode::stale_member_epoch;
 }
 
 // Selects the rows of a pattern.
@@ -94,6 +94,7 @@ bool can_happen(const ProgramFacts& program, const ApiError& row) {
   if (row.condition == ErrorCondition::member && program.session_timeout == 0s && program.count_of("ShareFetch") == 0)
     return false;
   if (row.code == protocol::ErrorCode::illegal_generation && program.count_of("JoinGroup") == 0) return false;
+  if (row.code == protocol::ErrorCode::stale_member_epoch && program.count_of("ConsumerGroupHeartbeat") == 0) return false;
   // A consumer may look for a missing topic only every five minutes.
   if (row.condition == ErrorCondition::new_topic && row.api == protocol::ApiKey::metadata && !program.partitions_read.empty())
     return false;

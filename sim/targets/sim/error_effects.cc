@@ -133,14 +133,18 @@ bool meets_condition(const ApiError& row, const auto& request) {
       return all_partitions(request, [](const auto& one) { return one.timestamp >= -1; });
   }
   if constexpr (requires { request.transaction_timeout_ms; }) return row.condition != transactional || request.transactional_id;
+  if constexpr (requires { request.groups.front().member_epoch; }) {
+    if (row.condition == member) return request.groups.size() == 1 && request.groups.front().member_epoch > 0;
+  }
   if constexpr (requires { request.require_stable; }) return row.condition != stable_offsets || request.require_stable;
   if constexpr (requires { request.session_epoch; }) return row.condition != in_session || request.session_epoch > 0;
   if constexpr (requires { request.share_session_epoch; })
     return row.condition == in_session ? request.share_session_epoch > 0 : request.share_session_epoch == 0;
-  if (row.code == ErrorCode::illegal_generation) {
+  if (row.code == ErrorCode::illegal_generation || row.code == ErrorCode::stale_member_epoch) {
     // Only the member id of a classic group has a prefix before its UUID, which has 22 or 36 characters.
     const std::string id = member_of(request);
-    return id.size() > 22 && (id.size() != 36 || id[8] != '-' || id[23] != '-');
+    const bool is_classic = id.size() > 22 && (id.size() != 36 || id[8] != '-' || id[23] != '-');
+    return !id.empty() && is_classic == (row.code == ErrorCode::illegal_generation);
   }
   return row.condition != member || !member_of(request).empty();
 }

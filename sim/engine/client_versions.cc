@@ -1,5 +1,6 @@
 #include "sim/engine/client_versions.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "core/base/random.h"
@@ -74,6 +75,12 @@ client::ClusterOptions client_options(const Cluster& cluster, const ClientNode& 
     const auto version = static_cast<std::int16_t>(random.between(usable.lowest, usable.highest));
     options.connection.version_limits.push_back({static_cast<std::int16_t>(usable.api), version});
   }
+  return options;
+}
+
+client::ClusterOptions with_next_server(client::ClusterOptions options, std::size_t turn) {
+  auto& servers = options.bootstrap;
+  std::ranges::rotate(servers, servers.begin() + static_cast<std::ptrdiff_t>(turn % servers.size()));
   return options;
 }
 

@@ -6,6 +6,7 @@
 #include <deque>
 #include <optional>
 
+#include "core/base/reached.h"
 #include "core/client/partitioner.h"
 #include "core/client/producer.h"
 #include "core/client/transactional_producer.h"
@@ -226,14 +227,20 @@ class TableClient final : public client::DeliveryListener {
     const client::TransactionOptions transactions{.transactional_id = node_.name, .timeout = table_.transaction_timeout};
     state_partition_ = run_.model.history.partition_id(protocol::transaction_state_topic_name,
                                                        run_.cluster.plan.transaction_state_partition_of(node_.name));
+    std::size_t failed_starts = 0;
     for (bool may_be_open = true; may_be_open || is_writing();) {
-      client::TransactionalProducer producer{world_, client_options(run_.cluster, node_), options(), transactions};
+      client::TransactionalProducer producer{world_, with_next_server(client_options(run_.cluster, node_), failed_starts),
+                                             options(), transactions};
       const WatchedProducer watched{node_, producer.producer()};
       const Instant began = run_.cluster.now();
       const bool is_ready = producer.init(deadline()).has_value();
       measure_init(transaction_timer_, run_.cluster, plan_, began, is_ready);
       if (!is_ready) {
         if (!run_.cluster.sending) return;
+        if (run_.cluster.healed) {
+          reached<"regression: a table client cannot start after the heal">();
+          ++failed_starts;
+        }
         rest(plan_.request_timeout / 4);
         continue;
       }

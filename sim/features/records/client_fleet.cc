@@ -72,9 +72,7 @@ client::Delivery ClientFleet::call(const client::ProducerRecord& record, std::ui
 
 client::Delivery ClientFleet::run_client(const client::ProducerRecord& record, std::uint64_t tag) {
   client::ClusterOptions servers = client_options(cluster_, node_);
-  // All clients of a machine have the same random stream, and would try the same server first.
-  std::ranges::rotate(servers.bootstrap,
-                      servers.bootstrap.begin() + static_cast<std::ptrdiff_t>(random_.below(servers.bootstrap.size())));
+  servers = with_next_server(servers, random_.below(servers.bootstrap.size()));
   KeptDelivery kept;
   client::ProducerOptions options = options_;
   options.on_error = [this, tag](const client::Error& error) {

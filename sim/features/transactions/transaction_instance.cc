@@ -20,13 +20,6 @@ TransactionRequest transaction_request(protocol::ApiKey api) {
   return api == protocol::ApiKey::txn_offset_commit ? TransactionRequest::offset_commit : TransactionRequest::add;
 }
 
-// Every client of a process has the same random stream, so each would begin with the same server, even if that one is lost.
-client::ClusterOptions with_next_server(client::ClusterOptions options, std::size_t failed_starts) {
-  auto& servers = options.bootstrap;
-  std::ranges::rotate(servers, servers.begin() + static_cast<std::ptrdiff_t>(failed_starts % servers.size()));
-  return options;
-}
-
 }  // namespace
 
 TransactionInstance::TransactionInstance(const TransactionClients& run, ClientNode& node, runtime::World& world,

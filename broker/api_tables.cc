@@ -13,14 +13,14 @@ namespace squall::broker {
 
 void BrokerNode::add_broker_apis() {
   ApiTable& table = broker_apis_;
+  coordinator_kinds_ = {group_coordinator_kind(coordinators_.groups), transaction_coordinator_kind(coordinators_.transactions)};
   table.add(produce_handler(lookup_, status_, *control_, coordinators_.verifier));
   table.add(fetch_handler(fetch_, status_, *control_));
   table.add(list_offsets_handler(fetch_));
-  table.add(
-      metadata_handler(config_, identity_, storage_, partitions_, *control_, coordinators_.groups, coordinators_.transactions));
+  table.add(metadata_handler(config_, identity_, storage_, partitions_, *control_, coordinator_kinds_));
   table.add(offset_commit_handler(coordinators_.groups));
   table.add(offset_fetch_handler(coordinators_.groups));
-  table.add(find_coordinator_handler(coordinators_.groups, coordinators_.transactions));
+  table.add(find_coordinator_handler(coordinator_kinds_, *control_));
   table.add(join_group_handler(coordinators_.groups));
   table.add(heartbeat_handler(coordinators_.groups));
   table.add(leave_group_handler(coordinators_.groups));

@@ -11,6 +11,7 @@
 #include "broker/control/quorum_member.h"
 #include "broker/fetch/fetch_service.h"
 #include "broker/handlers/controller/controller_handlers.h"
+#include "broker/handlers/coordinator_kind.h"
 #include "broker/link/link_service.h"
 #include "broker/link/mirror/mirror_service.h"
 #include "broker/metrics/broker_metrics.h"
@@ -114,6 +115,7 @@ class BrokerNode final : private ControlPlaneHost {
   FetchService fetch_;
   ReplicationService replication_;
   Coordinators coordinators_;
+  CoordinatorKinds coordinator_kinds_;
   LinkService links_{world_, config_, status_, *control_, member_};
   std::unique_ptr<TieredStorage> tiered_;        // null without tiered storage
   std::unique_ptr<RemoteReader> remote_reader_;  // likewise

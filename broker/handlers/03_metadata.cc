@@ -4,7 +4,6 @@
 
 #include "broker/control/control_plane.h"
 #include "broker/groups/core/coordinator_key.h"
-#include "broker/groups/group_service.h"
 #include "broker/handlers/authorization.h"
 #include "broker/handlers/cluster_nodes.h"
 #include "broker/handlers/forwarding.h"
@@ -13,7 +12,6 @@
 #include "broker/partition/local_partitions.h"
 #include "broker/partition/topic_lookup.h"
 #include "broker/storage/node_storage.h"
-#include "broker/transactions/transaction_service.h"
 #include "core/base/reached.h"
 #include "core/log/log_manager.h"
 #include "core/protocol/messages/metadata.h"
@@ -34,8 +32,7 @@ struct Subsystems {
   const NodeStorage& storage;
   const LocalPartitions& local;
   ControlPlane& control;
-  GroupService& groups;
-  TransactionService& transactions;
+  const CoordinatorKinds& coordinators;
 };
 
 // Who serves clients, looked up once for all that is described.
@@ -106,9 +103,9 @@ ErrorCode create_missing(const RequestContext& context, const Subsystems& broker
   protocol::CreateTopicsRequest request;
   for (const std::string& name : names) {
     if (is_internal_topic(name)) {
-      // The defaults of topics do not apply. Squall has no share coordinator that would create the third internal topic.
-      if (name == offsets_topic_name) (void)broker.groups.offsets_partitions();
-      if (name == protocol::transaction_state_topic_name) (void)broker.transactions.state_partitions();
+      // The defaults of topics do not apply.
+      const auto kind = std::ranges::find(broker.coordinators, name, &CoordinatorKind::topic);
+      if (kind != broker.coordinators.end()) (void)kind->partitions();
       continue;
     }
     // What is not set on this broker is left to the controller's defaults.
@@ -228,9 +225,9 @@ void name_listed_controller(const MetadataImage& image, const BrokerConfig& conf
 }
 
 Disposition handle(RequestContext& context, const BrokerConfig& config, const NodeIdentity& identity,
-                   const NodeStorage& storage, const LocalPartitions& local, ControlPlane& control, GroupService& groups,
-                   TransactionService& transactions) {
-  const Subsystems broker{config, storage, local, control, groups, transactions};
+                   const NodeStorage& storage, const LocalPartitions& local, ControlPlane& control,
+                   const CoordinatorKinds& coordinators) {
+  const Subsystems broker{config, storage, local, control, coordinators};
   protocol::MetadataRequest request;
   if (!context.decode_body(request)) return Disposition::close;
   protocol::MetadataResponse response;
@@ -264,14 +261,13 @@ Disposition handle(RequestContext& context, const BrokerConfig& config, const No
 }  // namespace metadata_api
 
 ApiHandler metadata_handler(const BrokerConfig& config, const NodeIdentity& identity, const NodeStorage& storage,
-                            const LocalPartitions& local, ControlPlane& control, GroupService& groups,
-                            TransactionService& transactions) {
+                            const LocalPartitions& local, ControlPlane& control, const CoordinatorKinds& coordinators) {
   return {.key = 3,
           .min = 0,
           .max = 13,
           .advertised_min = 0,
           .access = Access::per_resource(AclOperation::describe, AclResource::topic),
-          .handle = bind_handler(&metadata_api::handle, config, identity, storage, local, control, groups, transactions)};
+          .handle = bind_handler(&metadata_api::handle, config, identity, storage, local, control, coordinators)};
 }
 
 }  // namespace squall::broker

@@ -2,6 +2,7 @@
 // uses, and states its versions. broker/api_tables.cc lists them.
 #pragma once
 
+#include "broker/handlers/coordinator_kind.h"
 #include "broker/network/api_table.h"
 #include "core/runtime/loggers.h"
 
@@ -32,11 +33,11 @@ class TransactionVerifier;
 [[nodiscard]] ApiHandler fetch_handler(FetchService& fetch, NodeStatus& status, ControlPlane& control);
 [[nodiscard]] ApiHandler list_offsets_handler(FetchService& fetch);
 [[nodiscard]] ApiHandler metadata_handler(const BrokerConfig& config, const NodeIdentity& identity, const NodeStorage& storage,
-                                          const LocalPartitions& local, ControlPlane& control, GroupService& groups,
-                                          TransactionService& transactions);
+                                          const LocalPartitions& local, ControlPlane& control,
+                                          const CoordinatorKinds& coordinators);
 [[nodiscard]] ApiHandler offset_commit_handler(GroupService& groups);
 [[nodiscard]] ApiHandler offset_fetch_handler(GroupService& groups);
-[[nodiscard]] ApiHandler find_coordinator_handler(GroupService& groups, TransactionService& transactions);
+[[nodiscard]] ApiHandler find_coordinator_handler(const CoordinatorKinds& kinds, const MetadataSource& metadata);
 [[nodiscard]] ApiHandler join_group_handler(GroupService& groups);
 [[nodiscard]] ApiHandler heartbeat_handler(GroupService& groups);
 [[nodiscard]] ApiHandler leave_group_handler(GroupService& groups);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/config/stored_settings.h"
+#include "core/protocol/internal_topics.h"
 #include "core/runtime/events.h"
 #include "raft/shell/metadata_loader.h"
 
@@ -23,7 +24,7 @@ void SettingWarnings::update(const MetadataImage& image, const raft::MetadataDel
 void SettingWarnings::update_resource(const MetadataImage& image, ConfigResource resource, const std::string& name) {
   const bool is_topic = resource == ConfigResource::topic;
   // The operator did not choose its settings, and cannot act on a warning about them.
-  if (is_topic && (name == "__consumer_offsets" || name == "__transaction_state")) return;
+  if (is_topic && protocol::is_internal_topic(name)) return;
   ConfigValues reasons;
   for (const auto& [key, value] : image.config_of(resource, name)) {
     if (auto reason = stored_setting_warning(resource, key, value)) reasons.emplace(key, *std::move(reason));

@@ -126,8 +126,9 @@ Obstacle PartitionWaits::session(RecordIndex broker) const {
 std::int32_t PartitionWaits::min_isr_of(const PartitionRequest& request, const PartitionView& view) const {
   if (!request.needs_isr) return 1;
   constexpr std::string_view key = "min.insync.replicas";
-  std::string value = request.topic == protocol::transaction_state_topic_name
-                          ? cluster_.plan.broker_value("transaction.state.log.min.isr").value_or("2")
+  const protocol::InternalTopicInfo* const internal = protocol::find_internal_topic(request.topic);
+  std::string value = internal != nullptr && !internal->min_isr_key.empty()
+                          ? cluster_.plan.broker_value(internal->min_isr_key).value_or("2")
                           : cluster_.plan.topic_value(request.topic, key, key).value_or("1");
   // An operator may have changed it since the start.
   const auto changed = [&](raft::ConfigResource resource, std::string_view name) {

@@ -258,7 +258,7 @@ void WaitFinder::find_unavailable_partitions(const Visitor& visit) {
   had_unavailable_partition_ = false;
   if (partitions_.image() == nullptr) return;
   for (const auto& [topic, image] : partitions_.image()->topics) {
-    if (topic == offsets_topic || topic == protocol::transaction_state_topic_name) continue;
+    if (protocol::is_internal_topic(topic)) continue;
     for (std::int32_t index = 0; std::cmp_less(index, image->partitions.size()) && take_turn(); ++index) {
       const RecordIndex leader = obstacles_.node_of(image->partition(index)->leader);
       const auto is_cut_off = [&](const auto& one) { return static_cast<bool>(obstacles_.link(one->node, leader)); };

@@ -119,8 +119,9 @@ class LostServers::Watch {
          {&image_->config_of(raft::ConfigResource::topic, topic), &image_->config_of(raft::ConfigResource::broker, "")}) {
       if (const auto found = values->find(key); found != values->end()) return found->second;
     }
-    if (topic == protocol::transaction_state_topic_name && key == "min.insync.replicas")
-      return fmt::to_string(cluster_.servers.front().config->integer("transaction.state.log.min.isr"));
+    const protocol::InternalTopicInfo* const internal = protocol::find_internal_topic(topic);
+    if (internal != nullptr && !internal->min_isr_key.empty() && key == "min.insync.replicas")
+      return fmt::to_string(cluster_.servers.front().config->integer(internal->min_isr_key));
     return cluster_.plan.topic_value(topic, key, key).value_or("");
   }
 
@@ -167,8 +168,7 @@ class LostServers::Watch {
       return known->partition(index) == nullptr && cluster_.znodes_decide && may_have_no_survivor;
     }
     if (!protocol::is_internal_topic(topic)) return false;
-    const std::string_view key =
-        topic == offsets_topic ? "offsets.topic.replication.factor" : "transaction.state.log.replication.factor";
+    const std::string_view key = protocol::find_internal_topic(topic)->replication_key;
     return is_cluster_stuck() || brokers_left() < cluster_.servers.front().config->integer(key);
   }
 

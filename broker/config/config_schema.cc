@@ -23,13 +23,16 @@ using raft::ConfigResource;
 
 namespace {
 
-// The broker bounds `consumer.X` by `group.consumer.min.X` and `group.consumer.max.X`.
+// The broker bounds a group's `TYPE.X` by `group.TYPE.min.X` and `group.TYPE.max.X`, if it has those keys.
 ConfigKey bounded_group_key(std::string_view name, const BrokerConfig& config) {
   ConfigKey key = find_group_config_key(name)->key;
-  if (!key.has_effect()) return key;
-  name.remove_prefix(name.find('.') + 1);
-  key.min = config.integer(fmt::format("group.consumer.min.{}", name));
-  key.max = config.integer(fmt::format("group.consumer.max.{}", name));
+  const std::size_t dot = name.find('.');
+  const auto bound = [&](std::string_view side) {
+    return fmt::format("group.{}.{}{}", name.substr(0, dot), side, name.substr(dot));
+  };
+  if (!key.has_effect() || find_broker_config_key(bound("min")) == nullptr) return key;
+  key.min = config.integer(bound("min"));
+  key.max = config.integer(bound("max"));
   return key;
 }
 
@@ -84,7 +87,8 @@ std::optional<std::string> BrokerConfigSchema::check(ConfigResource resource, st
   const ConfigKey row = resource == ConfigResource::group            ? bounded_group_key(key, config_)
                         : resource == ConfigResource::client_metrics ? *find_client_metrics_key(key)
                                                                      : *find_dynamic_broker_config_key(key);
-  const auto wrong = row.has_effect() ? check_value(row, value) : check_passive_value(row, value);
+  const auto wrong =
+      row.has_effect() && resource != ConfigResource::group ? check_value(row, value) : check_passive_value(row, value);
   if (!wrong) return std::nullopt;
   return fmt::format("Invalid value {} for configuration {}: {}", quote(value), quote(key), *wrong);
 }
@@ -99,8 +103,14 @@ std::optional<std::string> BrokerConfigSchema::check_together(ConfigResource res
   const auto invalid = [&](std::string_view why) { return fmt::format("Invalid value for configuration {}: {}", key, why); };
   if (resource == ConfigResource::group) {
     const auto in_force = [&](const std::string& name) { return number(name).value_or(config_.integer("group." + name)); };
-    if (in_force("consumer.session.timeout.ms") > in_force("consumer.heartbeat.interval.ms")) return std::nullopt;
-    return invalid("consumer.session.timeout.ms must be greater than consumer.heartbeat.interval.ms");
+    for (const TopicConfigKey& row : group_config_keys()) {
+      if (!row.key.has_effect() || !row.key.name.ends_with(".session.timeout.ms")) continue;
+      const std::string session{row.key.name};
+      const std::string heartbeat = session.substr(0, session.find('.')) + ".heartbeat.interval.ms";
+      if (in_force(session) <= in_force(heartbeat))
+        return invalid(fmt::format("{} must be greater than {}", session, heartbeat));
+    }
+    return std::nullopt;
   }
   if (key.ends_with("compaction.lag.ms")) {
     const std::string prefix = resource == ConfigResource::broker ? "log.cleaner." : "";

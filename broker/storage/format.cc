@@ -15,6 +15,7 @@
 #include "core/log/directory/meta_properties.h"
 #include "core/log/files.h"
 #include "core/log/topic_partition.h"
+#include "raft/controller/feature_support.h"
 #include "raft/controller/features.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/metadata/record_version.h"
@@ -158,6 +159,7 @@ raft::Records first_records(const BrokerConfig& config) {
                                                {std::string{raft::group_version_feature}, 1}};
   if (!config.boolean("zookeeper.metadata.migration.enable")) {
     features.emplace(raft::transaction_version_feature, raft::transaction_version_max);
+    features.merge(raft::default_protocol_levels(raft::metadata_version_default));
   }
   return raft::bootstrap_records(features, BrokerConfigSchema{config});
 }

@@ -11,6 +11,7 @@
 #include "broker/config/config_schema.h"
 #include "broker/config/quorum_addresses.h"
 #include "core/base/quote.h"
+#include "raft/controller/feature_support.h"
 #include "raft/controller/features.h"
 #include "raft/metadata/record_version.h"
 
@@ -175,6 +176,13 @@ std::expected<raft::Records, std::string> format_records(const BrokerConfig& con
   if (level >= first_with_transactions_v2 && !migrates) {
     levels.try_emplace(std::string{raft::transaction_version_feature}, raft::transaction_version_max);
   }
+  for (const auto& [name, chosen] : levels) {
+    if (const std::int16_t needed = raft::metadata_version_needed(name, chosen); needed > level) {
+      return wrong(fmt::format("--feature {}={}: needs metadata.version {} or later; omit it, or add --release-version", name,
+                               chosen, releases.at(static_cast<std::size_t>(needed - raft::metadata_version_min))));
+    }
+  }
+  if (!migrates) levels.merge(raft::default_protocol_levels(level));
   return raft::bootstrap_records(levels, BrokerConfigSchema{config});
 }
 

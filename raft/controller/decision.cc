@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "core/base/config_text.h"
+#include "raft/controller/feature_support.h"
 #include "raft/metadata/record_version.h"
 
 namespace squall::raft {
@@ -12,11 +13,13 @@ namespace squall::raft {
 using protocol::ErrorCode;
 
 SupportedFeatures supported_features() {
-  return {{std::string{metadata_version_feature}, {metadata_version_min, metadata_version_max}},
-          {std::string{kraft_version_feature}, {0, 1}},
-          {std::string{elr_version_feature}, {0, 1}},
-          {std::string{group_version_feature}, {0, 1}},
-          {std::string{transaction_version_feature}, {0, transaction_version_max}}};
+  SupportedFeatures features{{std::string{metadata_version_feature}, {metadata_version_min, metadata_version_max}},
+                             {std::string{kraft_version_feature}, {0, 1}},
+                             {std::string{elr_version_feature}, {0, 1}},
+                             {std::string{group_version_feature}, {0, 1}},
+                             {std::string{transaction_version_feature}, {0, transaction_version_max}}};
+  features.merge(served_protocol_features());
+  return features;
 }
 
 Verdict check_broker_epoch(const MetadataImage& image, NodeId broker, std::int64_t epoch) {

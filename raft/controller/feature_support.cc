@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <array>
 #include <cstdint>
 #include <string_view>
 
@@ -11,18 +12,49 @@
 namespace squall::raft {
 namespace {
 
-// The highest level of Kafka 4.4, or 0 for any other feature.
+// One level of a feature that selects a group protocol. The versions are levels of metadata.version.
+struct ProtocolLevel {
+  std::string_view feature;
+  std::int16_t level = 0;
+  std::int16_t needs = 0;
+  std::int16_t default_from = 0;
+  bool is_served = false;
+};
+
+// As in Kafka 4.4. The levels of one feature are in ascending order.
+constexpr std::array protocol_levels{
+    ProtocolLevel{"share.version", 1, 26, 28, false},
+    ProtocolLevel{"share.version", 2, 31, 31, false},
+    ProtocolLevel{"streams.version", 1, 28, 29, false},
+};
+
+SupportedFeatures protocol_features(bool are_served) {
+  SupportedFeatures features;
+  for (const ProtocolLevel& row : protocol_levels) {
+    if (row.is_served == are_served) features[std::string{row.feature}] = {.min = 0, .max = row.level};
+  }
+  return features;
+}
+
+// The highest level of an unserved feature, or 0 for any other.
 std::int16_t tolerated_level_max(std::string_view feature) {
-  if (feature == "share.version") return 2;
-  return feature == "streams.version" ? std::int16_t{1} : std::int16_t{0};
+  std::int16_t highest = 0;
+  for (const ProtocolLevel& row : protocol_levels) highest = row.feature == feature && !row.is_served ? row.level : highest;
+  return highest;
 }
 
 }  // namespace
 
-SupportedFeatures unserved_features() {
-  SupportedFeatures features;
-  for (const char* name : {"share.version", "streams.version"}) features[name] = {.min = 0, .max = tolerated_level_max(name)};
-  return features;
+SupportedFeatures served_protocol_features() { return protocol_features(true); }
+
+SupportedFeatures unserved_features() { return protocol_features(false); }
+
+std::map<std::string, std::int16_t> default_protocol_levels(std::int16_t metadata_version) {
+  std::map<std::string, std::int16_t> levels;
+  for (const ProtocolLevel& row : protocol_levels) {
+    if (row.is_served && row.default_from <= metadata_version) levels[std::string{row.feature}] = row.level;
+  }
+  return levels;
 }
 
 SupportedFeatures accepted_features() {
@@ -32,12 +64,10 @@ SupportedFeatures accepted_features() {
 }
 
 std::int16_t metadata_version_needed(std::string_view feature, std::int16_t level) {
-  constexpr std::int16_t kafka_4_1 = 26;
-  constexpr std::int16_t kafka_4_2 = 28;
-  constexpr std::int16_t kafka_4_4 = 31;
-  if (level <= 0 || tolerated_level_max(feature) == 0) return 0;
-  if (feature == "streams.version") return kafka_4_2;
-  return level == 1 ? kafka_4_1 : kafka_4_4;
+  for (const ProtocolLevel& row : protocol_levels) {
+    if (row.feature == feature && row.level == level) return row.needs;
+  }
+  return 0;
 }
 
 SupportedFeatures tolerated_features(const MetadataImage& image) {

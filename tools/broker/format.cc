@@ -8,6 +8,7 @@
 
 #include "broker/storage/format.h"
 #include "core/runtime/linux/linux_world.h"
+#include "raft/controller/feature_support.h"
 
 namespace squall::tools {
 namespace {
@@ -65,7 +66,7 @@ std::expected<broker::FormatOptions, std::string> format_options(const FormatArg
     auto feature = broker::parse_feature_level(text);
     if (!feature) return std::unexpected(feature.error());
     // Squall lacks these features, which is what level 0 asks for.
-    if (feature->second == 0 && (feature->first == "share.version" || feature->first == "streams.version")) continue;
+    if (feature->second == 0 && raft::unserved_features().contains(feature->first)) continue;
     if (!options.features.insert(*std::move(feature)).second) {
       return std::unexpected(fmt::format("--feature {}: given twice", text));
     }

@@ -79,6 +79,7 @@ GroupService::GroupService(runtime::World& world, const BrokerConfig& config, co
                                                           group_config_, Random{random_.next()}, observer_);
                 shard->set_pause_grace(config_.boolean("squall.pause.grace.enable"));
                 shard->share_turns(turns);
+                shard->set_extension(extension_.make);
                 shard->set_slice_size(static_cast<std::size_t>(config_.integer("squall.coordinator.slice.size")));
                 return shard;
               }} {}
@@ -114,7 +115,26 @@ GroupOutcome GroupService::ask_shard(const GroupAsker& asker, std::string_view g
   const auto partition = partition_of(group);
   const auto shard = partition ? shards_.find(*partition) : nullptr;
   if (shard == nullptr) return std::unexpected(ErrorCode::not_coordinator);
+  if (std::holds_alternative<const DeleteGroup*>(request) && shard->is_loaded() &&
+      shard->coordinator().belongs_to_extension(group)) {
+    protocol::DeleteGroupsResponse::DeletableGroupResult result;
+    result.group_id = group;
+    result.error_code = to_wire(extension_.delete_group(result.group_id));
+    return result;
+  }
   return shard->ask(asker, request);
+}
+
+void GroupService::extend_with(Extension extension) {
+  SQUALL_ASSERT(!extension_.make && shards_.by_partition().empty(), "every shard has the same extension");
+  group_config_.extension_type = extension.type;
+  extension_ = std::move(extension);
+}
+
+ErrorCode GroupService::extend(std::string_view group, bool writes, const GroupShard::ExtensionStep& step) {
+  const auto partition = partition_of(group);
+  const auto shard = partition ? shards_.find(*partition) : nullptr;
+  return shard == nullptr ? ErrorCode::not_coordinator : shard->extend(writes, step);
 }
 
 std::expected<std::vector<ListedGroup>, ErrorCode> GroupService::list() const {

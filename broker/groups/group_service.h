@@ -38,6 +38,18 @@ class GroupService {
   // Call before the first `follow`. `observer` may be null; it outlives the shards.
   void observe(GroupObserver* observer) { observer_ = observer; }
 
+  // A further group type.
+  struct Extension {
+    std::string_view type;  // as ListGroups names it; a literal
+    GroupShard::MakeExtension make;
+    std::function<protocol::ErrorCode(const std::string& group)> delete_group;  // may wait
+  };
+  // Call it at most once, before the first `follow`.
+  void extend_with(Extension extension);
+  // May wait. As GroupShard::extend, on the group's shard.
+  protocol::ErrorCode extend(std::string_view group, bool writes, const GroupShard::ExtensionStep& step);
+  [[nodiscard]] const std::map<std::int32_t, std::shared_ptr<GroupShard>>& shards() const { return shards_.by_partition(); }
+
   // May wait. NOT_COORDINATOR if the group belongs to another broker; others as GroupShard::ask.
   template <class Request>
   std::expected<typename GroupAnswerTo<Request>::Type, protocol::ErrorCode> ask(const GroupAsker& asker,
@@ -77,6 +89,7 @@ class GroupService {
   Random random_;
   InternalTopic topic_;
   GroupObserver* observer_ = nullptr;
+  Extension extension_;
   ShardSet<GroupShard> shards_;
 };
 

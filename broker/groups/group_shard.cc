@@ -53,6 +53,7 @@ void GroupShard::begin_load() {
   if (observer_) observer_->load_began();
   discarded_.reset();
   coordinator_ = std::make_unique<GroupCoordinator>(config_, Random{random_.next()});
+  if (make_extension_) extension_ = make_extension_();
 }
 
 void GroupShard::replay(const protocol::RecordBatchView& batch, const protocol::RecordView& record) {
@@ -72,10 +73,13 @@ void GroupShard::replay(const protocol::RecordBatchView& batch, const protocol::
 void GroupShard::apply_record(const protocol::RecordBatchView& batch, ByteView key_bytes, protocol::NullableBytes value_bytes) {
   const auto key = protocol::decode_group_key(key_bytes);
   if (!key) return;
+  const auto* const offset_key = std::get_if<protocol::OffsetCommitKey>(&*key);
+  const bool may_be_extended = extension_ != nullptr && offset_key == nullptr;
+  if (may_be_extended && !value_bytes) extension_->replay(*key, nullptr);
   if (!value_bytes) return coordinator_->replay(*key, nullptr);
   auto value = protocol::decode_group_value(load_be<std::int16_t>(key_bytes.data()), *value_bytes);
   if (!value) return;
-  const auto* const offset_key = std::get_if<protocol::OffsetCommitKey>(&*key);
+  if (may_be_extended) extension_->replay(*key, &*value);
   auto* const offset = std::get_if<protocol::OffsetCommitValue>(&*value);
   if (offset != nullptr && is_copied_offset(*value_bytes)) offset->leader_epoch = copied_offset_epoch;
   if (batch.is_transactional() && offset_key != nullptr && offset != nullptr) {
@@ -90,6 +94,7 @@ void GroupShard::end_load() {
   GroupEffects effects = coordinator_->loaded(at);
   SQUALL_ASSERT(coordinator_->position() == loaded_position + effects.records.size(), "the loaded log counts as one record");
   carry_out(GroupStep::Loaded{}, at, std::move(effects));
+  if (extension_) step_extension(at, [&](GroupLog& log) { extension_->loaded(at, log); });
   has_compared_topics_ = false;
   find_deleted_topics();
   world().emit(runtime::EventName::coordinator_loaded, {{"partition", log::directory_name(partition().name())},
@@ -169,12 +174,14 @@ void GroupShard::tick_in_slices(const GroupMoment& at) {
 
 Instant GroupShard::next_deadline() const {
   const bool has_slices_left = retention_from_ || (!deletions_.empty() && !topics_.may_be_stale());
-  return has_slices_left ? Instant{} : coordinator_->next_deadline();
+  if (has_slices_left) return Instant{};
+  return std::min(coordinator_->next_deadline(), extension_ ? extension_->next_deadline() : end_of_time);
 }
 
 void GroupShard::destroy_state_machine() {
   if (observer_) observer_->discarded();
   discarded_ = std::move(coordinator_);
+  extension_.reset();
   retention_from_.reset();
   for (; !rollbacks_.empty() && !is_appended(rollbacks_.back().position); rollbacks_.pop_back()) rollbacks_.back().run();
   rollbacks_.clear();
@@ -190,6 +197,9 @@ void GroupShard::run_timers(bool resumed) {
   const GroupMoment at = moment();
   if (observer_) observer_->timers_checked(at);
   if (resumed) coordinator_->resume(at);
+  if (resumed && extension_) extension_->resume(at);
+  if (extension_ && extension_->next_deadline() <= at.now)
+    step_extension(at, [&](GroupLog& log) { extension_->tick(at, log); });
   continue_deletion(at);  // a new one first waits for its turn
   delete_offsets_of_deleted_topics(at);
   if (is_large() || retention_from_) return tick_in_slices(at);
@@ -277,6 +287,24 @@ protocol::ErrorCode GroupShard::end_transaction(const OffsetsMarker& marker, boo
     admitted = id;
     const GroupMoment at = moment();
     carry_out(GroupStep::Marker{id, &marker}, at, coordinator_->end_transaction(id, marker));
+  });
+  const protocol::ErrorCode error = outcome ? protocol::ErrorCode::none : outcome.error();
+  if (observer_) observer_->responded(admitted, error);
+  return error;
+}
+
+void GroupShard::step_extension(const GroupMoment& at, const std::function<void(GroupLog&)>& step, GroupRequestId request) {
+  carry_out(GroupStep::Extension{request}, at, coordinator_->extend(step));
+}
+
+protocol::ErrorCode GroupShard::extend(bool writes, const ExtensionStep& step) {
+  CoordinatorRequestId admitted = 0;
+  const GroupOutcome outcome = serve(writes, [&](CoordinatorRequestId id) {
+    SQUALL_ASSERT(extension_ != nullptr, "only a shard with an extension is asked to step it");
+    admitted = id;
+    const GroupMoment at = moment();
+    step_extension(at, [&](GroupLog& log) { step(*extension_, at, log); }, id);
+    reply(id, coordinator_->position(), MarkerWritten{});
   });
   const protocol::ErrorCode error = outcome ? protocol::ErrorCode::none : outcome.error();
   if (observer_) observer_->responded(admitted, error);

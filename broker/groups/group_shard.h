@@ -44,8 +44,16 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   protocol::ErrorCode end_transaction(const OffsetsMarker& marker, bool bumps_epoch);
   // As Partition::abort_abandoned, for pending offsets. May wait, until the marker is committed.
   void abort_abandoned(const log::ProducerEntry& seen, ProducerEpoch marker_epoch);
+
+  using MakeExtension = std::function<std::unique_ptr<GroupExtension>()>;
+  using ExtensionStep = std::function<void(GroupExtension&, const GroupMoment&, GroupLog&)>;
+  // Call it before `run`.
+  void set_extension(MakeExtension make) { make_extension_ = std::move(make); }
+  // Runs `step`, and waits until all that it may have seen or written is committed. Fails as `ask`.
+  protocol::ErrorCode extend(bool writes, const ExtensionStep& step);
   // Only if it is loaded.
   [[nodiscard]] const GroupCoordinator& coordinator() const { return *coordinator_; }
+  [[nodiscard]] const GroupExtension* extension() const { return extension_.get(); }
   void topics_deleted(const std::set<std::string>& topics);
   void topics_changed();
 
@@ -75,6 +83,7 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   [[nodiscard]] GroupMoment moment() const;
   void carry_out(const GroupStep::Input& input, const GroupMoment& at, GroupEffects effects);
   void emit(const GroupNews& news) const;
+  void step_extension(const GroupMoment& at, const std::function<void(GroupLog&)>& step, GroupRequestId request = 0);
   void find_deleted_topics();
   void delete_offsets_of_deleted_topics(const GroupMoment& at);
   void delete_offsets(const GroupMoment& at, const Deletion& deletion, const GroupIds& ids);
@@ -92,6 +101,8 @@ class GroupShard final : public RequestShard<GroupAnswer> {
   std::set<std::string> deleted_topics_;           // whose offsets are still to be forgotten
   std::unique_ptr<GroupShardObserver> observer_;   // null in production
   bool has_compared_topics_ = false;               // the loaded offsets with the metadata
+  MakeExtension make_extension_;
+  std::unique_ptr<GroupExtension> extension_;  // exists together with `coordinator_`, if there is one
   std::deque<std::shared_ptr<Deletion>> deletions_;
   std::deque<Rollback> rollbacks_;               // oldest first
   std::optional<std::string> retention_from_;    // the next group of a retention check in slices

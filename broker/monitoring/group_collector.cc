@@ -22,8 +22,9 @@ void collect_members(const CoordinatedGroup& group, const runtime::Labels& label
   if (group.consumer) {
     for (const auto& [id, member] : group.consumer->members) count(member.metadata.client_id);
   }
+  const std::size_t of_extension = group.reserved && group.reserved->is_served ? group.reserved->members : 0;
   page.family("squall_group_members")
-      .add(labels, group.consumer ? group.consumer->members.size() : group.classic.members.size());
+      .add(labels, of_extension + (group.consumer ? group.consumer->members.size() : group.classic.members.size()));
   for (const auto& [client, members] : clients) {
     page.family("squall_group_client_members").add(labels.with("client", client), members);
   }

@@ -88,7 +88,9 @@ ConnectionServer::~ConnectionServer() { server_.buffers().give_back(std::move(bu
 std::string_view ConnectionServer::run() {
   Ended ended;
   while (!ended) ended = stopping_ ? Ended{"stopped"} : serve_request();
-  return pipeline_.drain().value_or(*ended);
+  const std::string_view reason = pipeline_.drain().value_or(*ended);
+  for (const auto& action : info_.on_close) action();
+  return reason;
 }
 
 ConnectionServer::Ended ConnectionServer::serve_request() {

@@ -4,6 +4,7 @@
 #include <any>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -44,6 +45,8 @@ struct ConnectionInfo {
   std::string peer_host;
   const ListenerState* listener = nullptr;
   Principal principal{};  // from the TLS certificate, or from SASL once that succeeds
+  // Handlers add to it. Each is called after the connection's last request, and must not wait.
+  mutable std::vector<std::function<void()>> on_close{};
 };
 
 // Messages of the requests that come all the time, and the lists of a fetch. A connection decodes and builds them in the same

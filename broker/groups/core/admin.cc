@@ -99,7 +99,8 @@ GroupEffects GroupCoordinator::step(const GroupCall& call, const DeleteGroup& re
   } else if (group->has_members()) {
     response.error_code = to_wire(ErrorCode::non_empty_group);
   } else if (group->is_share()) {
-    response.error_code = to_wire(ErrorCode::unsupported_version);  // only Kafka can delete its state in __share_group_state
+    response.error_code =
+        to_wire(ErrorCode::unsupported_version);  // only an extension can delete its state in __share_group_state
   } else {
     delete_group(*group);
   }

@@ -19,6 +19,7 @@
 
 #include "broker/groups/core/classic_group.h"
 #include "broker/groups/core/consumer_group.h"
+#include "broker/groups/core/group_extension.h"
 #include "broker/groups/core/types.h"
 #include "core/base/random.h"
 #include "core/protocol/messages/group_records.h"
@@ -55,14 +56,16 @@ struct PendingOffset {
 // By topic and partition. Each list is in log order, is not empty, and has a producer at most once.
 using PendingOffsets = std::map<std::pair<std::string, std::int32_t>, std::vector<PendingOffset>>;
 
-// A share or streams group that Apache Kafka stored (reserved_groups.cc).
+// A share or streams group, of which the coordinator knows only the id and the keys (reserved_groups.cc).
 struct ReservedGroup {
   bool is_share = false;
   std::map<std::string, protocol::GroupKey> keys{};  // of its records, by encoded key
-  // Stored members count until then. Their records stay for Kafka.
+  // Without an extension, stored members count until then. Their records stay for Kafka.
   Instant sessions_end = end_of_time;
+  bool is_served = false;  // by the extension
+  std::size_t members = 0;
 
-  [[nodiscard]] bool has_members() const { return sessions_end != end_of_time; }
+  [[nodiscard]] bool has_members() const { return is_served ? members > 0 : sessions_end != end_of_time; }
   [[nodiscard]] std::string_view type() const { return is_share ? "share" : "streams"; }
 };
 
@@ -117,6 +120,8 @@ class GroupCoordinator {
   // The shell has verified the transaction, and has checked that the log will accept the producer's epoch.
   GroupEffects step(const GroupCall& call, const TransactionalCommit& request);
   GroupEffects end_transaction(GroupRequestId request, const OffsetsMarker& marker);
+  // One step of the extension.
+  GroupEffects extend(const std::function<void(GroupLog&)>& step);
 
   // ---- other events ----
   // At `next_deadline`.
@@ -142,6 +147,7 @@ class GroupCoordinator {
   [[nodiscard]] std::set<std::string> committed_topics() const;
   [[nodiscard]] bool has_offset_of_deleted_topic(std::string_view group, const GroupTopics& topics) const;
   [[nodiscard]] GroupPosition position() const { return position_; }
+  [[nodiscard]] bool belongs_to_extension(std::string_view group) const;
   void check_invariants() const;
 
   struct Group {
@@ -316,6 +322,7 @@ class GroupCoordinator {
   void repair_consumer_group(const GroupMoment& at, Group& group);
 
   // ---- reserved_groups.cc ----
+  class ExtensionLog;
   // False if the record is of another group type.
   bool replay_reserved(const protocol::GroupKey& key, bool is_tombstone);
   void resume_reserved(const GroupMoment& at, Group& group);

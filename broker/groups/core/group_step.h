@@ -28,7 +28,11 @@ struct GroupStep {
     GroupRequestId request = 0;
     const OffsetsMarker* marker = nullptr;
   };
-  using Input = std::variant<Loaded, Tick, TopicsDeleted, Request, Marker>;
+  // A step of the GroupExtension. `request` is 0 for its load and its timers.
+  struct Extension {
+    GroupRequestId request = 0;
+  };
+  using Input = std::variant<Loaded, Tick, TopicsDeleted, Request, Marker, Extension>;
 
   GroupMoment at;
   Input input;

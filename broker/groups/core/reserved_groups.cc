@@ -1,5 +1,5 @@
-// Share groups (KIP-932) and streams groups (KIP-1071) that Apache Kafka stored. Their protocols are not served, but their ids
-// stay taken: Kafka cannot load a log in which one id has records of two group types.
+// Share groups (KIP-932) and streams groups (KIP-1071). Their ids stay taken whether or not an extension serves them: Kafka
+// cannot load a log in which one id has records of two group types.
 #include <algorithm>
 #include <chrono>
 #include <ranges>
@@ -21,7 +21,64 @@ const std::string* group_id_if_one_of(const protocol::GroupKey& key) {
   return id;
 }
 
+bool is_member_key(const protocol::GroupKey& key) {
+  return group_id_if_one_of<protocol::ShareGroupMemberMetadataKey, protocol::StreamsGroupMemberMetadataKey>(key) != nullptr;
+}
+
 }  // namespace
+
+class GroupCoordinator::ExtensionLog final : public GroupLog {
+ public:
+  explicit ExtensionLog(GroupCoordinator& coordinator) : coordinator_{coordinator} {}
+
+  [[nodiscard]] bool is_taken(std::string_view group) const override {
+    return coordinator_.groups_.contains(group) && !coordinator_.belongs_to_extension(group);
+  }
+
+  [[nodiscard]] bool append(std::span<const TypedGroupRecord> records) override {
+    std::vector<GroupRecord>& written = coordinator_.effects_.records;
+    const std::size_t before = written.size();
+    for (const TypedGroupRecord& record : records) {
+      if (!record.value) {
+        written.push_back({encoded_key(record.key), std::nullopt});
+      } else if (!coordinator_.encode(record.key, 0, *record.value)) {
+        written.resize(before);
+        return false;
+      }
+    }
+    for (const TypedGroupRecord& record : records) {
+      const bool is_reserved = coordinator_.replay_reserved(record.key, !record.value);
+      SQUALL_ASSERT(is_reserved, "an extension writes only records of its own group type");
+      coordinator_.note_written(record.key);
+      const std::string* const group =
+          group_id_if_one_of<protocol::ShareGroupMetadataKey, protocol::StreamsGroupMetadataKey>(record.key);
+      if (group != nullptr) coordinator_.forget_if_idle(*group);
+    }
+    return true;
+  }
+
+  void report(GroupNews news) override {
+    news.after = coordinator_.position_;
+    if (Group* const group = coordinator_.find(news.group); group != nullptr && !news.stable) ++group->activity.rebalances;
+    coordinator_.effects_.news.push_back(std::move(news));
+  }
+
+ private:
+  GroupCoordinator& coordinator_;
+};
+
+GroupEffects GroupCoordinator::extend(const std::function<void(GroupLog&)>& step) {
+  ExtensionLog log{*this};
+  step(log);
+  return take();
+}
+
+bool GroupCoordinator::belongs_to_extension(std::string_view group) const {
+  const auto found = groups_.find(group);
+  if (found == groups_.end()) return false;
+  const std::optional<ReservedGroup>& reserved = found->second.reserved;
+  return reserved && reserved->is_served;
+}
 
 bool GroupCoordinator::replay_reserved(const protocol::GroupKey& key, bool is_tombstone) {
   using namespace protocol;
@@ -43,25 +100,22 @@ bool GroupCoordinator::replay_reserved(const protocol::GroupKey& key, bool is_to
     group.consumer.reset();
     group.recorded = false;
     group.reserved = ReservedGroup{.is_share = is_share};
+    group.reserved->is_served = group.reserved->type() == config_.extension_type;
   }
   auto& keys = group.reserved->keys;
   const std::string bytes{as_text(encoded_key(key))};
   if (!is_tombstone) {
-    keys.emplace(bytes, key);
+    if (keys.emplace(bytes, key).second && is_member_key(key)) ++group.reserved->members;
     return true;
   }
-  keys.erase(bytes);
+  if (keys.erase(bytes) > 0 && is_member_key(key)) --group.reserved->members;
   if (keys.empty() || group_id_if_one_of<ShareGroupMetadataKey, StreamsGroupMetadataKey>(key) != nullptr)
     group.reserved.reset();
   return true;
 }
 
 void GroupCoordinator::resume_reserved(const GroupMoment& at, Group& group) {
-  const auto is_member = [](const auto& entry) {
-    return group_id_if_one_of<protocol::ShareGroupMemberMetadataKey, protocol::StreamsGroupMemberMetadataKey>(entry.second) !=
-           nullptr;
-  };
-  if (!group.reserved || std::ranges::none_of(group.reserved->keys, is_member)) return;
+  if (!group.reserved || group.reserved->is_served || group.reserved->members == 0) return;
   group.reserved->sessions_end = at.now + reserved_session_timeout;
   arm(group, at.now + reserved_session_timeout);
 }

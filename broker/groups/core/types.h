@@ -46,6 +46,7 @@ struct GroupConfig {
   std::size_t record_bytes_max = std::size_t{1} << 20;         // of the offsets topic: a larger record could not be appended
   protocol::Codec codec = protocol::Codec::none;               // `record_bytes_max` applies to the batch after this compression
   std::size_t uncompressed_bytes_max = std::size_t{64} << 20;  // the log's limit for a batch before compression
+  std::string_view extension_type{};                           // the group type that a GroupExtension serves; a literal
 };
 
 // The topics of the cluster, as the metadata has them now.

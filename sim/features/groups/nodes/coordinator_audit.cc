@@ -180,7 +180,10 @@ CoordinatorAudit::Groups::value_type* CoordinatorAudit::apply(std::optional<Byte
     return nullptr;
   }
   const auto decoded_key = protocol::decode_group_key(*key);
-  if (!decoded_key) return nullptr;
+  constexpr std::int16_t first_extension_type = 10;  // share groups and streams groups have types 10 to 15, and 17 or more
+  constexpr std::int16_t regular_expression_type = 16;
+  const std::int16_t type = decoded_key ? load_be<std::int16_t>(key->data()) : first_extension_type;
+  if (!decoded_key || (type >= first_extension_type && type != regular_expression_type)) return nullptr;
   auto& entry = *groups_.try_emplace(group_id_of(*decoded_key)).first;
   Group& group = entry.second;
   group.log.end_offset = end_offset_;
@@ -240,6 +243,11 @@ void CoordinatorAudit::stepped(const broker::GroupStep& step) {
   is_replaying_ = false;
   if (const auto* const request = std::get_if<broker::GroupStep::Request>(&step.input)) return audit_request(step, *request);
   if (const auto* const marker = std::get_if<broker::GroupStep::Marker>(&step.input)) return audit_marker(step, *marker);
+  if (const auto* const extension = std::get_if<broker::GroupStep::Extension>(&step.input)) {
+    for (const broker::GroupRecord& record : step.effects.records) apply(record.key, record.value, std::nullopt);
+    if (extension->request != 0) required_[extension->request] = end_offset_;
+    return;
+  }
   const bool is_load = std::holds_alternative<broker::GroupStep::Loaded>(step.input);
   std::vector<std::pair<Group*, std::optional<protocol::GroupMetadataValue>>> classic_before;
   for (auto& [id, group] : groups_) {

@@ -8,11 +8,7 @@
 namespace squall::scenarios {
 namespace {
 
-// The harness carries out the other kinds by stopping and starting processes and by sending admin requests.
-bool needs_injector(FaultKind kind) {
-  return kind != FaultKind::restart && kind != FaultKind::add_voter && kind != FaultKind::remove_voter &&
-         kind != FaultKind::http_error && !is_operator_step(kind);
-}
+bool needs_injector(FaultKind kind) { return !has_trait(kind, FaultTrait::needs_no_injector) && !is_operator_step(kind); }
 
 }  // namespace
 

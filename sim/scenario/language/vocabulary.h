@@ -151,6 +151,10 @@ enum class FaultTrait : std::uint8_t {
   link_step,       // it needs a [link], except for add_partitions
   on_programs,     // it applies to the program of an application; a step with this trait needs one
   on_connections,  // it targets a node, and affects only its connections
+  // The simulator supports every fault. These name the other targets.
+  on_hosted_servers,  // server programs in virtual time
+  on_real_servers,    // processes in real time
+  needs_no_injector,  // every target: the harness stops and starts processes, or sends requests. So does an operator step
 };
 [[nodiscard]] bool has_trait(FaultKind kind, FaultTrait trait);
 [[nodiscard]] inline bool is_request_fault(FaultKind kind) { return has_trait(kind, FaultTrait::on_requests); }

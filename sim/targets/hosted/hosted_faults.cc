@@ -9,17 +9,7 @@
 
 namespace squall::scenarios {
 
-bool reaches_hosted_servers(FaultKind kind) {
-  if (is_request_fault(kind) || is_thread_fault(kind)) return true;
-  using enum FaultKind;
-  constexpr std::array of_processes{pause, crash, wipe, lose_broker, clock_drift, clock_jump, zombie_producer, kill_client};
-  constexpr std::array of_network{
-      partition,        latency,          loss,          reset,   forget,    clog, bandwidth, flapping, reconnect_storm,
-      connection_delay, connection_stall, request_delay, swizzle, idle_close};
-  constexpr std::array of_disks{power_cut, disk_stall,     disk_hang, disk_slow,     disk_limit, disk_delay,
-                                disk_eio,  disk_fail_sync, disk_full, disk_capacity, page_cache, drop_cache};
-  return std::ranges::count(of_processes, kind) + std::ranges::count(of_disks, kind) + std::ranges::count(of_network, kind) > 0;
-}
+bool reaches_hosted_servers(FaultKind kind) { return has_trait(kind, FaultTrait::on_hosted_servers); }
 
 FaultId HostedFaults::kill(const FaultSpec& spec, NodeIndex node, Random& random) {
   if (spec.kind == FaultKind::power_cut && servers_.contains(node))

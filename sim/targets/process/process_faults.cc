@@ -17,11 +17,7 @@ constexpr Duration packet_count_interval = std::chrono::seconds{1};
 
 }  // namespace
 
-bool ProcessFaults::supports(FaultKind kind) const {
-  using enum FaultKind;
-  return kind == crash || kind == kill_client || kind == wipe || kind == lose_broker || kind == pause ||
-         kind == zombie_producer || kind == partition;
-}
+bool ProcessFaults::supports(FaultKind kind) const { return has_trait(kind, FaultTrait::on_real_servers); }
 
 FaultId ProcessFaults::record_with_effect(std::string_view kind, NodeIndex node) {
   const FaultId fault = target_.record_fault(kind, target_.name_of(node));

@@ -37,7 +37,7 @@ void add_application_steps(Faults& faults) {
       "an operator starts more replicas of an application, or gracefully stops the last ones",
       {application, value("replicas", count(0, application_replicas_max), "uniform(1, 3)", "the new number of replicas")},
       read_step_application);
-  faults.add(FaultKind::http_error, "http_error", Harm::none, {keeps_packets},
+  faults.add(FaultKind::http_error, "http_error", Harm::none, {keeps_packets, needs_no_injector},
              "an HTTP stub or the schema registry fails requests",
              {value("stub", any_text(), "*", "its name, `*` for all stubs, or schema-registry"),
               value("mode", words({"status", "refuse", "hang", "reset"}), "status",

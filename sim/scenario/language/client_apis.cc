@@ -1,11 +1,21 @@
 #include "sim/scenario/language/client_apis.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "core/protocol/api.h"
 #include "core/protocol/error_code.h"
 
 namespace squall::scenarios {
+
+const ClientApi& client_api_of(std::int16_t api_key) {
+  static const std::vector<ClientApi> by_key = [] {
+    std::vector<ClientApi> rows(UINT8_MAX + 1, ClientApi{{}, protocol::ErrorCode::request_timed_out});
+    for (const ClientApi& api : client_apis) rows.at(static_cast<std::size_t>(api_key_named(api.name).value_or(-1))) = api;
+    return rows;
+  }();
+  return by_key[std::min<std::size_t>(static_cast<std::uint16_t>(api_key), UINT8_MAX)];
+}
 
 std::optional<std::int16_t> api_key_named(std::string_view name) {
   for (const protocol::ApiInfo& api : protocol::all_apis()) {

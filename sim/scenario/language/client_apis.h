@@ -7,55 +7,83 @@
 #include <span>
 #include <string_view>
 
+#include "core/protocol/error_code.h"
+
 namespace squall::scenarios {
 
+// How the checks of response times treat an API.
+enum class ApiTiming : std::uint8_t {
+  usual,
+  after_commit,  // a coordinator responds once its writes are committed
+  of_group,      // it waits for members, records or other brokers, so its feature's checks judge it instead
+};
+
+struct ClientApi {
+  std::string_view name;
+  protocol::ErrorCode retriable_error{};  // what `error = "retriable"` injects
+  ApiTiming timing = ApiTiming::usual;
+};
+
+inline constexpr auto client_apis = [] {
+  using enum protocol::ErrorCode;
+  return std::to_array<ClientApi>({
+      {"Produce", not_leader_or_follower},
+      {"Fetch", not_leader_or_follower},
+      {"ListOffsets", not_leader_or_follower},
+      {"Metadata", leader_not_available},
+      {"OffsetCommit", not_coordinator, ApiTiming::of_group},
+      {"OffsetFetch", not_coordinator, ApiTiming::of_group},
+      {"FindCoordinator", coordinator_not_available, ApiTiming::of_group},
+      {"JoinGroup", not_coordinator, ApiTiming::of_group},
+      {"Heartbeat", not_coordinator, ApiTiming::of_group},
+      {"LeaveGroup", not_coordinator, ApiTiming::of_group},
+      {"SyncGroup", not_coordinator, ApiTiming::of_group},
+      {"DescribeGroups", not_coordinator, ApiTiming::of_group},
+      {"ListGroups", coordinator_not_available, ApiTiming::of_group},
+      {"ApiVersions", request_timed_out},
+      {"CreateTopics", request_timed_out},
+      {"DeleteTopics", request_timed_out},
+      {"DeleteRecords", not_leader_or_follower},
+      {"InitProducerId", not_coordinator},
+      {"OffsetForLeaderEpoch", not_leader_or_follower},
+      {"AddPartitionsToTxn", not_coordinator},
+      {"AddOffsetsToTxn", not_coordinator},
+      {"EndTxn", not_coordinator},
+      {"TxnOffsetCommit", not_coordinator},
+      {"DescribeConfigs", request_timed_out},
+      {"AlterConfigs", request_timed_out},
+      {"AlterReplicaLogDirs", request_timed_out},
+      {"DescribeLogDirs", request_timed_out},
+      {"CreatePartitions", request_timed_out},
+      {"DeleteGroups", not_coordinator, ApiTiming::after_commit},
+      {"ElectLeaders", request_timed_out},
+      {"IncrementalAlterConfigs", request_timed_out},
+      {"AlterPartitionReassignments", request_timed_out},
+      {"ListPartitionReassignments", request_timed_out},
+      {"OffsetDelete", not_coordinator, ApiTiming::after_commit},
+      {"DescribeQuorum", request_timed_out},
+      {"UpdateFeatures", request_timed_out},
+      {"DescribeCluster", request_timed_out},
+      {"DescribeProducers", not_leader_or_follower},
+      {"UnregisterBroker", request_timed_out},
+      {"DescribeTransactions", not_coordinator},
+      {"ListTransactions", coordinator_not_available},
+      {"ConsumerGroupHeartbeat", not_coordinator, ApiTiming::of_group},
+      {"ConsumerGroupDescribe", not_coordinator, ApiTiming::after_commit},
+      {"ListConfigResources", request_timed_out},
+      {"DescribeTopicPartitions", leader_not_available},
+  });
+}();
+
 // The values of the parameter `api`.
-inline constexpr auto client_api_names = std::to_array<std::string_view>({"any",
-                                                                          "Produce",
-                                                                          "Fetch",
-                                                                          "ListOffsets",
-                                                                          "Metadata",
-                                                                          "OffsetCommit",
-                                                                          "OffsetFetch",
-                                                                          "FindCoordinator",
-                                                                          "JoinGroup",
-                                                                          "Heartbeat",
-                                                                          "LeaveGroup",
-                                                                          "SyncGroup",
-                                                                          "DescribeGroups",
-                                                                          "ListGroups",
-                                                                          "ApiVersions",
-                                                                          "CreateTopics",
-                                                                          "DeleteTopics",
-                                                                          "DeleteRecords",
-                                                                          "InitProducerId",
-                                                                          "OffsetForLeaderEpoch",
-                                                                          "AddPartitionsToTxn",
-                                                                          "AddOffsetsToTxn",
-                                                                          "EndTxn",
-                                                                          "TxnOffsetCommit",
-                                                                          "DescribeConfigs",
-                                                                          "AlterConfigs",
-                                                                          "AlterReplicaLogDirs",
-                                                                          "DescribeLogDirs",
-                                                                          "CreatePartitions",
-                                                                          "DeleteGroups",
-                                                                          "ElectLeaders",
-                                                                          "IncrementalAlterConfigs",
-                                                                          "AlterPartitionReassignments",
-                                                                          "ListPartitionReassignments",
-                                                                          "OffsetDelete",
-                                                                          "DescribeQuorum",
-                                                                          "UpdateFeatures",
-                                                                          "DescribeCluster",
-                                                                          "DescribeProducers",
-                                                                          "UnregisterBroker",
-                                                                          "DescribeTransactions",
-                                                                          "ListTransactions",
-                                                                          "ConsumerGroupHeartbeat",
-                                                                          "ConsumerGroupDescribe",
-                                                                          "ListConfigResources",
-                                                                          "DescribeTopicPartitions"});
+inline constexpr auto client_api_names = [] {
+  std::array<std::string_view, client_apis.size() + 1> names{"any"};
+  for (std::size_t at = 0; at < client_apis.size(); ++at) names.at(at + 1) = client_apis.at(at).name;
+  return names;
+}();
+
+// For any other API, a row without a name.
+[[nodiscard]] const ClientApi& client_api_of(std::int16_t api_key);
 
 // The value of the parameter `error` that stands for the API's usual transient error.
 inline constexpr std::string_view retriable_error_word = "retriable";

@@ -52,6 +52,7 @@
 #include "core/protocol/messages/sync_group.h"
 #include "core/protocol/messages/txn_offset_commit.h"
 #include "core/protocol/request.h"
+#include "sim/scenario/language/client_apis.h"
 
 namespace squall::scenarios {
 namespace error_responses {
@@ -423,40 +424,7 @@ std::optional<ErrorResponse> respond_without_broker(EncodedRequest& context, Err
 }  // namespace
 }  // namespace error_responses
 
-protocol::ErrorCode retriable_error_of(std::int16_t api_key) {
-  using enum protocol::ApiKey;
-  switch (static_cast<protocol::ApiKey>(api_key)) {
-    case produce:
-    case fetch:
-    case list_offsets:
-    case delete_records:
-    case offset_for_leader_epoch:
-    case describe_producers: return protocol::ErrorCode::not_leader_or_follower;
-    case metadata:
-    case describe_topic_partitions: return protocol::ErrorCode::leader_not_available;
-    case find_coordinator:
-    case list_groups:
-    case list_transactions: return protocol::ErrorCode::coordinator_not_available;
-    case offset_commit:
-    case offset_fetch:
-    case join_group:
-    case heartbeat:
-    case leave_group:
-    case sync_group:
-    case describe_groups:
-    case init_producer_id:
-    case add_partitions_to_txn:
-    case add_offsets_to_txn:
-    case end_txn:
-    case txn_offset_commit:
-    case delete_groups:
-    case offset_delete:
-    case describe_transactions:
-    case consumer_group_heartbeat:
-    case consumer_group_describe: return protocol::ErrorCode::not_coordinator;
-    default: return protocol::ErrorCode::request_timed_out;
-  }
-}
+protocol::ErrorCode retriable_error_of(std::int16_t api_key) { return client_api_of(api_key).retriable_error; }
 
 ErrorResponse respond_with_error(broker::RequestContext& context, const broker::ApiHandler& handler, protocol::ErrorCode code) {
   if (context.api_key == protocol::MetadataRequest::api_key)

@@ -15,6 +15,7 @@
 #include "raft/metadata/metadata_image.h"
 #include "raft/quorum/config.h"
 #include "sim/engine/allowances.h"
+#include "sim/scenario/language/client_apis.h"
 #include "sim/targets/node_inspector.h"
 #include "sim/verdict/impact/impact.h"
 
@@ -47,14 +48,9 @@ bool has_read_only_mirror(const Cluster& cluster, NodeIndex server) {
          });
 }
 
-bool is_group_api(ApiKey api) {
-  return (api >= ApiKey::offset_commit && api <= ApiKey::list_groups) || api == ApiKey::consumer_group_heartbeat;
-}
+bool is_group_api(ApiKey api) { return client_api_of(std::to_underlying(api)).timing == ApiTiming::of_group; }
 
-// A coordinator responds once its writes to the offsets topic are committed.
-bool waits_for_offsets_topic(ApiKey api) {
-  return api == ApiKey::delete_groups || api == ApiKey::offset_delete || api == ApiKey::consumer_group_describe;
-}
+bool waits_for_offsets_topic(ApiKey api) { return client_api_of(std::to_underlying(api)).timing == ApiTiming::after_commit; }
 
 bool is_transaction_api(ApiKey api) { return api >= ApiKey::add_partitions_to_txn && api <= ApiKey::txn_offset_commit; }
 

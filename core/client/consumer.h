@@ -17,6 +17,7 @@
 #include "core/base/types.h"
 #include "core/client/cluster.h"
 #include "core/client/error.h"
+#include "core/client/fetch_view.h"
 #include "core/client/offsets.h"
 #include "core/client/topic_partition.h"
 #include "core/protocol/record.h"
@@ -47,13 +48,6 @@ struct ConsumerOptions {
   std::function<void(const TopicPartition&, Offset)> on_reset = [](const TopicPartition&, Offset) {};
 };
 
-// How fetching goes for one assigned partition.
-struct FetchState {
-  std::uint64_t responses = 0;  // successful fetches since it was assigned, with or without records
-  bool awaits_poll = false;     // the next fetch waits until the application has polled buffered records
-};
-using FetchStateVisitor = std::function<void(const TopicPartition&, const FetchState&)>;
-
 // What the last fetch of a partition told. A leader knows no less than it has told before; a new one may.
 struct LeaderNews {
   std::optional<Offset> high_watermark;
@@ -71,11 +65,11 @@ struct ConsumedRecord {
   protocol::RecordView record;
 };
 
-class Consumer {
+class Consumer final : public FetchView {
  public:
   Consumer(runtime::World& world, ClusterOptions cluster, ConsumerOptions options);
   // Ends the fetches; waits for the consumer's fibers to end.
-  ~Consumer();
+  ~Consumer() override;
   Consumer(const Consumer&) = delete;
   Consumer& operator=(const Consumer&) = delete;
 
@@ -113,13 +107,12 @@ class Consumer {
   [[nodiscard]] std::optional<Offset> position(const TopicPartition& partition) const;
   // The leader epoch of the batch before the position, if it is known.
   [[nodiscard]] LeaderEpoch position_epoch(const TopicPartition& partition) const;
-  void visit_fetch_states(const FetchStateVisitor& visit) const;
-  // Empty if the partition is not assigned.
-  [[nodiscard]] std::optional<RequestState> request_state(const TopicPartition& partition) const;
+  void visit_fetch_states(const FetchStateVisitor& visit) const override;
+  [[nodiscard]] std::optional<RequestState> request_state(const TopicPartition& partition) const override;
 
   void close();
   [[nodiscard]] Cluster& cluster();
-  [[nodiscard]] const Cluster& cluster() const;
+  [[nodiscard]] const Cluster& cluster() const override;
 
  private:
   class Core;

@@ -37,7 +37,7 @@ std::string storage_of_group(std::string_view group, const Plan& plan) {
 std::set<std::string, std::less<>> topics_of_group(std::string_view group, const Plan& plan) {
   std::set<std::string, std::less<>> topics;
   for (const WorkloadPlan& workload : plan.workloads) {
-    if (!workload.group || workload.group->name != group) continue;
+    if (!workload.any_group() || workload.any_group()->name != group) continue;
     topics.insert(workload.topic);
     topics.insert(workload.more_topics.begin(), workload.more_topics.end());
   }

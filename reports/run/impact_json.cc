@@ -1,3 +1,5 @@
+#include <map>
+
 #include "reports/run/cluster_report.h"
 #include "reports/run/impact_report.h"
 #include "reports/run/json.h"
@@ -268,6 +270,12 @@ Json impact_json(const Impact& impact) {
     json.add("quorum_lost", loss.has_lost_quorum);
     json.add("never_recovered", Json::array(loss.partitions, unrecovered_json));
   }
+  std::map<std::string_view, std::vector<Json>> features;
+  for (const scenarios::FeatureFigures& one : impact.features) {
+    Json& figures = features[one.key].emplace_back(Json::object({{"name", one.subject}}));
+    for (const auto& count : one.counts) figures.add(std::string{count.key}, count.value);
+  }
+  for (const auto& [key, list] : features) json.add(std::string{key}, Json::array(list));
   add_cluster_json(impact.cluster, json);
   return json;
 }

@@ -77,6 +77,7 @@ class ImpactPrinter {
     if (detail_ != Detail::harm_only) print_latency();
     if (detail_ != Detail::harm_only) print_operations();
     print_consumers();
+    print_features();
     print_errors();
     print_cluster();
     row("note", impact_.notes);
@@ -328,6 +329,20 @@ class ImpactPrinter {
     Cells groups;
     for (const auto& [group, counts] : reasons) groups.push_back(fmt::format("\"{}\": {}", group, fmt::join(counts, ", ")));
     row("rebalances", groups);
+  }
+
+  void print_features() {
+    for (const scenarios::FeatureFigures& one : impact_.features) {
+      Cells items;
+      for (const auto& count : one.counts) {
+        if (items.empty()) {
+          items.push_back(fmt::format("\"{}\": {} {}", one.subject, count.value, count.words));
+        } else if (count.value != 0) {
+          items.push_back(fmt::format("{} {}", count.value, count.words));
+        }
+      }
+      row(one.label, wrap_items(items));
+    }
   }
 
   void print_backlogs() {

@@ -26,7 +26,7 @@ std::int64_t partitions_in(const Cluster& cluster) {
   bool has_groups = false;
   for (const WorkloadPlan& workload : cluster.plan.workloads) {
     if (workload.kind == WorkloadKind::admin) partitions += 4 * workload.topics * static_cast<std::int64_t>(workload.clients);
-    has_groups = has_groups || workload.group || workload.transactions.is_pipeline() ||
+    has_groups = has_groups || workload.any_group() || workload.transactions.is_pipeline() ||
                  std::ranges::count(workload.operations, AdminOperation::test_groups) > 0;
   }
   if (has_groups && !cluster.servers.empty())

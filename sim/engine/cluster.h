@@ -35,6 +35,12 @@ class ServeCheck;
 class ServerInspector;
 class ZooKeeperInspector;
 
+// A member as it sees itself.
+struct OtherMembership {
+  std::int32_t epoch = 0;                 // 0: it joins
+  std::vector<std::string> partitions{};  // such as "orders/0"
+};
+
 // A client node and what runs on it.
 struct ClientNode {
   NodeIndex node = 0;
@@ -49,6 +55,7 @@ struct ClientNode {
   std::function<std::int64_t()> behind;  // how many records it has yet to read; null while it does not consume
   std::function<void()> settle;          // reports acknowledgements that it still holds back; null while nothing runs
   const client::GroupConsumer* member = nullptr;  // while it is in a group, or about to be
+  std::optional<OtherMembership> other_member;    // likewise, for `WorkloadPlan::other_group`
   Duration stopped{};                             // before the heal: as a member that had let everything go, in all
   Duration stopped_longest{};
   Instant unsteady_until{};             // when it last joined or left a group, was slow to poll, or misbehaved

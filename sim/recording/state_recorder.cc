@@ -53,7 +53,7 @@ void StateRecorder::take_frame(const std::map<GroupMemberKey, RecordedMembership
     for (const ServerNode& server : cluster.servers) read_replicas(known, server);
     read_members(cluster);
     for (const auto& client : cluster.clients) {
-      if (const auto& group = cluster.plan.workloads[client->workload].group) unseen.erase({group->name, client->node});
+      if (const auto& group = cluster.plan.workloads[client->workload].any_group()) unseen.erase({group->name, client->node});
     }
   }
   for (const auto& [key, membership] : unseen) states_.members[key].set(frame_, membership);
@@ -166,7 +166,7 @@ void StateRecorder::read_replicas(KnownCluster& known, const ServerNode& server)
 
 void StateRecorder::read_members(const Cluster& cluster) {
   for (const auto& client : cluster.clients) {
-    const std::optional<GroupPlan>& group = cluster.plan.workloads[client->workload].group;
+    const std::optional<GroupPlan>& group = cluster.plan.workloads[client->workload].any_group();
     if (!group || (client->member == nullptr && cluster.is_standby)) continue;
     RecordedMembership membership;
     if (const client::GroupConsumer* const member = client->member) {
@@ -174,6 +174,8 @@ void StateRecorder::read_members(const Cluster& cluster) {
       for (const auto& [topic, partition] : member->assignment())
         membership.partitions.push_back(fmt::format("{}/{}", topic, partition));
     }
+    if (const auto& member = client->other_member)
+      membership = {member->epoch > 0 ? "stable" : "joining", member->epoch, member->partitions};
     states_.members[{group->name, client->node}].set(frame_, std::move(membership));
   }
 }

@@ -9,8 +9,6 @@
 #include "sim/features/applications/feed/feeds.h"
 #include "sim/features/compaction/compaction_feature.h"
 #include "sim/features/groups/groups_feature.h"
-#include "sim/features/kubernetes/kubernetes_feature.h"
-#include "sim/features/memory/memory_feature.h"
 #include "sim/features/quorum/quorum_feature.h"
 #include "sim/features/records/records_feature.h"
 #include "sim/features/replication/lost_servers.h"
@@ -21,9 +19,28 @@
 #include "sim/features/tiered/tiered_feature.h"
 #include "sim/features/transactions/transactions_feature.h"
 #include "sim/features/zookeeper/zookeeper_feature.h"
+#include "sim/scenario/language/feature_row.h"
 #include "sim/targets/batch_tree.h"
 
 namespace squall::scenarios {
+
+// The features of feature_rows.cc. They end in the reverse order of their start.
+class RegisteredFeatures {
+ public:
+  explicit RegisteredFeatures(const FeatureSetup& setup) {
+    for (const FeatureRow* row : feature_rows()) started_.push_back(row->start(setup));
+  }
+  ~RegisteredFeatures() {
+    while (!started_.empty()) started_.pop_back();
+  }
+  RegisteredFeatures(const RegisteredFeatures&) = delete;
+  RegisteredFeatures(RegisteredFeatures&&) = delete;
+  RegisteredFeatures& operator=(const RegisteredFeatures&) = delete;
+  RegisteredFeatures& operator=(RegisteredFeatures&&) = delete;
+
+ private:
+  std::vector<std::shared_ptr<void>> started_;
+};
 
 struct Features {
   Features(ClusterRun& its_run, ImpactMeter& its_impact) : run{its_run}, impact{its_impact} {}
@@ -44,8 +61,7 @@ struct Features {
   SecurityFeature security{run};
   ApiFeature api{run, impact, {run.checks, records.checks(), quorum.durable(), quorum.linearizable()}};
   ServersFeature servers{run, impact, groups.checks(), transactions.checks()};
-  MemoryFeature memory{run, impact};
-  KubernetesFeature kubernetes{run};
+  RegisteredFeatures registered{{run, impact, records.checks()}};
   Feeds feeds{run, impact};
   ApplicationsFeature applications{run, impact, feeds};
 };

@@ -175,7 +175,7 @@ Items items_of(const GeneratedScenario& scenario) {
 }
 
 Recipe recipe_of(std::uint64_t seed) {
-  const auto& focuses = required_feature_names;
+  const auto focuses = required_feature_names();
   return {.seed = seed, .run_seed = seed, .required = seed % 3 == 0 ? "all" : focuses[seed / 3 % focuses.size()]};
 }
 
@@ -192,7 +192,7 @@ struct Census {
   bool grow(std::string_view focus = {}) {
     if (seeds == seeds_max) return false;
     Recipe recipe = recipe_of(++seeds);
-    if (std::ranges::count(required_feature_names, focus) > 0) recipe.required = focus;
+    if (std::ranges::count(required_feature_names(), focus) > 0) recipe.required = focus;
     Items own = items_of(generate(recipe));
     std::vector<std::string_view> present;
     for (const auto& [feature, item] : feature_items) {

@@ -48,7 +48,7 @@ TEST(Continuation, ReachesItsParentsStateAtTheSameTime) {
 
 TEST(Continuation, IsValidForAnyMoment) {
   std::uint64_t seed = 0;
-  for (const std::string_view focus : generator::required_feature_names) {
+  for (const std::string_view focus : generator::required_feature_names()) {
     for (const char* node : {"broker-1", "broker-2", "broker-9", "controller-1", "zookeeper-1", "destination-1", "\"\n"}) {
       for (const Duration at : {Duration{}, Duration{900'000'000}, Duration::max()}) {
         const Recipe recipe{
@@ -112,7 +112,7 @@ TEST(CorpusFile, TheBuiltInOneHasValidScenariosOfEveryFeature) {
     EXPECT_TRUE(scenarios::parse_scenario(generate(recipe).text, "generated", "generated")) << corpus_text({recipe});
     features.insert(recipe.required);
   }
-  EXPECT_THAT(features, ::testing::UnorderedElementsAreArray(generator::required_feature_names));
+  EXPECT_THAT(features, ::testing::UnorderedElementsAreArray(generator::required_feature_names()));
 }
 
 TEST(CorpusFile, KeepsTheScenario) {

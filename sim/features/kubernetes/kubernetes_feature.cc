@@ -13,6 +13,9 @@
 #include "sim/engine/cluster_run.h"
 #include "sim/engine/pod_rules.h"
 #include "sim/features/kubernetes/drain.h"
+#include "sim/features/kubernetes/generator/kubernetes_generator.h"
+#include "sim/features/kubernetes/keys/kubernetes_keys.h"
+#include "sim/scenario/language/feature_row.h"
 #include "sim/targets/node_inspector.h"
 #include "sim/world/simulation.h"
 
@@ -257,5 +260,12 @@ KubernetesFeature::KubernetesFeature(ClusterRun& run) {
 }
 
 KubernetesFeature::~KubernetesFeature() = default;
+
+extern constinit const FeatureRow kubernetes_feature{
+    .name = "kubernetes",
+    .keys = &schema::kubernetes_feature_keys,
+    .start = [](const FeatureSetup& setup) -> std::shared_ptr<void> { return std::make_shared<KubernetesFeature>(setup.run); },
+    .generate = generator::add_kubernetes,
+};
 
 }  // namespace squall::scenarios

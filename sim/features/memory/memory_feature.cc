@@ -11,7 +11,9 @@
 #include "core/base/reached.h"
 #include "sim/engine/cluster_run.h"
 #include "sim/features/memory/jvm_heap.h"
+#include "sim/features/memory/keys/memory_keys.h"
 #include "sim/features/replication/resource_meter.h"
+#include "sim/scenario/language/feature_row.h"
 #include "sim/scenario/language/hardware_keys.h"
 #include "sim/scenario/language/machine_limits.h"
 #include "sim/targets/node_inspector.h"
@@ -259,5 +261,13 @@ MemoryFeature::MemoryFeature(ClusterRun& run, ImpactMeter& impact) {
 }
 
 MemoryFeature::~MemoryFeature() = default;
+
+extern constinit const FeatureRow memory_feature{
+    .name = "memory",
+    .keys = &schema::memory_feature_keys,
+    .start = [](const FeatureSetup& setup) -> std::shared_ptr<void> {
+      return std::make_shared<MemoryFeature>(setup.run, setup.impact);
+    },
+};
 
 }  // namespace squall::scenarios

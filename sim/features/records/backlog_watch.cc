@@ -124,7 +124,7 @@ void BacklogWatch::waive(Watched& consumer) {
     return;
   }
   for (const auto& client : cluster.clients) {
-    if (client->workload == workload.index) open({.node = client->name});
+    if (impact_.find_consumer(cluster.plan.workloads[client->workload]) == consumer.meter) open({.node = client->name});
   }
 }
 

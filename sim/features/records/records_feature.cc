@@ -107,7 +107,7 @@ RecordsFeature::RecordsFeature(ClusterRun& run, ImpactMeter& impact, MetadataDur
       [](const WorkloadPlan& one) { return one.kind == WorkloadKind::produce; },
       [this](ClientNode& client, runtime::World& world) { run_producer(cluster_, model_, checks_, impact_, client, world); });
   hooks.add_workload(
-      [](const WorkloadPlan& one) { return one.kind == WorkloadKind::consume && !one.group; },
+      [](const WorkloadPlan& one) { return one.kind == WorkloadKind::consume && !one.any_group(); },
       [this](ClientNode& client, runtime::World& world) { run_consumer(cluster_, model_, checks_, impact_, client, world); });
   hooks.on_rare_event([this](const runtime::ProductEvent& one) { event(one); });
   hooks.on_set_up([this](runtime::World& world, Instant deadline, std::string& why) {

@@ -31,7 +31,7 @@ std::vector<client::Acl> grants_for(const WorkloadPlan& workload) {
   if (workload.kind != WorkloadKind::consume) grant(AclOperation::write, AclResource::topic, workload.topic);
   if (workload.kind != WorkloadKind::produce) grant(AclOperation::read, AclResource::topic, workload.topic);
   for (const std::string& topic : workload.more_topics) grant(AclOperation::read, AclResource::topic, topic);
-  if (workload.group) grant(AclOperation::read, AclResource::group, workload.group->name);
+  if (const auto& group = workload.any_group()) grant(AclOperation::read, AclResource::group, group->name);
   if (workload.is_transactional()) grant(AclOperation::write, AclResource::transactional_id, "*");
   if (workload.transactions.is_pipeline()) {
     grant(AclOperation::read, AclResource::topic, workload.transactions.input);

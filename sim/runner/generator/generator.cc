@@ -6,7 +6,6 @@
 #include "sim/features/api/generator/api_generator.h"
 #include "sim/features/compaction/generator/compaction_generator.h"
 #include "sim/features/groups/generator/groups_generator.h"
-#include "sim/features/kubernetes/generator/kubernetes_generator.h"
 #include "sim/features/link/generator/link_generator.h"
 #include "sim/features/quorum/generator/quorum_generator.h"
 #include "sim/features/records/generator/records_generator.h"
@@ -17,6 +16,7 @@
 #include "sim/features/transactions/generator/transactions_generator.h"
 #include "sim/features/zookeeper/generator/zookeeper_generator.h"
 #include "sim/runner/generator/shared_parts.h"
+#include "sim/scenario/language/feature_row.h"
 #include "sim/search/generator/faults.h"
 #include "sim/search/generator/script.h"
 
@@ -29,7 +29,7 @@ struct Feature {
 };
 
 // A feature may read what those before it have added.
-constexpr auto features = std::to_array<Feature>({
+constexpr auto listed_features = std::to_array<Feature>({
     {"topology", add_topology},
     {"restart comparison", [](Draft& draft, const Choices&) { draft.expect.words("enforced", {"restart_matches"}); }},
     {"quorum", add_quorum},
@@ -62,8 +62,18 @@ constexpr auto features = std::to_array<Feature>({
     {"settings", add_free_settings},
     {"large", add_large_load},
     {"existing data", add_existing_data},
-    {"kubernetes", add_kubernetes},
 });
+
+std::span<const Feature> all_features() {
+  static const std::vector<Feature> features = [] {
+    std::vector<Feature> all{listed_features.begin(), listed_features.end()};
+    for (const scenarios::FeatureRow* row : scenarios::feature_rows()) {
+      if (row->generate != nullptr) all.push_back({row->name, row->generate});
+    }
+    return all;
+  }();
+  return features;
+}
 
 // By the value of Mode.
 constexpr auto mode_names = std::to_array<std::string_view>(
@@ -74,13 +84,23 @@ constexpr auto focus_names = std::to_array<std::string_view>(
 
 }  // namespace
 
+std::span<const std::string_view> required_feature_names() {
+  static const std::vector<std::string_view> names = [] {
+    std::vector<std::string_view> all{"all",      "storage", "compaction", "transactions", "tiered",    "link",
+                                      "security", "groups",  "quorum",     "replication",  "zookeeper", "large"};
+    for (const Feature& feature : all_features().subspan(listed_features.size())) all.push_back(feature.name);
+    return all;
+  }();
+  return names;
+}
+
 GeneratedScenario generate(const Recipe& recipe) {
   const Choices choices{recipe};
   Draft draft;
   // A second cluster doubles the cost of a run, so few have one.
   draft.required = recipe.required == "all" && choices.percent("has link", 3) ? "link" : recipe.required;
   draft.actions.assign(common_actions().begin(), common_actions().end());
-  for (const Feature& feature : features) {
+  for (const Feature& feature : all_features()) {
     if (std::ranges::count(recipe.omitted, feature.name) == 0) feature.add(draft, choices.in(feature.name));
   }
   add_faults(draft, choices);
@@ -91,7 +111,7 @@ GeneratedScenario generate(const Recipe& recipe) {
 }
 
 void add_feature(std::string_view name, Draft& draft, const Choices& choices) {
-  std::ranges::find(features, name, &Feature::name)->add(draft, choices.in(name));
+  std::ranges::find(all_features(), name, &Feature::name)->add(draft, choices.in(name));
 }
 
 GeneratedScenario finish_scenario(Draft& draft, const Recipe& recipe) {
@@ -121,7 +141,7 @@ Recipe mutate(const Recipe& parent, Random& random) {
     // Low numbers are more likely, because most scenarios have few faults.
     prefix += std::to_string(random.between(1, random.between(1, sampled_faults_max))) + "/";
   } else if (kind < 3) {
-    prefix = std::string{features[2 + random.below(features.size() - 2)].name} + "/";  // from the quorum on
+    prefix = std::string{all_features()[2 + random.below(all_features().size() - 2)].name} + "/";  // from the quorum on
   }
   Recipe child = parent;
   std::erase_if(child.resamples, [&](const Recipe::Resample& one) { return one.prefix.starts_with(prefix); });

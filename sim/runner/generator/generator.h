@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -11,9 +12,7 @@
 namespace squall::generator {
 
 // The values of `Recipe::required`.
-inline constexpr auto required_feature_names =
-    std::to_array<std::string_view>({"all", "storage", "compaction", "transactions", "tiered", "link", "security", "groups",
-                                     "quorum", "replication", "zookeeper", "large", "kubernetes"});
+[[nodiscard]] std::span<const std::string_view> required_feature_names();
 
 struct GeneratedScenario {
   std::string name;             // one of scenario_names()

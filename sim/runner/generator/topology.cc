@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "sim/runner/generator/shared_parts.h"
+#include "sim/scenario/language/feature_row.h"
 #include "sim/search/generator/script.h"
 
 namespace squall::generator {
@@ -9,6 +10,12 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
+
+bool needs_kraft_coordinator(std::string_view required) {
+  return std::ranges::any_of(scenarios::feature_rows(), [&](const scenarios::FeatureRow* row) {
+    return row->name == required && row->has_kraft_coordinator;
+  });
+}
 
 Focus sample_focus(Mode mode, std::string_view required, const Choices& choices) {
   using enum Focus;
@@ -79,7 +86,8 @@ void fit_to_script(Draft& draft, const Choices& choices) {
 void sample_time_scale(Draft& draft, const Choices& choices) {
   // Long runs reach the timers that cannot be shortened, such as the retention of offsets.
   const bool slow = choices.percent("slow", draft.focus == Focus::groups ? 20 : 4);
-  const bool has_coordinator = draft.focus == Focus::groups || draft.focus == Focus::transactions;
+  const bool has_coordinator =
+      draft.focus == Focus::groups || draft.focus == Focus::transactions || needs_kraft_coordinator(draft.required);
   const std::int64_t shortest = draft.required == "large" ? 1500 : has_coordinator ? 600 : 200;
   draft.unit =
       slow ? milliseconds{choices.between("unit", 5000, 15'000)} : milliseconds{choices.scaled("unit", shortest, 2000)};
@@ -154,7 +162,8 @@ void add_topology(Draft& draft, const Choices& choices) {
   if (must_tier) draft.mode = choices.weighted<Mode>("mode", {{kraft, 9}, {single_node, 1}});
   if (draft.required == "link")
     draft.mode = choices.weighted<Mode>("mode", {{kraft, 20}, {single_node, 6}, {zookeeper_mode, 3}, {migration, 1}});
-  if (draft.required == "security") draft.mode = choices.weighted<Mode>("mode", {{kraft, 3}, {single_node, 1}});
+  if (draft.required == "security" || needs_kraft_coordinator(draft.required))
+    draft.mode = choices.weighted<Mode>("mode", {{kraft, 3}, {single_node, 1}});
   if (draft.required == "quorum") draft.mode = kraft;
   if (draft.required == "replication") draft.mode = choices.weighted<Mode>("mode", {{kraft, 4}, {zookeeper_mode, 1}});
   if (draft.required == "zookeeper")

@@ -46,6 +46,7 @@ struct FeatureKeys {
   WorkloadRows load_rows = nullptr;      // before `clients` and the other common keys
   WorkloadRows workload_rows = nullptr;  // after them
   WorkloadRows client_rows = nullptr;    // after the keys of the client library
+  std::string_view group_protocol{};     // a further value of `protocol`: the feature runs such members itself
   // Why the workload's other keys rule out `key`; empty if they do not.
   std::string_view (*key_conflict)(const Section& workload, KeyName key) = nullptr;
   void (*validate_workload)(Section& section, WorkloadSpec& workload) = nullptr;
@@ -64,6 +65,7 @@ struct FeatureKeys {
 
 // Defined in sim/runner/keys/feature_list.cc, so that this folder includes no feature.
 [[nodiscard]] std::span<const FeatureKeys* const> all_feature_keys();
+[[nodiscard]] bool is_feature_protocol(const Value& protocol);
 
 // Adds the sections of the reference for one table.
 void describe_rows(std::vector<KeyTable>& tables, const Keys& keys);

@@ -18,6 +18,7 @@
 #include "core/runtime/event_fields.h"
 #include "sim/scenario/language/application_spec.h"
 #include "sim/scenario/language/error.h"
+#include "sim/scenario/language/feature_parts.h"
 #include "sim/scenario/language/feed_spec.h"
 #include "sim/scenario/language/http_spec.h"
 #include "sim/scenario/language/impact_bounds.h"
@@ -257,6 +258,7 @@ struct WorkloadSpec : ClientSpec,
   KeyPlaces places;
 
   std::int64_t first_client = 0;  // the number of its first client, if that does not follow from the earlier workloads
+  FeatureParts parts;
 
   [[nodiscard]] bool uses(std::string_view name_of_topic) const;
 };

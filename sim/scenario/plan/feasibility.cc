@@ -112,7 +112,7 @@ std::optional<std::string> static_setting_error(const Scenario& scenario, const 
 // The offsets topic is created when the first group starts, with at most one replica per broker.
 std::optional<Obstacle> removal_obstacle(const Plan& plan, const broker::BrokerConfig& config) {
   const auto creates_it = [](const WorkloadPlan& one) {
-    return (one.group || one.transactions.is_pipeline()) && one.start == Duration{};
+    return (one.any_group() || one.transactions.is_pipeline()) && one.start == Duration{};
   };
   // `config` has a factor that is already capped at the brokers that are left.
   constexpr std::string_view key = "offsets.topic.replication.factor";

@@ -8,6 +8,7 @@
 
 #include "broker/config/kafka_behavior.h"
 #include "core/base/config_text.h"
+#include "sim/scenario/language/feature_keys.h"
 #include "sim/scenario/language/replica_assignment.h"
 #include "sim/scenario/plan/freeze.h"
 
@@ -111,7 +112,7 @@ void plan_consume(const WorkloadSpec& spec, WorkloadPlan& plan) {
   plan.max_bytes = spec.max_bytes.least();
   plan.think = spec.think;
   plan.rewind = spec.rewind;
-  if (!spec.group.empty()) plan.group = plan_group(spec);
+  if (!spec.group.empty()) (schema::is_feature_protocol(spec.protocol) ? plan.other_group : plan.group) = plan_group(spec);
 }
 
 void plan_table(const WorkloadSpec& spec, WorkloadPlan& plan) {
@@ -162,6 +163,7 @@ WorkloadPlan plan_workload(const WorkloadSpec& spec, std::size_t index) {
   plan.retry_backoff_max = Duration{spec.retry_backoff_max.least()};
   plan.user = spec.user;
   plan.quota = spec.quota;
+  plan.parts = spec.parts;
   plan.clients = static_cast<std::size_t>(std::max<std::int64_t>(1, spec.clients.least()));
   plan.start = Duration{spec.start.least()};
   if (spec.stop) plan.stop = Duration{spec.stop->least()};

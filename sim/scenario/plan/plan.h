@@ -199,10 +199,13 @@ struct WorkloadPlan : ProducePlan, ConsumePlan, AdminPlan, ZnodesPlan {
   std::optional<RateSchedule> schedule;  // if the rate varies; `interval_ns` is then the final interval
 
   std::optional<GroupPlan> group;
+  std::optional<GroupPlan> other_group;  // instead of `group`, with a protocol that a feature adds
+  FeatureParts parts;
   std::optional<TablePlan> table;
   TransactionPlan transactions;
 
   [[nodiscard]] bool uses(std::string_view name_of_topic) const;
+  [[nodiscard]] const std::optional<GroupPlan>& any_group() const { return group ? group : other_group; }
   [[nodiscard]] std::vector<std::string> all_topics() const;
   [[nodiscard]] bool is_transactional() const {
     return kind == WorkloadKind::transactions || (table && table->is_transactional());

@@ -28,8 +28,8 @@ Json recipe_json(const generator::Recipe& recipe) {
 std::expected<generator::Recipe, std::string> parse_recipe(std::string_view line) {
   const auto json = Json::parse(line, {.values_max = 10'000, .integers_only = true});
   if (!json || !json->is_object()) return std::unexpected("is not a recipe in JSON");
-  const auto& names = generator::required_feature_names;
-  const auto* const focus = std::ranges::find(names, (*json)["focus"].string().value_or(""));
+  const auto names = generator::required_feature_names();
+  const auto focus = std::ranges::find(names, (*json)["focus"].string().value_or(""));
   if (focus == names.end()) return std::unexpected(fmt::format("needs a \"focus\" out of {}", fmt::join(names, ", ")));
   std::string_view missing;
   const auto number = [&](JsonView object, std::string_view key) {

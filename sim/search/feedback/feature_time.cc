@@ -36,7 +36,7 @@ bool probe_belongs_to(std::string_view probe, std::string_view feature) {
 }  // namespace
 
 FeatureTime::FeatureTime() {
-  for (const std::string_view feature : generator::required_feature_names) {
+  for (const std::string_view feature : generator::required_feature_names()) {
     accounts_.push_back({feature});
     for (std::size_t index = 0; index < reached_points().size(); ++index) {
       if (probe_belongs_to(reached_points()[index]->name(), feature))

@@ -162,6 +162,13 @@ void ConsumerMeter::processed(const client::TopicPartition& partition, std::int6
   if (cursor->reread_position) cursor->reread_position = to < cursor->position ? std::optional{to} : std::nullopt;
 }
 
+void ConsumerMeter::progressed(const client::TopicPartition& partition, std::int64_t position, std::int64_t ahead) {
+  Cursor* const cursor = find(partition);
+  if (cursor == nullptr) return;
+  cursor->position = position;
+  cursor->finished_ahead = ahead;
+}
+
 void ConsumerMeter::truncated(const client::TopicPartition& partition, std::int64_t end) {
   Cursor* const cursor = find(partition);
   if (cursor == nullptr || !cursor->position) return;
@@ -226,6 +233,7 @@ void ConsumerMeter::sample_lag(Instant now) {
                      ? partition.commits.lag_of(std::max<std::int64_t>(0, position), now)
                      : Lag{};
     if (now < cursor.reading_since) cursor.lag = {};
+    cursor.lag.records -= std::min(cursor.finished_ahead, cursor.lag.records);
     if (scale_ > 1 && cursor.lag.records > 0) {  // a probe stands for no real records
       cursor.lag.records -= std::ranges::count_if(partition.records->probes(), [&](std::int64_t offset) {
         return offset >= position && offset < partition.commits.end();

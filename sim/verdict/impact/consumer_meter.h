@@ -17,7 +17,7 @@
 #include "sim/verdict/impact/metered_partition.h"
 
 namespace squall::client {
-class Consumer;
+class FetchView;
 }
 
 namespace squall::scenarios {
@@ -28,9 +28,9 @@ class ConsumerMeter {
  public:
   // One client node, across its restarts. Its workload keeps `client`, `busy` and `records` up to date.
   struct Member {
-    const client::Consumer* client = nullptr;  // null while it does not run
-    bool busy = false;                         // the application works on records instead of polling
-    bool paused = false;                       // by a fault
+    const client::FetchView* client = nullptr;  // null while it does not run
+    bool busy = false;                          // the application works on records instead of polling
+    bool paused = false;                        // by a fault
     std::int64_t records = 0;
     Lag lag;
   };
@@ -85,6 +85,10 @@ class ConsumerMeter {
   // A poll returned [from, to).
   Receipt received(const client::TopicPartition& partition, std::int64_t from, std::int64_t to, Instant now);
   void processed(const client::TopicPartition& partition, std::int64_t from, std::int64_t to);
+  // Instead of `processed`, for a group that finishes records in any order: `position` is its oldest unfinished record, and
+  // it has finished `ahead` later ones.
+  void progressed(const client::TopicPartition& partition, std::int64_t position, std::int64_t ahead);
+  void add_redelivered(std::int64_t records) { redelivered_ += records; }
   // A new leader's log ends at `end`: higher offsets will hold other records.
   void truncated(const client::TopicPartition& partition, std::int64_t end);
 
@@ -121,6 +125,7 @@ class ConsumerMeter {
     const Subscription* active = nullptr;    // at the last sample
     std::optional<std::int64_t> position{};  // the next offset to process; nothing before a first seek to the log end
     std::int64_t received_end = 0;
+    std::int64_t finished_ahead = 0;
     Instant reading_since{};  // the first response, or the end of the time allowed for start-up
     Instant rewound{};
     std::optional<Instant> served{};  // the last response

@@ -253,6 +253,19 @@ struct Waiver {
   std::vector<WaiverRecord> records{};  // a sample; those with anomalies come first
 };
 
+// The counts that a feature reports for one of its subjects, such as a group. All views are literals.
+struct FeatureFigures {
+  struct Count {
+    std::string_view key;    // in JSON
+    std::string_view words;  // after the number
+    std::int64_t value = 0;
+  };
+  std::string_view key;    // of the JSON list that has all subjects
+  std::string_view label;  // of the report's row
+  std::string subject;
+  std::vector<Count> counts;
+};
+
 struct Impact {
   bool complete = false;  // the final read covered every partition; otherwise loss and duplicates are lower bounds
   std::int64_t records_acked = 0;
@@ -302,6 +315,7 @@ struct Impact {
   std::vector<FailedSends> failed_sends;
   // The longest that a record would have waited if it had been committed just before a read outage.
   Duration stranded_record_wait{};
+  std::vector<FeatureFigures> features;
 };
 
 // The stable name for programs, and a clause for people.

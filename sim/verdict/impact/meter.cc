@@ -29,6 +29,12 @@ std::string_view kafka_error_name(const client::Error& error) {
 // A new group waits for members, and once more if some joined meanwhile.
 Duration startup_time(const Plan& plan, const WorkloadPlan& workload) {
   const bool is_pipeline = workload.transactions.is_pipeline();
+  // Such a group has its first assignment at the second heartbeat, whose interval is a broker setting.
+  if (const std::optional<GroupPlan>& other = workload.other_group) {
+    const auto interval_ms = parse_quantity(
+        plan.broker_value(fmt::format("group.{}.heartbeat.interval.ms", other->protocol)).value_or("5000"), Unit::count);
+    return std::chrono::seconds{1} + std::chrono::milliseconds{interval_ms.value_or(0)} + workload.max_wait;
+  }
   if (!workload.group && !is_pipeline) return std::chrono::seconds{1} + workload.max_wait;
   const auto delay_ms = parse_quantity(plan.broker_value("group.initial.rebalance.delay.ms").value_or("3000"), Unit::count);
   const GroupPlan& group = workload.group ? *workload.group : workload.transactions.group;
@@ -391,14 +397,14 @@ const ConsumerMeter* ImpactMeter::find_consumer(const WorkloadPlan& workload) co
 }
 
 ConsumerMeter& ImpactMeter::add_consumer(const WorkloadPlan& workload) {
-  const bool is_group = workload.group.has_value();
-  const std::string& name = is_group ? workload.group->name : workload.name;
+  const bool is_group = workload.any_group().has_value();
+  const std::string& name = is_group ? workload.any_group()->name : workload.name;
   const auto found = std::ranges::find_if(
       consumers_, [&](const ConsumerMeter& one) { return one.is_group() == is_group && one.name() == name; });
   constexpr std::int64_t week_minutes = 10'080;
   const auto retention = parse_quantity(cluster_.plan.broker_value("offsets.retention.minutes").value_or(""), Unit::count);
   const std::chrono::minutes kept{std::min(retention.value_or(week_minutes), 1'000 * week_minutes)};
-  const ConsumerMeter::Settings settings{is_group, kept, cluster_.plan.scale, is_group ? &commit_gap(name) : nullptr};
+  const ConsumerMeter::Settings settings{is_group, kept, cluster_.plan.scale, workload.group ? &commit_gap(name) : nullptr};
   if (found == consumers_.end()) return consumers_.emplace_back(name, settings);
   // Workloads without a name of their own share one, but read independently.
   return is_group ? *found : consumers_.emplace_back(fmt::format("{} (workload {})", name, workload.index + 1), settings);

@@ -75,7 +75,7 @@ std::expected<ReplaySource, std::string> load_bundle(const std::string& path) {
 
 // Only the scenario of a plain seed can be generated again.
 std::expected<ReplaySource, std::string> regenerate(const scenarios::RunId& id) {
-  for (const std::string_view focus : generator::required_feature_names) {
+  for (const std::string_view focus : generator::required_feature_names()) {
     const generator::GeneratedScenario generated =
         generator::generate({.seed = id.seed, .run_seed = id.seed, .required = focus});
     auto scenario = scenarios::parse_scenario(generated.text, generated.name, generated.name);

@@ -177,7 +177,7 @@ int fuzz_programs(const SweepArguments& sweep, SweepSettings& settings, ShardSee
 int fuzz_command(const FuzzArguments& arguments) {
   const SweepArguments& sweep = arguments.sweep;
   const auto reject = [&](const std::string& why) { return complain(printable(why), sweep.json, exit_usage); };
-  const auto& names = generator::required_feature_names;
+  const auto names = generator::required_feature_names();
   const std::string_view required = arguments.focus;
   const auto focused = components_in_focus(arguments.focus);
   if (focused.empty() && std::ranges::count(names, required) == 0) {

@@ -17,6 +17,17 @@ constexpr Heading member_keys{"group member",
                               consumers, "group"};
 constexpr std::array groups_headings{member_keys};
 
+std::span<const std::string_view> member_protocol_names() {
+  static const std::vector<std::string_view> names = [] {
+    std::vector<std::string_view> all{group_protocol_names.begin(), group_protocol_names.end()};
+    for (const FeatureKeys* feature : all_feature_keys()) {
+      if (!feature->group_protocol.empty()) all.push_back(feature->group_protocol);
+    }
+    return all;
+  }();
+  return names;
+}
+
 void add_group_key(Keys& keys, WorkloadSpec& spec) {
   keys.under(consumer_keys);
   keys.add("group", &spec.group, any_text(), "", "a consumer group, which several workloads may share")
@@ -49,7 +60,7 @@ void add_partition_work_key(Keys& keys, WorkloadSpec& spec) {
 
 void add_member_keys(Keys& keys, WorkloadSpec& spec) {
   keys.under(member_keys);
-  keys.add("protocol", &spec.protocol, one_of(group_protocol_names), "eager",
+  keys.add("protocol", &spec.protocol, one_of(member_protocol_names()), "eager",
            "eager, cooperative (KIP-429) or consumer (KIP-848). Consumer members can share a group with either of the others");
   keys.add("assignor", &spec.assignor, any_text(), "",
            "eager: range (the default, and the fallback if members disagree), roundrobin or sticky. KIP-848: uniform (the "
@@ -108,7 +119,7 @@ std::string_view consumer_key_conflict(const Section& section, KeyName key) {
     return "applies only to consumers without a group; remove it, or remove `group`";
   const auto uses = [&](const char* protocol) {
     const toml::node* node = workload.get("protocol");
-    return node != nullptr && value_of(*node, Unit::word, group_protocol_names).value_or(Value{}) == Value::word(protocol);
+    return node != nullptr && value_of(*node, Unit::word, member_protocol_names()).value_or(Value{}) == Value::word(protocol);
   };
   if (key == "assignor" && uses("cooperative"))
     return "is always cooperative-sticky with protocol = \"cooperative\"; remove it";
@@ -125,7 +136,7 @@ void validate_group_member(Section& section, WorkloadSpec& workload) {
 // The coordinator rejects a member that has no assignor in common with the others, unless it assigns by itself.
 void check_group_protocols(const Scenario& scenario, ErrorSink& errors) {
   const auto is_classic = [](const WorkloadSpec& workload) {
-    return !workload.group.empty() && workload.protocol != Value::word("consumer");
+    return !workload.group.empty() && workload.protocol != Value::word("consumer") && !is_feature_protocol(workload.protocol);
   };
   for (std::size_t at = 0; at < scenario.workloads.size(); ++at) {
     const WorkloadSpec& workload = scenario.workloads[at];

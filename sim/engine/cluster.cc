@@ -99,7 +99,10 @@ std::vector<runtime::Endpoint> Cluster::ensemble_endpoints() const {
 bool Cluster::extend_for_overload() {
   constexpr Duration aftermath = std::chrono::seconds{30};
   constexpr Duration extension_max = std::chrono::hours{2};
-  if (saturated_at < now() - aftermath || now() > load_shed_at.value_or(now()) + extension_max) return false;
+  // Small writes with a sync each can overload a slow disk too. So can a server in a loop, which therefore gets one extension.
+  const bool may_be_overloaded =
+      saturated_at >= now() - aftermath || (sending && !load_shed_at && busy_at >= now() - std::chrono::seconds{1});
+  if (!may_be_overloaded || now() > load_shed_at.value_or(now()) + extension_max) return false;
   if (!load_shed_at && sending) timeline.add(now(), EntryKind::phase, "the cluster is overloaded, so the producers stop early");
   load_shed_at = load_shed_at.value_or(now());
   return true;

@@ -172,6 +172,7 @@ struct Cluster {
   bool healed = false;                   // members of groups neither come and go any more, nor take their time
   bool stopping = false;                 // clients end
   std::optional<Instant> saturated_at;   // when data last kept a server's hardware busy (saturation.h)
+  std::optional<Instant> busy_at;        // likewise, with any amount of data
   std::optional<Instant> load_shed_at;   // since then, each producer stops once it has had an acknowledgement after the heal
   // Call when a default time limit after the heal has expired. If saturated hardware explains that, this sheds the load and
   // returns true, and the limit starts again. A cluster that is stuck becomes idle, and so misses a later limit.

@@ -83,6 +83,7 @@ void QuietWatch::follow_load() {
     const auto load = saturation_[at].sample(now, cluster_.inspector->machine_work(server.node), bytes_per_second_min,
                                              [&] { return stored_and_offered_bytes(cluster_, server); });
     if (!load.busy_device.empty()) cluster_.saturated_at = now;
+    if (load.is_busy) cluster_.busy_at = now;
     if (load.busy_device == "disk" && !server.serving) quiet_.disturb(now, false);  // it is still recovering its logs
     if (!load.is_traffic) continue;
     congested_until_ = now + quiet_.allowances().settle;

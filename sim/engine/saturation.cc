@@ -26,11 +26,12 @@ Saturation::Load Saturation::sample(Instant now, MachineWork work, std::int64_t 
     recent_disk_bytes_ += work_.disks[at].bytes - before.disks[at].bytes;
     if (work_.disks[at].time - before.disks[at].time >= half) busy = "disk";
   }
-  if (busy.empty() || std::max(recent_network_bytes_, recent_disk_bytes_) < bytes_per_second_min) return {};
+  if (busy.empty() || std::max(recent_network_bytes_, recent_disk_bytes_) < bytes_per_second_min)
+    return {.is_busy = !busy.empty()};
   saturating_bytes_ += recent_network_bytes_ + recent_disk_bytes_ - earlier_bytes;
   if (saturating_bytes_ / copies_max >= data_bytes_) data_bytes_ = data_bytes();
   if (saturating_bytes_ / copies_max > data_bytes_) return {};
-  return {busy, recent_network_bytes_ >= bytes_per_second_min};
+  return {busy, recent_network_bytes_ >= bytes_per_second_min, true};
 }
 
 }  // namespace squall::scenarios

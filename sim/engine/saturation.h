@@ -16,6 +16,7 @@ class Saturation {
   struct Load {
     std::string_view busy_device{};  // "disk", "network" or "CPU"; empty if the server is not saturated
     bool is_traffic = false;         // the data passes the network, unlike that of a log recovery or a cleaner
+    bool is_busy = false;            // a device is busy, however little data it moves
   };
 
   // Call about every 100 ms. Fewer than `bytes_per_second_min`, over about a second, are no load.

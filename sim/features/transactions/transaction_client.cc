@@ -87,7 +87,8 @@ class TransactionClient final : public client::RebalanceListener {
  private:
   [[nodiscard]] bool continues() const {
     if (plan_->stop && run_->cluster.now() >= run_->cluster.begun + *plan_->stop) return false;
-    return own_->is_pipeline() ? !run_->cluster.stopping : run_->cluster.sending;
+    return own_->is_pipeline() ? !run_->cluster.stopping
+                               : run_->cluster.sending && !(run_->cluster.load_shed_at && node_->goes_on);
   }
   [[nodiscard]] CommitGapMeter& commit_gap() const { return run_->impact.commit_gap(own_->group.name); }
   void note_committed(const client::GroupOffset& one) const {

@@ -47,6 +47,7 @@ void BrokerNode::add_broker_apis() {
   table.add(consumer_group_describe_handler(coordinators_.groups));
   table.add(describe_topic_partitions_handler(config_, *control_));
   if (zookeeper_ == nullptr) table.add(describe_client_quotas_handler(*control_));
+  if (zookeeper_ == nullptr) shares_.add_apis(table, coordinator_kinds_);
 }
 
 void BrokerNode::enforce_quotas() {

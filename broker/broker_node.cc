@@ -188,11 +188,13 @@ void BrokerNode::stop() {
   coordinators_.groups.stop();  // responds to members that wait for others
   coordinators_.transactions.stop();
   coordinators_.hanging.stop();
+  shares_.begin_stop();
   // A failed quorum responds to nobody, so requests that wait for the controller get no grace period.
   if (status_.failure()) control_->cancel_client_requests();
   broker_server_->stop(runtime::deadline_in(world_, grace), [this] { control_->end_waits(); });
   monitor_.stop();
   coordinators_.transactions.stop_markers();
+  shares_.stop();
   replication_.stop();
   control_->stop(grace);
   links_.cancel_reports();
@@ -237,6 +239,7 @@ void BrokerNode::change_damaged_replicas(const std::function<bool()>& change) {
   mirrors_.follow(applied_.image(), partitions_.table());
   coordinators_.groups.follow(applied_.image(), partitions_.table());
   coordinators_.transactions.follow(applied_.image(), partitions_.table());
+  shares_.follow(applied_.image(), partitions_.table());
 }
 
 void BrokerNode::scrub_and_repair() {
@@ -286,6 +289,7 @@ void BrokerNode::load_partitions(UnassignedLogs unassigned) {
                                            [this](const std::function<bool()>& change) { change_damaged_replicas(change); }));
   coordinators_.groups.follow(applied_.image(), partitions_.table());
   coordinators_.transactions.follow(applied_.image(), partitions_.table());
+  shares_.follow(applied_.image(), partitions_.table());
   mirrors_.follow(applied_.image(), partitions_.table());
   coordinators_.verifier.follow();
 }
@@ -307,6 +311,7 @@ void BrokerNode::apply_image(const ImageRef& image, const ImageChange& change) {
   partitions_.table().apply(*image, change);
   control_->on_partitions_changed(change);
   coordinators_.follow(*before, *image, change, partitions_.table());
+  shares_.follow(*image, partitions_.table());
   links_.follow(*image);
   mirrors_.follow(*image, change, partitions_.table());
   coordinators_.verifier.follow();

@@ -23,6 +23,7 @@
 #include "broker/replication/replication_service.h"
 #include "broker/security/sasl/node_sasl.h"
 #include "broker/security/tls/node_tls.h"
+#include "broker/share/share_service.h"
 #include "broker/wiring/coordinators.h"
 #include "core/runtime/loggers.h"
 #include "core/runtime/mutex.h"
@@ -116,6 +117,7 @@ class BrokerNode final : private ControlPlaneHost {
   ReplicationService replication_;
   Coordinators coordinators_;
   CoordinatorKinds coordinator_kinds_;
+  ShareService shares_{world_, config_, status_, *control_, fetch_, coordinators_.groups};
   LinkService links_{world_, config_, status_, *control_, member_};
   std::unique_ptr<TieredStorage> tiered_;        // null without tiered storage
   std::unique_ptr<RemoteReader> remote_reader_;  // likewise

@@ -8,6 +8,7 @@
 #include "broker/config/passive_keys.h"
 #include "broker/config/sasl_settings.h"
 #include "broker/config/security_keys.h"
+#include "broker/config/share_keys.h"
 #include "broker/config/tiered_settings.h"
 #include "core/base/name_map.h"
 
@@ -380,10 +381,6 @@ constexpr ConfigKey broker_table[] = {
                 "How long a leader retries adding a partition while the producer's previous transaction completes, in ms.")),
     only(on_broker,
          number("add.partitions.to.txn.retry.backoff.ms", int32, "20", 1, int_max, "Pause between those retries, in ms.")),
-    no_effect(number("share.coordinator.state.topic.replication.factor", int16, "3", 1, 32767,
-                     "Accepted; no effect. Share groups are not supported.")),
-    no_effect(number("share.coordinator.state.topic.min.isr", int16, "2", 1, 32767,
-                     "Accepted; no effect. Share groups are not supported.")),
     // ---- Squall's own ----
     number("squall.log.scrub.bytes.per.second", int64, "4194304", 0, long_max,
            "Rate at which the scrubber reads segments to find corruption, for all partitions together; 0: disabled."),
@@ -425,6 +422,8 @@ constexpr ConfigKey dynamic_table[] = {
 constexpr std::string_view other_dynamic_keys[] = {"max.connection.creation.rate",
                                                    "background.threads",
                                                    "cordoned.log.dirs",
+                                                   "errors.deadletterqueue.auto.create.topics.enable",
+                                                   "errors.deadletterqueue.topic.name.prefix",
                                                    "max.connections",
                                                    "max.connections.per.ip",
                                                    "max.connections.per.ip.overrides",
@@ -464,7 +463,8 @@ std::vector<ConfigKey> collect_dynamic_keys() {
 std::span<const ConfigKey> broker_config_keys() {
   static const std::vector<ConfigKey> keys = [] {
     std::vector<ConfigKey> all{std::begin(key_rows::broker_table), std::end(key_rows::broker_table)};
-    for (const auto table : {behavior_config_keys(), tls_config_keys(), sasl_config_keys(), tiered_config_keys()})
+    for (const auto table :
+         {behavior_config_keys(), tls_config_keys(), sasl_config_keys(), tiered_config_keys(), share_config_keys()})
       all.insert(all.end(), table.begin(), table.end());
     return all;
   }();

@@ -18,8 +18,6 @@ constexpr ConfigKey row(std::string_view name, ConfigType type, std::int64_t min
 }
 
 constexpr std::array broker_keys{
-    row("errors.deadletterqueue.auto.create.topics.enable", ConfigType::boolean),
-    row("errors.deadletterqueue.topic.name.prefix", ConfigType::string),
     row("group.consumer.assignment.interval.ms", ConfigType::int32, 0, 15'000),
     row("group.consumer.assignor.offload.enable", ConfigType::boolean),
     row("group.coordinator.cached.buffer.max.bytes", ConfigType::int32, 524'288),

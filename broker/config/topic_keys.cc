@@ -8,7 +8,6 @@ namespace key_rows {
 namespace {
 
 constexpr std::string_view decompression_doc = "Accepted; no effect. The limit follows `max.message.bytes`.";
-constexpr std::string_view dead_letter_doc = "Accepted; no effect. Share groups are not supported.";
 
 constexpr TopicConfigKey topic_table[] = {
     {words("cleanup.policy", list, "delete", "compact,delete",
@@ -26,7 +25,7 @@ constexpr TopicConfigKey topic_table[] = {
     {number("delete.retention.ms", int64, "86400000", 0, long_max,
             "How long tombstones and transaction markers stay after they are first cleaned, in ms."),
      {{{"log.cleaner.delete.retention.ms"}}}},
-    {no_effect(flag("errors.deadletterqueue.group.enable", "false", dead_letter_doc)), {}},
+    {flag("errors.deadletterqueue.group.enable", "false", "Whether share groups may use it as their dead-letter topic."), {}},
     {number("file.delete.delay.ms", int64, "60000", 0, long_max, "Delay before a deleted segment's files are removed, in ms."),
      {{{"log.segment.delete.delay.ms"}}}},
     {number("flush.messages", int64, long_max_text, 1, long_max, "Records after which a partition is synced to disk."),

@@ -460,6 +460,27 @@ constexpr MetricFamily maintenance_families[] = {
     {"squall_broker_log_move_bytes_total", counter_type, "", "Bytes that they have copied."},
 };
 
+constexpr MetricFamily share_families[] = {
+    {"squall_share_sessions", gauge_type, "", "Share sessions on this broker.", "kafka.server:type=ShareSessionCache,name=ShareSessionsCount"},
+    {"squall_share_start_offset", gauge_type, "group, topic, partition",
+     "The group's oldest unfinished offset. The partition's leader exports this and the next two while a member fetches it."},
+    {"squall_share_lag_records", gauge_type, "group, topic, partition", "Offsets below the high watermark that the group has not finished."},
+    {"squall_share_locked_records", gauge_type, "group, topic, partition", "Records that members hold.",
+     "kafka.server:type=SharePartitionMetrics,name=InFlightMessageCount"},
+    {"squall_share_delivered_records_total", counter_type, "", "Records that members have acquired."},
+    {"squall_share_redelivered_records_total", counter_type, "", "Those of them that had been delivered before."},
+    {"squall_share_accepted_records_total", counter_type, "", "Records that members have accepted.",
+     "kafka.server:type=ShareGroupMetrics,name=RecordAcknowledgementsPerSec"},
+    {"squall_share_released_records_total", counter_type, "", "Records that members have released."},
+    {"squall_share_rejected_records_total", counter_type, "", "Records that members have rejected."},
+    {"squall_share_expired_locks_total", counter_type, "", "Records whose lock has expired.",
+     "kafka.server:type=SharePartitionMetrics,name=AcquisitionLockTimeoutPerSec"},
+    {"squall_share_dead_letters_total", counter_type, "", "Records that were written to a dead-letter topic."},
+    {"squall_share_dropped_records_total", counter_type, "",
+     "Records that were given up without a dead letter: at the delivery limit, or because the dead-letter topic was unusable."},
+    {"squall_share_state_failures_total", counter_type, "", "Reads and writes of a share partition's state that have failed."},
+};
+
 constexpr MetricFamily zookeeper_families[] = {
     {"squall_zookeeper_leader", gauge_type, "", "Id of the ensemble's leader; -1 during an election."},
     {"squall_zookeeper_is_leader", gauge_type, "", "1 on the leader."},
@@ -488,6 +509,7 @@ constexpr MetricSection metric_sections[] = {
     {"SASL", MetricScope::kafka_nodes, sasl_families},
     {"Quotas", MetricScope::kafka_nodes, quota_families},
     {"Consumer groups", MetricScope::brokers, group_families},
+    {"Share groups", MetricScope::brokers, share_families},
     {"Transactions", MetricScope::brokers, transaction_families},
     {"Cluster links", MetricScope::brokers, link_families},
     {"Mirror partitions", MetricScope::brokers, mirror_families},

@@ -109,7 +109,10 @@ namespace squall::runtime {
   X(token_refresh_failed, 122, "token-refresh-failed")          \
   X(remote_data_damaged, 160, "remote-data-damaged")            \
   X(remote_data_restored, 161, "remote-data-restored")          \
-  X(link_incomplete, 172, "link-incomplete")
+  X(link_incomplete, 172, "link-incomplete")                    \
+  X(share_partition_loaded, 190, "share-partition-loaded")      \
+  X(share_locks_expired, 191, "share-locks-expired")            \
+  X(share_records_dropped, 192, "share-records-dropped")
 
 enum class EventName : std::uint16_t {
 #define SQUALL_EVENT_VALUE(name, value, text) name = value,

@@ -23,8 +23,8 @@ struct ProtocolLevel {
 
 // As in Kafka 4.4. The levels of one feature are in ascending order.
 constexpr std::array protocol_levels{
-    ProtocolLevel{"share.version", 1, 26, 28, false},
-    ProtocolLevel{"share.version", 2, 31, 31, false},
+    ProtocolLevel{"share.version", 1, 26, 28, true},
+    ProtocolLevel{"share.version", 2, 31, 31, true},
     ProtocolLevel{"streams.version", 1, 28, 29, false},
 };
 

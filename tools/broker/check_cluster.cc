@@ -253,8 +253,8 @@ class Checker {
     if (!response) return;
     for (const auto& group : response->groups) {
       const std::string type = broker::lower_case(group.group_type);
-      if (type.empty() || type == "classic" || type == "consumer") continue;
-      const std::string_view kind = type == "share" ? "share-group" : type == "streams" ? "streams-group" : "group";
+      if (type.empty() || type == "classic" || type == "consumer" || type == "share") continue;
+      const std::string_view kind = type == "streams" ? "streams-group" : "group";
       const std::string_view remedy = type == "streams" ? "restart the application with group.protocol=classic"
                                                         : "move the application to a consumer group with another id";
       findings.insert(

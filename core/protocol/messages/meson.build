@@ -3,7 +3,7 @@ foreach name : [
   'acls', 'cluster', 'configs', 'consumer_groups', 'consumer_protocol', 'control_records', 'controller', 'fetch',
   'group_admin', 'group_offsets', 'group_records', 'groups', 'headers', 'local_files', 'log_dirs', 'metadata_records',
   'offsets', 'principal', 'produce', 'quorum', 'quotas', 'remote_log_records', 'sasl', 'security', 'share_group_state',
-  'share_groups', 'streams_groups', 'telemetry', 'topics', 'transaction_records', 'transactions', 'zookeeper']
+  'share_groups', 'share_records', 'streams_groups', 'telemetry', 'topics', 'transaction_records', 'transactions', 'zookeeper']
   protocol_schemas += files('..' / 'schemas' / name + '.schema')
 endforeach
 protocol_generator = [python, '-B', files('../generate.py')]
@@ -15,10 +15,10 @@ protocol_messages = custom_target('protocol_messages',
   depend_files: protocol_schemas + protocol_generator_parts)
 
 # Remove a schema from `unused` when the programs start to use one of its messages; until then they fail to link.
-unused = ['any_request', 'local_files', 'share_group_state', 'streams_groups', 'telemetry']
+unused = ['any_request', 'local_files', 'streams_groups', 'telemetry']
 hot = ['cluster', 'fetch', 'headers', 'produce']
 cold = ['acls', 'configs', 'consumer_protocol', 'control_records', 'group_admin', 'group_records', 'log_dirs', 'principal', 'quotas', 'remote_log_records',
-  'sasl', 'security', 'share_groups', 'topics', 'transaction_records', 'transactions']
+  'sasl', 'security', 'topics', 'transaction_records', 'transactions']
 protocol_headers = []
 hot_codecs = []
 cold_codecs = []

@@ -159,6 +159,7 @@ EventLevel level_of(EventName name) {
     case EventName::replication_reduced:
     case EventName::feature_not_implemented:
     case EventName::voter_unreachable:
+    case EventName::share_records_dropped:
     case EventName::isr_shrunk: return EventLevel::warn;
     default: return EventLevel::info;
   }

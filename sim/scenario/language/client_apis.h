@@ -72,6 +72,11 @@ inline constexpr auto client_apis = [] {
       {"ConsumerGroupDescribe", not_coordinator, ApiTiming::after_commit},
       {"ListConfigResources", request_timed_out},
       {"DescribeTopicPartitions", leader_not_available},
+      {"ShareGroupHeartbeat", not_coordinator, ApiTiming::of_group},
+      {"ShareGroupDescribe", not_coordinator, ApiTiming::after_commit},
+      {"ShareFetch", share_session_not_found, ApiTiming::of_group},
+      {"ShareAcknowledge", share_session_not_found, ApiTiming::of_group},
+      {"DescribeShareGroupOffsets", not_coordinator, ApiTiming::of_group},
   });
 }();
 

@@ -74,9 +74,7 @@ void parse_application_trigger(Section& section, FaultSpec& into) {
     if (!text) continue;
     into.source = source;
     into.subject = *text;
-    std::vector<std::string_view> apis{client_api_names.begin(), client_api_names.end()};
-    apis.insert(apis.end(), {"ShareGroupHeartbeat", "ShareFetch", "ShareAcknowledge"});  // only Apache Kafka serves them
-    if (source == request || source == response) parse_trigger_word(section, key, apis);
+    if (source == request || source == response) parse_trigger_word(section, key, client_api_names);
     if (source == http) parse_trigger_word(section, key, http_moment_words);
     if (text->empty()) section.fail(key, R"(is empty; give a text to look for, or "any")");
     if (section.has("during")) section.fail("during", "applies only to servers; remove it");

@@ -110,6 +110,14 @@ broker::ConfigValues node_values(const Plan& plan, const ServerPlan& server, Met
     cap_replicas(plan, "transaction.state.log.replication.factor", values);
     cap_replicas(plan, "transaction.state.log.min.isr", values);
   }
+  const auto shares = [](const WorkloadPlan& one) { return one.other_group.has_value(); };
+  if (std::ranges::any_of(plan.workloads, shares) || (plan.outside_clients && plan.ensemble == 0)) {
+    const std::string topic = "share.coordinator.state.topic.";
+    values.try_emplace(topic + "num.partitions", "3");
+    values.try_emplace(topic + "replication.factor", "3");
+    cap_replicas(plan, topic + "replication.factor", values);
+    values.try_emplace(topic + "min.isr", values[topic + "replication.factor"] == "1" ? "1" : "2");
+  }
   return values;
 }
 

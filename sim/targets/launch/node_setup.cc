@@ -34,18 +34,6 @@ void add_unmodelled_settings(const broker::ConfigValues& values, const Launcher&
   }
 }
 
-// Kafka's default state topic has 50 partitions, and needs three brokers.
-void fit_share_state_topic(const Plan& plan, const Launcher& launcher, NodeProperties& properties) {
-  const std::string topic = "share.coordinator.state.topic.";
-  const auto has_share_groups = [](const ApplicationSpec& one) { return !one.share_groups.empty(); };
-  if (std::ranges::none_of(plan.applications, has_share_groups) || !launcher.is_kafka_with(topic + "min.isr")) return;
-  properties.try_emplace(topic + "num.partitions", "3");
-  for (const std::string key : {"replication.factor", "min.isr"}) {
-    const auto fitting = properties.find("transaction.state.log." + key);
-    if (fitting != properties.end()) properties.try_emplace(topic + key, fitting->second);
-  }
-}
-
 }  // namespace
 
 NodeProperties NodeSetup::zookeeper_properties() const {
@@ -79,7 +67,6 @@ std::expected<LaunchSteps, std::string> NodeSetup::prepare(const Launcher& launc
     const ServerLaunch launch = setup_.processes.launching(index_);
     start.properties = cluster_.localize(launch.config->given(), layout_);
     add_unmodelled_settings(node_values(setup_.plan, *layout_.server), launcher, start.properties);
-    fit_share_state_topic(setup_.plan, launcher, start.properties);
     for (const auto& [key, value] : edited_) start.properties[key] = value;
     if (const auto& security = setup_.plan.security; security && security->uses_tls())
       use_store_files(layout_, start.properties);

@@ -19,10 +19,11 @@ namespace {
 
 // The names in JSON, in the order of the enums.
 constexpr auto awaited_names = std::to_array<std::string_view>(
-    {"unknown",         "client",         "controller", "ensemble",        "leader",    "only-replica", "any-replica",
-     "in-sync-replica", "min-isr",        "election",   "follower",        "link",      "old-leader",   "metadata",
-     "connection",      "backoff",        "fetch-wait", "in-flight-limit", "error",     "server",       "silent-member",
-     "busy-member",     "evicted-member", "heartbeat",  "first-rebalance", "rebalance", "application",  "transaction"});
+    {"unknown",         "client",          "controller",    "ensemble",    "leader",         "only-replica",
+     "any-replica",     "in-sync-replica", "min-isr",       "election",    "follower",       "link",
+     "old-leader",      "metadata",        "connection",    "backoff",     "fetch-wait",     "in-flight-limit",
+     "error",           "server",          "silent-member", "busy-member", "evicted-member", "heartbeat",
+     "first-rebalance", "rebalance",       "application",   "transaction", "record-lock"});
 constexpr auto obstacle_names = std::to_array<std::string_view>({"",
                                                                  "lost",
                                                                  "down",
@@ -49,7 +50,7 @@ constexpr auto obstacle_names = std::to_array<std::string_view>({"",
 constexpr auto wait_end_names = std::to_array<std::string_view>(
     {"", "fault-ended", "broker-session", "replica-lag", "leader-moved", "controller-election", "request-timeout",
      "connect-timeout", "member-session", "poll-interval", "transaction-timeout", "abandoned", "run-ended"});
-static_assert(awaited_names.size() == std::to_underlying(Awaited::transaction) + 1U);
+static_assert(awaited_names.size() == std::to_underlying(Awaited::record_lock) + 1U);
 static_assert(obstacle_names.size() == std::to_underlying(Obstacle::Kind::fault) + 1U);
 static_assert(wait_end_names.size() == std::to_underlying(WaitEnd::run_ended) + 1U);
 
@@ -124,6 +125,7 @@ std::string_view group_wait_text(const WaitPart& part) {
     case first_rebalance: return "until the new group's first rebalance";
     case rebalance: return "until the rebalance ended";
     case application: return "in the consumer's own work";
+    case record_lock: return "for a record that another member had locked";
     default:
       return part.ended_by == WaitEnd::transaction_timeout ? "until an open transaction timed out"
                                                            : "until an open transaction ended";
@@ -235,7 +237,7 @@ std::string WaitReport::awaited_text(const WaitPart& part) const {
   if (wait.awaited == server || (wait.awaited == follower && wait.obstacle.is_resource())) return slowness_text(part);
   if (wait.awaited >= silent_member) return std::string{group_wait_text(part)};
   if (wait.awaited >= link) return client_wait_text(part);
-  constexpr std::array logs{"", " for the group's offsets", " for the transaction's state"};
+  constexpr std::array logs{"", " for the group's offsets", " for the transaction's state", " for the share group's state"};
   return fmt::format("{}{}", partition_wait_text(part), logs.at(std::to_underlying(wait.log)));
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "core/protocol/internal_topics.h"
 #include "sim/analysis/settings.h"
 
 namespace squall::scenarios {
@@ -19,16 +20,20 @@ std::optional<WaitSetting> replica_setting(const Plan& plan, const Wait& wait, s
   if (wait.obstacle.exit != not_recorded) return std::nullopt;
   const bool is_of_records = wait.log == AwaitedLog::records;
   const bool is_of_offsets = wait.log == AwaitedLog::offsets;
+  const protocol::InternalTopicInfo* const internal =
+      protocol::find_internal_topic(wait.log == AwaitedLog::share_state ? protocol::share_state_topic_name
+                                    : is_of_offsets                     ? protocol::offsets_topic_name
+                                                                        : protocol::transaction_state_topic_name);
   if (wait.awaited == Awaited::only_replica || wait.obstacle.kind == Obstacle::Kind::lost) {
     if (is_of_records)
       return topic.empty() ? WaitSetting{"replication.factor"}
                            : WaitSetting{"replication.factor", std::int64_t{plan.replication_of(topic)}};
-    WaitSetting setting{is_of_offsets ? "offsets.topic.replication.factor" : "transaction.state.log.replication.factor"};
+    WaitSetting setting{std::string{internal->replication_key}};
     if (wait.awaited == Awaited::only_replica) setting.value = std::int64_t{1};
     return setting;
   }
   if (wait.awaited == Awaited::min_isr)
-    return WaitSetting{is_of_records || is_of_offsets ? "min.insync.replicas" : "transaction.state.log.min.isr",
+    return WaitSetting{is_of_records || is_of_offsets ? "min.insync.replicas" : std::string{internal->min_isr_key},
                        std::int64_t{wait.min_isr}};
   if (wait.awaited == Awaited::in_sync_replica) return WaitSetting{"unclean.leader.election.enable", false};
   return std::nullopt;
@@ -93,6 +98,7 @@ std::optional<WaitSetting> setting_of(const Plan& plan, const WaitPart& part, st
   const WorkloadPlan* const workload = part.workload == not_recorded ? nullptr : &plan.workloads.at(part.workload);
   if (wait.awaited == only_replica || wait.awaited == any_replica || wait.awaited == in_sync_replica || wait.awaited == min_isr)
     return replica_setting(plan, wait, topic.empty() && workload != nullptr ? workload->topic : topic);
+  if (wait.awaited == record_lock) return server_timer(plan, "group.share.record.lock.duration.ms");
   switch (part.ended_by) {
     case WaitEnd::broker_session: return broker_session_setting(plan, wait);
     case WaitEnd::replica_lag: return server_timer(plan, "replica.lag.time.max.ms");

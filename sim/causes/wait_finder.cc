@@ -122,6 +122,17 @@ FoundWait WaitFinder::follow_read(const Readers& readers, const MeteredPartition
   const client::TopicPartition name{partition.topic, PartitionIndex{partition.index}};
   const std::optional<GroupPlan>& group = readers.workload->group;
   FoundWait found{.topic = partition.topic, .index = partition.index};
+  const auto [state_partition, holder] = impact_.find_consumer(*readers.workload)->dependency_of(partition);
+  if (state_partition && !partitions_.unavailable({partition.topic, partition.index})) {
+    found.wait = partitions_.unavailable({protocol::share_state_topic_name, *state_partition, not_recorded, true});
+    found.wait.log = AwaitedLog::share_state;
+    if (found.wait) return {found.wait, std::string{protocol::share_state_topic_name}, *state_partition};
+    const Obstacle stopped_holder = holder ? obstacles_.stopped(*holder) : Obstacle{};
+    // Its own work explains the lag of a running holder, unless the other members get nothing meanwhile.
+    if (holder && (stopped_holder || is_starved))
+      return {{Awaited::record_lock, stopped_holder, *holder}, partition.topic, partition.index};
+    found.wait = {};
+  }
   Obstacle stopped;
   for (const std::size_t at : readers.clients) {
     const ClientNode& node = *cluster_.clients[at];

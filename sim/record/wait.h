@@ -85,13 +85,14 @@ enum class Awaited : std::uint8_t {
   rebalance,
   application,
   transaction,
+  record_lock,  // a member of a share group holds the oldest unfinished record
 };
 
 // What the client's request was doing.
 enum class RequestPhase : std::uint8_t { none, connecting, reconnect_backoff, retry_backoff, in_flight, answered };
 
 // The partition that the chain has followed.
-enum class AwaitedLog : std::uint8_t { records, offsets, transaction_state };
+enum class AwaitedLog : std::uint8_t { records, offsets, transaction_state, share_state };
 
 struct Wait {
   Awaited awaited = Awaited::unknown;

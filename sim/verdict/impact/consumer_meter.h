@@ -89,6 +89,15 @@ class ConsumerMeter {
   // it has finished `ahead` later ones.
   void progressed(const client::TopicPartition& partition, std::int64_t position, std::int64_t ahead);
   void add_redelivered(std::int64_t records) { redelivered_ += records; }
+  // What else the reads of a share group can wait for.
+  struct Dependency {
+    std::optional<std::int32_t> state_partition{};  // of `__share_group_state`
+    std::optional<std::uint32_t> holder{};          // the node that has locked the oldest unfinished record
+  };
+  void set_dependency(std::function<Dependency(const MeteredPartition&)> find) { find_dependency_ = std::move(find); }
+  [[nodiscard]] Dependency dependency_of(const MeteredPartition& partition) const {
+    return find_dependency_ ? find_dependency_(partition) : Dependency{};
+  }
   // A new leader's log ends at `end`: higher offsets will hold other records.
   void truncated(const client::TopicPartition& partition, std::int64_t end);
 
@@ -169,6 +178,7 @@ class ConsumerMeter {
   Duration offsets_retention_;
   std::int64_t scale_;
   CommitGapMeter* commit_gap_;
+  std::function<Dependency(const MeteredPartition&)> find_dependency_;
   std::map<client::TopicPartition, Cursor> cursors_;
   std::map<std::string, Member> members_;
   Instant sampled_{};

@@ -1,4 +1,4 @@
-// Prepares a run for programs with share groups (KIP-932), which only Apache Kafka implements.
+// Prepares a run for programs with share groups (KIP-932).
 #pragma once
 
 #include <optional>
@@ -10,7 +10,8 @@ namespace squall::scenarios {
 
 class ClusterRun;
 
-inline constexpr std::string_view share_group_remedy = "run it against Apache Kafka 4.2 or later, with --target kafka-sim:PATH";
+inline constexpr std::string_view share_group_remedy =
+    "use a KRaft cluster of Squall's broker, or of Apache Kafka 4.2 or later";
 
 // Makes the `share_groups` of all applications start at the earliest offset. It advances the run.
 void configure_share_groups(ClusterRun& run);

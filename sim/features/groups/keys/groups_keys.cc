@@ -60,8 +60,10 @@ void add_partition_work_key(Keys& keys, WorkloadSpec& spec) {
 
 void add_member_keys(Keys& keys, WorkloadSpec& spec) {
   keys.under(member_keys);
-  keys.add("protocol", &spec.protocol, one_of(member_protocol_names()), "eager",
-           "eager, cooperative (KIP-429) or consumer (KIP-848). Consumer members can share a group with either of the others");
+  keys.add(
+      "protocol", &spec.protocol, one_of(member_protocol_names()), "eager",
+      "eager, cooperative (KIP-429), consumer (KIP-848) or share (KIP-932). Consumer members can be in one group with eager or "
+      "cooperative ones");
   keys.add("assignor", &spec.assignor, any_text(), "",
            "eager: range (the default, and the fallback if members disagree), roundrobin or sticky. KIP-848: uniform (the "
            "default) or range")

@@ -1,0 +1,311 @@
+// Share groups (KIP-932) in a run: their set-up, their members, their waivers, the final comparison and the report.
+#include <algorithm>
+#include <list>
+
+#include "broker/config/config.h"
+#include "broker/groups/core/coordinator_key.h"
+#include "core/protocol/internal_topics.h"
+#include "raft/metadata/metadata_image.h"
+#include "sim/engine/cluster_run.h"
+#include "sim/features/records/read_pace.h"
+#include "sim/features/share/generator/share_generator.h"
+#include "sim/features/share/keys/share_keys.h"
+#include "sim/features/share/share_admin.h"
+#include "sim/features/share/share_member.h"
+#include "sim/features/share/share_waivers.h"
+#include "sim/verdict/impact/meter.h"
+#include "sim/verdict/phase_names.h"
+
+namespace squall::scenarios {
+namespace share {
+namespace {
+
+class ShareFeature {
+ public:
+  explicit ShareFeature(const FeatureSetup& setup) : setup_{setup} {
+    for (const WorkloadPlan& workload : cluster_.plan.workloads) {
+      if (workload.other_group && find(workload) == nullptr)
+        groups_.emplace_back(cluster_, model_, run_.checks, setup.impact, workload);
+    }
+    if (groups_.empty()) return;
+    Hooks& hooks = run_.hooks;
+    hooks.add_workload([](const WorkloadPlan& one) { return one.other_group.has_value(); },
+                       [this](ClientNode& node, runtime::World& world) {
+                         run_share_member(setup_, *find(cluster_.plan.workloads[node.workload]), node, world);
+                       });
+    hooks.on(RunStage::track, [this] { track(); });
+    hooks.on(RunStage::launch, [this] { configure(); });
+    hooks.on(RunStage::started, [this] { explain_waits(); });
+    hooks.on(RunStage::drain, [this] { drain(); });
+    hooks.on_rare_event([this](const runtime::ProductEvent& event) { note_election(event); });
+    hooks.on_sample([this] { sample(); });
+    cluster_.added_partitions.observe([this](const TopicPlan& topic, std::int32_t index) { add_partition(topic, index); });
+    model_.history.on_loss([this](PartitionId id, const WaiverRecord& loss) { waive(share_log_lost_waiver, id, loss.cause); });
+    setup.impact.on_finish([this](Impact& impact) { report(impact); });
+  }
+
+ private:
+  using Logs = std::map<client::TopicPartition, ReadLog>;
+
+  [[nodiscard]] ShareGroup* find(const WorkloadPlan& workload) {
+    const auto found = std::ranges::find(groups_, workload.other_group.value_or(GroupPlan{}).name, &ShareGroup::name);
+    return found == groups_.end() ? nullptr : &*found;
+  }
+
+  [[nodiscard]] std::int32_t state_partitions() const {
+    return static_cast<std::int32_t>(cluster_.servers.front().config->integer("share.coordinator.state.topic.num.partitions"));
+  }
+
+  void add_partition(const TopicPlan& topic, std::int32_t index) {
+    for (ShareGroup& group : groups_) {
+      if (group.uses(topic.name)) (void)group.history({topic.name, PartitionIndex{index}});
+    }
+  }
+
+  // Faults affect the internal partitions like any other.
+  void track() {
+    for (const TopicPlan& topic : cluster_.plan.topics) {
+      for (std::int32_t index = 0; index < topic.partitions; ++index) add_partition(topic, index);
+    }
+    for (std::int32_t index = 0; index < state_partitions(); ++index) model_.track(protocol::share_state_topic_name, index);
+    for (const ShareGroup& group : groups_) {
+      model_.track(offsets_topic, cluster_.plan.offsets_partition_of(group.name()));
+      if (!group.dead_letter_topic().empty()) model_.track(group.dead_letter_topic(), 0);
+    }
+  }
+
+  void with_admin(ShareGroup& group, std::string_view phase, Duration limit,
+                  const std::function<void(ShareAdmin&, Instant)>& task) {
+    // The task may outlive this call if the run is stopped.
+    run_.driver.run_control_task(phase, limit, [this, &group, task](runtime::World& world, Instant deadline) {
+      ShareAdmin admin{cluster_, group, world, cluster_.cluster_options("control", final_read_timeout(cluster_))};
+      task(admin, deadline);
+    });
+  }
+
+  void configure() {
+    for (ShareGroup& group : groups_) {
+      const auto outcome = std::make_shared<ShareAdmin::Outcome>(std::unexpected("no response"));
+      with_admin(group, set_up_phase, stop_limit, [outcome](ShareAdmin& admin, Instant deadline) {
+        auto configured = admin.configure(deadline);
+        *outcome = configured ? admin.skip_existing_data(deadline) : std::move(configured);
+      });
+      if (*outcome || run_.stopped()) continue;
+      const WorkloadSpec& spec = cluster_.scenario.workloads.at(group.workload().index);
+      return run_.hooks.reject({cluster_.scenario.file, spec.group_place, fmt::format("workload \"{}\"", spec.name),
+                                fmt::format("cannot set up the share group \"{}\": {}", group.name(), outcome->error())});
+    }
+  }
+
+  // ---- waivers ----
+
+  // For the share partitions that depend on the partition `id`.
+  void waive(const WaiverRule& rule, PartitionId id, const WaiverCause& cause) {
+    for (ShareGroup& group : groups_) {
+      for (const auto& [name, history] : group.histories()) {
+        const ShareLogs logs{history.subject(), cluster_.plan.offsets_partition_of(group.name()),
+                             state_partition_of(group, name), group.dead_letter_topic()};
+        waive_share_partition(run_.checks.waivers(), rule, logs, model_.history.partition(id).subject(), cause);
+      }
+    }
+  }
+
+  [[nodiscard]] std::optional<std::int32_t> state_partition_of(const ShareGroup& group,
+                                                               const client::TopicPartition& name) const {
+    const auto image = cluster_.newest_image();
+    const auto topic = image == nullptr ? nullptr : image->find(name.topic);
+    if (topic == nullptr || topic->id.is_zero()) return std::nullopt;
+    return broker::coordinator_partition(fmt::format("{}:{}:{}", group.name(), topic->id.to_string(), name.partition),
+                                         state_partitions());
+  }
+
+  void waive_all(const WaiverRule& rule, std::string cause) {
+    run_.checks.waivers().open(rule, whole_cluster, {cluster_.now(), std::move(cause)});
+  }
+
+  void note_election(const runtime::ProductEvent& event) {
+    const ServerNode* const server =
+        event.name == runtime::EventName::leader_elected ? cluster_.server_at(event.node) : nullptr;
+    if (server == nullptr) return;
+    const Subject log = log_subject(event.text("partition").value_or(""));
+    for (ShareGroup& group : groups_) {
+      if (!group.uses(log.topic)) continue;
+      group.history({std::string{log.topic}, PartitionIndex{log.partition}})
+          .elected(server->plan->id, static_cast<std::int32_t>(event.number("epoch").value_or(0)));
+    }
+  }
+
+  void poll_elections(ShareGroup& group) {
+    constexpr Duration view_delay = std::chrono::seconds{5};
+    for (auto& [name, history] : group.histories()) {
+      const auto view = cluster_.view().partition(name.topic, name.partition.value());
+      if (view && std::exchange(polled_epochs_[&history], view->leader_epoch.value() + 1) != view->leader_epoch.value() + 1)
+        history.elected(view->leader, view->leader_epoch.value(), view_delay);
+    }
+  }
+
+  void sample() {
+    if (!run_.is_set_up) return;
+    if ((model_.atlas.metadata_destroyed() || model_.atlas.may_lose_metadata()) && !std::exchange(has_lost_metadata_, true)) {
+      for (const WaiverRule* rule : {&share_log_lost_waiver, &share_log_unavailable_waiver})
+        waive_all(*rule, "a fault may have cost metadata");
+    }
+    for (const ServerNode& server : cluster_.servers) {
+      if (model_.quiet.had_fault(FaultKind::clock_drift, server.node) && drifting_.insert(server.node).second)
+        waive_drifting_locks(run_.checks.waivers(), server.plan->id, cluster_.now());
+    }
+    for (ShareGroup& group : groups_) {
+      if (cluster_.inspector == nullptr) poll_elections(group);
+      for (auto& [name, history] : group.histories()) history.judge_overlaps();
+    }
+  }
+
+  // ---- the end of the run ----
+
+  [[nodiscard]] bool has_member(const ShareGroup& group, std::string_view topic) {
+    return std::ranges::any_of(cluster_.clients, [&](const auto& client) {
+      const WorkloadPlan& workload = cluster_.plan.workloads[client->workload];
+      return workload.other_group && find(workload) == &group && workload.uses(topic) && !workload.stop && !client->keep_down;
+    });
+  }
+
+  [[nodiscard]] bool is_available(const ShareHistory& history) const {
+    return !Check{run_.checks, *find_check("share_records_finished")}.is_waived("unfinished", history.subject());
+  }
+
+  // The records of `logs` that the start offsets have yet to pass.
+  [[nodiscard]] std::int64_t unfinished(ShareGroup& group, const Logs& logs) {
+    std::int64_t records = 0;
+    for (const auto& [name, log] : logs) {
+      const ShareHistory& history = group.history(name);
+      if (has_member(group, name.topic) && is_available(history))
+        records += log.records.end() - std::ranges::lower_bound(log.records, history.start(), {}, &SeenRecord::offset);
+    }
+    return records;
+  }
+
+  // The time limit starts again for as long as the group advances. A dead member's locks and session must end first.
+  void await_progress(ShareGroup& group, const Logs& logs) {
+    const broker::BrokerConfig& config = *cluster_.servers.front().config;
+    const Duration limit = stop_limit + config.milliseconds("group.share.session.timeout.ms") +
+                           config.milliseconds("group.share.record.lock.duration.ms") +
+                           slowest_read_pace(cluster_, group.workload()).response;
+    Instant advanced = cluster_.now();
+    for (std::int64_t left = INT64_MAX; !run_.stopped();) {
+      with_admin(group, "share groups catch up", settle_limit,
+                 [](ShareAdmin& admin, Instant deadline) { (void)admin.read_start_offsets(deadline); });
+      if (const std::int64_t now_left = unfinished(group, logs); now_left < std::exchange(left, now_left))
+        advanced = cluster_.now();
+      if (left == 0) return;
+      if (cluster_.now() > advanced + limit) {
+        if (!cluster_.extend_for_overload()) return;
+        advanced = cluster_.now();
+      }
+      run_.driver.run_until("share groups catch up", cluster_.now() + std::chrono::milliseconds{500}, nullptr);
+    }
+  }
+
+  void judge(ShareGroup& group) {
+    const auto logs = std::make_shared<Logs>();
+    with_admin(group, "share groups catch up", advancing_task_limit,
+               [this, &group, logs](ShareAdmin& admin, Instant /*deadline*/) {
+                 for (const auto& [name, history] : group.histories()) {
+                   if (model_.atlas.lost_partitions().contains(model_.history.partition_id(name.topic, name.partition.value())))
+                     continue;
+                   if (auto log = admin.read_log(name)) logs->emplace(name, std::move(*log));
+                 }
+               });
+    await_progress(group, *logs);
+    const auto letters = std::make_shared<std::optional<std::map<client::TopicPartition, std::vector<SeenRecord>>>>();
+    if (!group.dead_letter_topic().empty() && !run_.stopped())
+      with_admin(group, "share groups catch up", advancing_task_limit,
+                 [letters](ShareAdmin& admin, Instant) { *letters = admin.read_dead_letters(); });
+    if (run_.stopped()) return;
+    if (logs->size() < group.histories().size() || (!group.dead_letter_topic().empty() && !*letters))
+      setup_.impact.add_note(fmt::format(
+          "share group \"{}\" is not fully checked, because a partition could not be read to its end", group.name()));
+    for (auto& [name, log] : *logs) {
+      ShareHistory& history = group.history(name);
+      // Retention and compaction have gone on since the read.
+      const std::int64_t deleted = setup_.impact.log_start(model_.history.partition_id(name.topic, name.partition.value()));
+      log.log_start = std::max(log.log_start, deleted);
+      std::erase_if(log.records, [&](const SeenRecord& one) { return one.offset < deleted; });
+      const bool is_compacted = cluster_.plan.may_be_compacted(name.topic);
+      const std::vector<SeenRecord> kept = is_compacted ? still_there(group, name, log.records) : log.records;
+      history.judge_log(kept, log.log_start, is_compacted);
+      if (has_member(group, name.topic)) history.judge_finished(kept);
+      if (!*letters) continue;
+      history.judge_dead_letters(kept, (**letters)[name]);
+      group.totals().dead_letters += std::ssize((**letters)[name]);
+    }
+  }
+
+  [[nodiscard]] std::vector<SeenRecord> still_there(ShareGroup& group, const client::TopicPartition& name,
+                                                    const std::vector<SeenRecord>& before) {
+    const auto again = std::make_shared<std::optional<ReadLog>>();
+    with_admin(group, "share groups catch up", advancing_task_limit,
+               [again, name](ShareAdmin& admin, Instant) { *again = admin.read_log(name); });
+    std::vector<SeenRecord> kept;
+    std::ranges::set_intersection(before, again->value_or(ReadLog{}).records, std::back_inserter(kept), {}, &SeenRecord::offset,
+                                  &SeenRecord::offset);
+    return kept;
+  }
+
+  void drain() {
+    for (const PartitionId id : model_.atlas.lost_partitions())
+      waive(share_log_unavailable_waiver, id, {cluster_.now(), model_.atlas.why_lost(id)});
+    for (ShareGroup& group : groups_) judge(group);
+  }
+
+  // ---- the report ----
+
+  void explain_waits() {
+    for (ShareGroup& group : groups_) {
+      setup_.impact.consumer(group.workload()).set_dependency([this, &group](const MeteredPartition& partition) {
+        const client::TopicPartition name{partition.topic, PartitionIndex{partition.index}};
+        ConsumerMeter::Dependency dependency{state_partition_of(group, name)};
+        const SessionLife* const holder = group.history(name).oldest_holder();
+        for (const auto& client : cluster_.clients) {
+          if (holder != nullptr && client->name == holder->node) dependency.holder = client->node;
+        }
+        return dependency;
+      });
+    }
+  }
+
+  void report(Impact& impact) {
+    for (ShareGroup& group : groups_) {
+      const ShareTotals& totals = group.totals();
+      FeatureFigures& figures = impact.features.emplace_back("share_groups", "share group", group.name());
+      figures.counts = {{"accepted", "accepted", totals.accepted},
+                        {"released", "released", totals.released},
+                        {"rejected", "rejected", totals.rejected},
+                        {"unconfirmed", "acknowledgements not confirmed", totals.unconfirmed},
+                        {"redelivered", "delivered again", totals.redelivered},
+                        {"given_up", "given up at the delivery limit", totals.given_up}};
+      if (!group.dead_letter_topic().empty()) figures.counts.push_back({"dead_letters", "dead letters", totals.dead_letters});
+    }
+  }
+
+  FeatureSetup setup_;
+  ClusterRun& run_ = setup_.run;
+  Cluster& cluster_ = run_.cluster;
+  ClusterModel& model_ = run_.model;
+  std::list<ShareGroup> groups_;
+  std::map<const ShareHistory*, std::int32_t> polled_epochs_;  // one more than the last that was seen; never iterated
+  std::set<NodeIndex> drifting_;
+  bool has_lost_metadata_ = false;
+};
+
+}  // namespace
+}  // namespace share
+
+extern constinit const FeatureRow share_feature{
+    .name = "share",
+    .keys = &schema::share_feature_keys,
+    .start = [](const FeatureSetup& setup) -> std::shared_ptr<void> { return std::make_shared<share::ShareFeature>(setup); },
+    .generate = generator::add_share_groups,
+    .has_kraft_coordinator = true,
+};
+
+}  // namespace squall::scenarios

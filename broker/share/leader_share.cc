@@ -78,9 +78,16 @@ void LeaderShare::changed() {
   if (state_->version() > state_->stored_version() || state_->next_expiry() < sleeps_until_) wake();
 }
 
-bool LeaderShare::may_deliver() {
+std::uint64_t LeaderShare::revalidate() {
+  needs_read_ = true;
+  return reads_ + 1;
+}
+
+// A member may keep its session while the group is reset, and an idle partition has no write that could be fenced.
+bool LeaderShare::may_deliver(std::uint64_t awaited_read) {
+  needs_read_ = needs_read_ || node_.world.now() >= next_revalidation_;
   if (needs_read_) wake();
-  return !needs_read_ && !is_reading_ && state() != nullptr && partition_->leads();
+  return last_read_ >= awaited_read && state() != nullptr && partition_->leads();
 }
 
 ErrorCode LeaderShare::wait_until_stored(std::uint64_t version, Instant deadline) {
@@ -109,7 +116,8 @@ void LeaderShare::work() {
     const bool must_call =
         must_store || (needs_read_ && (failures_ == 0 || !changes_.empty() || node_.world.now() >= next_attempt_));
     if (must_call && node_.world.now() >= next_attempt_) {
-      failures_ = (needs_read_ ? read() : store()) ? 0 : failures_ + 1;
+      has_just_read_ = needs_read_ && !(must_store && has_just_read_);  // neither may starve the other
+      failures_ = (has_just_read_ ? read() : store()) ? 0 : failures_ + 1;
       if (failures_ > 0) next_attempt_ = node_.world.now() + backoff_after(failures_);
       continue;
     }
@@ -131,7 +139,8 @@ bool LeaderShare::settle_failure(ErrorCode error) {
 
 bool LeaderShare::read() {
   needs_read_ = false;
-  is_reading_ = true;
+  ++reads_;
+  next_revalidation_ = node_.world.now() + node_.config.milliseconds("group.share.initialize.retry.interval.ms");
   const auto stored =
       backends_.states
           .call<protocol::ReadShareGroupStateRequest>(key_.group, {{key_.topic_id, {key_.partition, leader_epoch_}}})
@@ -140,7 +149,6 @@ bool LeaderShare::read() {
   if (stored.error_code != 0) start = std::unexpected(protocol::error_from_wire(stored.error_code));
   if (start && *start < 0 && state_ == nullptr && is_current())
     start = first_offset_for(node_.fetch, partition_, std::string{settings().offset_reset});
-  is_reading_ = false;
   if (!is_current()) return true;
   if (!start) {
     needs_read_ = true;
@@ -154,12 +162,13 @@ bool LeaderShare::read() {
         EventName::share_partition_loaded,
         {{"group", key_.group}, {"partition", log::directory_name(partition_->name())}, {"start", state_->start()}});
     write_dead_letters();
-  } else if (stored.state_epoch != state_epoch_ ||
+  } else if (stored.state_epoch != state_epoch_ || stored.start_offset > state_->start() ||
              (state_->has_stored_start() && stored.start_offset < state_->stored_start())) {
     // A group that was deleted and created again may have the same epoch.
     reached<"share: a leader finds that its state was reset">();
     retire();
   }
+  last_read_ = reads_;
   changes_.notify();
   return true;
 }

@@ -54,10 +54,10 @@ class LeaderShare : public std::enable_shared_from_this<LeaderShare> {
   [[nodiscard]] SharePartition* state();
   [[nodiscard]] const SharePartition* peek() const { return state_.get(); }
   void changed();
+  // A new session calls it, because the group may have been empty and its offsets reset. Returns the read that it must await.
+  [[nodiscard]] std::uint64_t revalidate();
   // Whether records may be acquired. If not, the worker runs for as long as somebody watches `changes`.
-  [[nodiscard]] bool may_deliver();
-  // A new session uses it. The group may have been empty meanwhile, and its offsets reset.
-  void revalidate() { needs_read_ = true; }
+  [[nodiscard]] bool may_deliver(std::uint64_t awaited_read);
   // May wait. Returns an error if `version` is not known to be stored.
   [[nodiscard]] protocol::ErrorCode wait_until_stored(std::uint64_t version, Instant deadline);
 
@@ -86,9 +86,12 @@ class LeaderShare : public std::enable_shared_from_this<LeaderShare> {
   WatchList work_;
   Instant sleeps_until_ = end_of_time;
   Instant next_attempt_{};
-  int failures_ = 0;  // in a row
+  Instant next_revalidation_ = end_of_time;
+  std::uint64_t reads_ = 0;      // that have started
+  std::uint64_t last_read_ = 0;  // that has succeeded
+  int failures_ = 0;             // in a row
   bool needs_read_ = true;
-  bool is_reading_ = false;
+  bool has_just_read_ = false;
   bool is_retired_ = false;
   bool has_worker_ = false;
   bool has_letter_writer_ = false;

@@ -26,6 +26,11 @@ StateClient::Operations<Request> operations_on(const PartitionSet& partitions) {
   return operations;
 }
 
+bool has_topic(const PartitionSet& partitions, Uuid topic) {
+  const auto first = std::ranges::lower_bound(partitions, GroupPartition{topic, 0});
+  return first != partitions.end() && first->topic == topic;
+}
+
 std::expected<const ShareGroups::Group*, Rejection> find_empty(const ShareGroups& table, const GroupTurn& turn,
                                                                const std::string& id) {
   auto group = table.find(turn, id);
@@ -158,11 +163,15 @@ Membership::Result<Membership::PartitionErrors> Membership::initialize(const std
   const auto results = states_.call<protocol::InitializeShareGroupStateRequest>(group, operations);
   PartitionErrors errors;
   PartitionSet done;
+  PartitionSet failed;
   for (std::size_t at = 0; at < results.size(); ++at) {
     errors[partitions[at]] = protocol::error_from_wire(results[at].error_code);
-    if (results[at].error_code == 0) done.push_back(partitions[at]);
+    (results[at].error_code == 0 ? done : failed).push_back(partitions[at]);
   }
   const auto recorded = change_states(group, [&](StateDirectory& states) {
+    std::erase_if(done, [&](const GroupPartition& one) {
+      return operation == Operation::check && has_topic(failed, one.topic) && !has_topic(states.initialized, one.topic);
+    });
     states.initializing = without(states.initializing, done);
     states.initialized = together(states.initialized, done);
     for (const GroupPartition& one : done) states.deleting.erase(one.topic);
@@ -184,29 +193,35 @@ bool Membership::check_states(const std::string& group) {
   std::map<GroupPartition, std::int64_t> missing;
   PartitionSet adopted;
   std::int32_t stored_epoch = 0;
-  bool is_complete = true;
+  PartitionSet failed;
   for (std::size_t at = 0; at < summaries.size(); ++at) {
     const GroupPartition& partition = (*subscribed)[at];
     const bool is_deleted = known.deleting.contains(partition.topic);
     if (summaries[at].error_code != 0) {
-      is_complete = false;
+      failed.push_back(partition);
     } else if (is_deleted || (summaries[at].state_epoch == 0 && summaries[at].start_offset == no_start)) {
       if (holds(known.initialized, partition)) reached<"share: a lost state is initialised again">();
       // A partition that was added to a known topic is read from its start, and so is one whose state was lost.
-      const auto sibling = std::ranges::lower_bound(known.initialized, GroupPartition{partition.topic, 0});
-      missing[partition] = sibling != known.initialized.end() && sibling->topic == partition.topic ? 0 : no_start;
+      missing[partition] = has_topic(known.initialized, partition.topic) ? 0 : no_start;
       stored_epoch = std::max(stored_epoch, summaries[at].state_epoch);
     } else if (!holds(known.initialized, partition)) {
       adopted.push_back(partition);
     }
   }
   // All partitions of a new topic start by the same rule, so none is listed before the others have their states.
-  if (!is_complete && known.initialized.empty()) return false;
+  const auto must_wait = [&](const GroupPartition& one) {
+    return has_topic(failed, one.topic) && !has_topic(known.initialized, one.topic);
+  };
+  std::erase_if(missing, [&](const auto& one) { return must_wait(one.first); });
   if (!missing.empty()) {
     const auto errors = initialize(group, missing, stored_epoch, Operation::check);
-    is_complete =
-        is_complete && errors && std::ranges::all_of(*errors, [](const auto& one) { return one.second == ErrorCode::none; });
+    if (!errors) return false;
+    for (const auto& [partition, error] : *errors) {
+      if (error != ErrorCode::none) failed.insert(std::ranges::lower_bound(failed, partition), partition);
+    }
   }
+  std::erase_if(adopted, must_wait);
+  const bool is_complete = failed.empty();
   if (adopted.empty()) return is_complete;
   reached<"share: a group adopts a state that it had not listed">();
   const auto recorded = change_states(group, [&](StateDirectory& states) {

@@ -19,7 +19,8 @@ inline constexpr std::int32_t last_session_epoch = -1;
 struct ShareSession {
   struct Slot {
     std::shared_ptr<LeaderShare> share{};  // null until a fetch has found this broker to be the leader
-    bool must_report = true;               // it is new, or its last result was an error
+    std::uint64_t awaited_read = 0;
+    bool must_report = true;  // it is new, or its last result was an error
   };
 
   std::string group;

@@ -106,6 +106,9 @@ StateReply operate(StateStore& store, const ShareKey& key, const Read& data, std
 
 StateReply operate(StateStore& store, const ShareKey& key, const Write& data, std::int64_t now_ms) {
   if (data.leader_epoch < 0 || data.state_epoch < 0) return {ErrorCode::invalid_request};
+  // No leader has read this state, so the writer has that of a deleted group, whose epoch may be the same or higher.
+  if (const StoredState* const known = store.find(key); known != nullptr && known->leader_epoch < 0)
+    return {ErrorCode::fenced_state_epoch};
   const Progress change{data.start_offset, data.delivery_complete_count, batches_from(data.state_batches)};
   return {store.write(key, data.state_epoch, data.leader_epoch, change, now_ms)};
 }
@@ -118,7 +121,11 @@ StateReply operate(StateStore& store, const ShareKey& key, const Delete& /*data*
 // As in Kafka, a partition without a state has epoch 0 and no start.
 StateReply operate(StateStore& store, const ShareKey& key, const Summarize& /*data*/, std::int64_t /*now_ms*/) {
   const StoredState* const state = store.find(key);
-  return state == nullptr ? StateReply{} : StateReply{ErrorCode::none, *state};
+  if (state == nullptr) return {};
+  return {ErrorCode::none,
+          {.state_epoch = state->state_epoch,
+           .leader_epoch = std::max(state->leader_epoch, 0),
+           .progress = {state->progress.start, state->progress.finished}}};
 }
 
 template <class Result>
@@ -201,6 +208,9 @@ typename Request::Response StateCoordinator::serve(const Request& request) {
     const MetadataImage::Topic topic = image->find(topic_id);
     const auto operation = [&](StateStore& store, std::int64_t now_ms) -> StateReply {
       if (key.partition < 0 || key.group.empty() || key.group.size() > INT16_MAX) return {ErrorCode::invalid_request};
+      constexpr bool needs_state = std::is_same_v<Request, protocol::ReadShareGroupStateRequest> ||
+                                   std::is_same_v<Request, protocol::WriteShareGroupStateRequest>;
+      if (needs_state && store.find(key) == nullptr) return {ErrorCode::invalid_request};
       if (topic == nullptr || topic->partition(key.partition) == nullptr) return {ErrorCode::unknown_topic_or_partition};
       return operate(store, key, data, now_ms);
     };

@@ -32,7 +32,7 @@ void PartitionWaits::summarize_replicas() {
   lagging_.clear();
   reassignment_targets_.clear();
   for (const auto& [topic, image] : image_->topics) {
-    const bool is_internal = topic == offsets_topic || topic == protocol::transaction_state_topic_name;
+    const bool is_internal = protocol::is_internal_topic(topic);
     for (std::int32_t index = 0; std::cmp_less(index, image->partitions.size()); ++index) {
       const raft::PartitionImage& partition = *image->partition(index);
       const std::vector<NodeId> in_sync = node_ids_of(partition.in_sync_replicas);
@@ -138,7 +138,7 @@ std::int32_t PartitionWaits::min_isr_of(const PartitionRequest& request, const P
     return found != values.end();
   };
   if (image_ != nullptr && !changed(raft::ConfigResource::topic, request.topic) &&
-      request.topic != protocol::transaction_state_topic_name)
+      request.topic != protocol::transaction_state_topic_name && request.topic != protocol::share_state_topic_name)
     changed(raft::ConfigResource::broker, "");
   return static_cast<std::int32_t>(
       std::min<std::int64_t>(parse_quantity(value, Unit::count).value_or(1), std::ssize(view.replicas)));

@@ -14,10 +14,6 @@
 namespace squall::scenarios {
 namespace {
 
-bool is_coordinator_topic(std::string_view topic) {
-  return topic == protocol::offsets_topic_name || topic == protocol::transaction_state_topic_name;
-}
-
 // The first value of a topic's setting, and those that operator steps give it.
 std::vector<std::string> planned_values(const Plan& plan, std::string_view topic, std::string_view topic_key,
                                         std::string_view broker_key, const std::string& otherwise) {
@@ -61,9 +57,10 @@ std::optional<std::int64_t> lowest_retention_ms(const Plan& plan, std::string_vi
 std::int64_t highest_start_by_retention(const Cluster& cluster, const ClusterModel& model, std::string_view topic,
                                         std::int32_t partition, std::int64_t from) {
   const Plan& plan = cluster.plan;
+  if (topic == protocol::share_state_topic_name) return INT64_MAX;  // its coordinator prunes it
   if (!has_known_retention(plan, topic)) return plan.has_retention(topic) ? INT64_MAX : 0;
   const auto deletes = [](const std::string& policy) { return policy.contains("delete"); };
-  if (is_coordinator_topic(topic) ||
+  if (protocol::is_internal_topic(topic) ||
       std::ranges::none_of(planned_values(plan, topic, "cleanup.policy", "log.cleanup.policy", "delete"), deletes)) {
     return 0;
   }
@@ -86,7 +83,7 @@ std::int64_t highest_start_by_retention(const Cluster& cluster, const ClusterMod
 }  // namespace
 
 bool has_known_retention(const Plan& plan, std::string_view topic) {
-  return is_coordinator_topic(topic) ||
+  return protocol::is_internal_topic(topic) ||
          (std::ranges::count(plan.topics, topic, &TopicPlan::name) > 0 && !plan.is_outside_topic(topic));
 }
 

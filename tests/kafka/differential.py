@@ -10,10 +10,12 @@ from wire_codec import NO_ID, Client
 PROPERTIES = {"auto.create.topics.enable": "false", "message.max.bytes": 2000, "log.retention.ms": -1, "log.index.size.max.bytes": 4096,
               "group.consumer.session.timeout.ms": 900_000, "group.consumer.max.session.timeout.ms": 900_000,
               "group.consumer.assignment.interval.ms": 0, "group.consumer.assignor.offload.enable": "false",
-              "group.coordinator.append.linger.ms": 0}
+              "group.coordinator.append.linger.ms": 0, "share.coordinator.append.linger.ms": 0, "group.share.assignment.interval.ms": 0,
+              "group.share.assignor.offload.enable": "false", "share.coordinator.state.topic.num.partitions": 1,
+              "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1}
 # Free text, and values that depend on the machine, the time or the server's history.
-NOT_COMPARED = {"error_message", "batch_index_error_message", "throttle_time_ms", "total_bytes", "usable_bytes", "finalized_features_epoch",
-                "last_fetch_timestamp", "last_caught_up_timestamp"}
+NOT_COMPARED = {"error_message", "batch_index_error_message", "acknowledge_error_message", "throttle_time_ms", "total_bytes", "usable_bytes",
+                "finalized_features_epoch", "last_fetch_timestamp", "last_caught_up_timestamp"}
 IDENTIFIERS = ("api_key", "name", "topic", "topic_name", "group_id", "partition_index", "index")
 CHANGES_METADATA = {"CreateTopics", "CreatePartitions", "DeleteTopics"}
 

@@ -9,6 +9,7 @@ import unittest
 import apache_kafka
 import differential
 import request_cases
+import share_cases
 import transaction_cases
 from wire_codec import kafka_messages
 
@@ -31,6 +32,14 @@ KNOWN_TRANSACTION_DIFFERENCES = {
     "stale producers": [(r"^InitProducerId v[35], \w+ open, producer_epoch='", "")],
     "repeated transactional ids": [("^DescribeTransactions .*transactional_ids is repeated$", "^response.transaction_states$")],
     "empty markers": [("^WriteTxnMarkers.*(topics|partition_indexes) is empty$", "^response.markers$")],
+}
+KNOWN_SHARE_DIFFERENCES = {
+    "descriptions": [("^ShareGroupDescribe", "client_host")],
+    "empty groups": [("^AlterShareGroupOffsets.*no group, topics( is empty|.topic_name='missing')$", "after.state")],
+    "share start offsets": [("^Share(Fetch|Acknowledge).*share holder", "^after.start_offsets")],
+    "released records": [("^ShareFetch.*acknowledge_types=(release|one each)$", "records$|for another member")],
+    "unknown share partitions": [("^Share(Fetch|Acknowledge).*group_id='other'$", "error_code"),
+                                 ("^DescribeShareGroupOffsets.*partitions( is empty|=7)$", "")],
 }
 UNKNOWN_SERVER_ERROR = -1
 # These change the quorum, which a single node cannot do.
@@ -83,7 +92,7 @@ class Differential(TwoServers):
     def test_every_api_of_squall_has_kafkas_versions_and_generated_requests(self):
         kafka, squall = self.kafka.served(), self.squall.served()
         self.assertEqual(squall, {api: kafka.get(api) for api in squall})
-        generated = {cases.api for cases in request_cases.ALL} | {cases.api for cases, _ in transaction_cases.ALL}
+        generated = {cases.api for cases in request_cases.ALL + share_cases.ALL} | {cases.api for cases, _ in transaction_cases.ALL}
         self.assertEqual(squall.keys() - NOT_GENERATED, generated)
 
     def test_responses_differ_only_as_documented(self):
@@ -100,6 +109,15 @@ class Transactions(TwoServers):
         runs = ((cases, version) for cases, versions in transaction_cases.ALL for version in versions)
         count, _ = self.compare(runs, KNOWN_TRANSACTION_DIFFERENCES)
         self.assertGreater(count, 1800)
+
+
+class ShareGroups(TwoServers):
+    session = share_cases.Session
+
+    def test_responses_and_resulting_states_differ_only_as_documented(self):
+        served = self.squall.served()
+        count, _ = self.compare(((cases, version) for cases in share_cases.ALL for version in served[cases.api]), KNOWN_SHARE_DIFFERENCES)
+        self.assertGreater(count, 450)
 
 
 if __name__ == "__main__":

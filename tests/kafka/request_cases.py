@@ -159,7 +159,7 @@ def _field_variants(field, version, cases, parent):
         values = given or COMMON.get(field.name) or ([False, True] if field.type == "bool" else [field.default(version)])
         named = values.items() if isinstance(values, dict) else [(f"{value!r:.50}", value) for value in values]
         elements = [("=" + label, value) for label, value in named if value is not None or version in field.nullable]
-        if field.fields is not None or (field.is_array and elements[0][1] in ([], None)):
+        if field.fields is not None or (field.is_array and isinstance(elements[0][1], list | None)):
             yield from elements
             return
     if not field.is_array:

@@ -247,6 +247,16 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 15s, exp_samples: [{labels: '{alertname="SquallHangingTransaction",topic="a"}', value: 1}]}
 
+  - interval: 15s
+    input_series:
+      - {series: 'squall_share_dropped_records_total{instance="a"}', values: 0 1x30}
+      - {series: 'squall_share_dropped_records_total{instance="b"}', values: 4x31}
+      - {series: 'squall_share_state_failures_total{instance="c"}', values: 0+15x31}
+      - {series: 'squall_share_state_failures_total{instance="d"}', values: 0 30x30}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="SquallShareRecordsDropped",instance="a"}', value: 1},
+          {labels: '{alertname="SquallShareStateFailing",instance="c"}', value: 1}]}
+
   # Errors that have ended, or that leave nothing to upload, are ignored.
   - interval: 15s
     input_series:

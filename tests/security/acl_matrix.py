@@ -54,7 +54,9 @@ def principals():
 def matrix_node(directory):
     # With two replicas automatic creation fails after it is authorized, so it leaves no topic behind.
     return secured_node(directory, principals(), {
-        "default.replication.factor": 2, "group.consumer.session.timeout.ms": 900_000, "group.consumer.max.session.timeout.ms": 900_000})
+        "default.replication.factor": 2, "group.consumer.session.timeout.ms": 900_000, "group.consumer.max.session.timeout.ms": 900_000,
+        "share.coordinator.state.topic.num.partitions": 1, "share.coordinator.state.topic.replication.factor": 1,
+        "share.coordinator.state.topic.min.isr": 1})
 
 
 def fields_of(value, suffix):

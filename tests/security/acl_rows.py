@@ -35,6 +35,16 @@ def each_topic(key, entries, name="name", ids=None):
     return [{name: topic, key: entries, **({"topic_id": ids.get(topic, SOME_ID)} if ids else {})} for topic in TOPICS]
 
 
+def share_session(epoch):
+    """A request that closes a session needs one, which the administrator opens."""
+    def request(matrix, _version):
+        member = {"group_id": "billing-jobs", "member_id": "worker"}
+        if epoch != 0:
+            matrix.admin("ShareFetch", 1, **member)
+        return {**member, "share_session_epoch": epoch, "topics": [{"topic_id": one, "partitions": [{}]} for one in matrix.ids.values()]}
+    return request
+
+
 def produce(records, **fields):
     return lambda m, _: {"acks": 1, "timeout_ms": 30_000, "topic_data": each_topic("partition_data", [{"records": records}], ids=m.ids), **fields}
 
@@ -151,6 +161,17 @@ ROWS = [
     Row("ConsumerGroupHeartbeat", request={"group_id": "readers", "member_id": "stranger", "member_epoch": 5, "subscribed_topic_names": ["payroll"]}),
     Row("ConsumerGroupDescribe", request={"group_ids": ["readers", "other"], "include_authorized_operations": True},
         shows=lambda response: [member["member_id"] for group in response["groups"] for member in group["members"]]),
+    # ---- share groups ----
+    Row("ShareGroupHeartbeat", request={"group_id": "billing-jobs", "member_id": "stranger", "member_epoch": 5, "subscribed_topic_names": ["payroll"]},
+        exact=False),
+    Row("ShareGroupDescribe", request={"group_ids": ["billing-jobs", "other"], "include_authorized_operations": True}),
+    Row("ShareFetch", request=share_session(0), exact=False),
+    Row("ShareAcknowledge", request=share_session(-1), exact=False),
+    Row("DescribeShareGroupOffsets", request={"groups": [{"group_id": "billing-jobs", "topics": each_topic("partitions", [0], "topic_name")}]}),
+    Row("AlterShareGroupOffsets", request={"group_id": "billing-reset", "topics": each_topic("partitions", [{}], "topic_name")}, exact=False),
+    Row("DeleteShareGroupOffsets", request={"group_id": "billing-reset", "topics": [{"topic_name": name} for name in TOPICS]}, exact=False),
+    *(Row(api, request={"group_id": "other", "topics": [{"topic_id": SOME_ID, "partitions": [{}]}]}, exact=False)
+      for api in ("InitializeShareGroupState", "ReadShareGroupState", "WriteShareGroupState", "DeleteShareGroupState", "ReadShareGroupStateSummary")),
     # ---- transactions ----
     Row("InitProducerId", "for idempotence", {"transactional_id": None}),
     Row("InitProducerId", "for transactions", {"transactional_id": "ledger", "transaction_timeout_ms": -1}),

@@ -414,13 +414,26 @@ groups:
         annotations:
           summary: "A transaction on {{ $labels.topic }}/{{ $labels.partition }} has been open for {{ $value | humanizeDuration }}."
           description: It blocks read_committed consumers, and has outlived the default transaction.max.timeout.ms. Find and abort it.
+      - alert: SquallShareRecordsDropped
+        expr: increase(squall_share_dropped_records_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A share group on {{ $labels.instance }} has given up records without a dead letter."
+          description: The event share-records-dropped has the group, the offsets and the reason.
+      - alert: SquallShareStateFailing
+        expr: rate(squall_share_state_failures_total[2m]) > 0.1
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read or store the progress of a share group."
+          description: Check the leaders and ISRs of __share_group_state, and that brokers have ClusterAction on the cluster.
       - alert: SquallCoordinatorUnavailable
         expr: sum by (instance) (rate(squall_broker_request_errors_total{error=~"COORDINATOR_NOT_AVAILABLE|COORDINATOR_LOAD_IN_PROGRESS"}[2m])) > 0.1
         for: 3m
         labels: {severity: warning}
         annotations:
           summary: "Clients of {{ $labels.instance }} find no working coordinator."
-          description: Check the leaders and ISRs of __consumer_offsets and __transaction_state.
+          description: Check the leaders and ISRs of __consumer_offsets, __transaction_state and __share_group_state.
       - alert: SquallOffsetsRewound
         expr: sum by (group) (increase(squall_group_rewound_records_total[10m])) > 1000
         labels: {severity: warning}

@@ -271,7 +271,7 @@ void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {
   command.add_option(
       "--focus", fuzz.focus,
       "generate only scenarios with this feature: storage, compaction, transactions, tiered, link, security, groups, quorum, "
-      "replication, zookeeper, kubernetes or large; or search only components, or one component:NAME (default: all)");
+      "replication, zookeeper, kubernetes, share or large; or search only components, or one component:NAME (default: all)");
   command.add_flag("--no-components", fuzz.no_components, "give the whole budget to clusters, and none to component searches");
   command.add_flag("--no-feedback", fuzz.no_feedback,
                    "with a budget, run only new seeds: no corpus, and nothing derived from earlier runs");

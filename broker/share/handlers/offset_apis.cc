@@ -66,19 +66,23 @@ void look_up_lags(ShareParts& parts, NodeId leader, const std::vector<PendingLag
 void describe_start_offsets(ShareParts& parts, DescribedOffsets& group) {
   using Summary = protocol::ReadShareGroupStateSummaryRequest;
   StateClient::Operations<Summary> operations;
-  std::vector<PendingLag> listed;
+  std::vector<std::pair<PendingLag, std::size_t>> listed;  // with the index of its operation
+  std::map<GroupPartition, std::size_t> asked;
+  const ImageRef image = parts.node.control.image();
   for (auto& topic : group.topics) {
     for (DescribedOffset& partition : topic.partitions) {
       partition.start_offset = no_start;
-      if (topic.topic_id.is_zero()) continue;
-      operations.push_back({topic.topic_id, {partition.partition_index, 0}});
-      listed.push_back({topic.topic_name, &partition});
+      const MetadataImage::Topic known = topic.topic_id.is_zero() ? nullptr : image->find(topic.topic_id);
+      if (known == nullptr || known->partition(partition.partition_index) == nullptr) continue;
+      const auto [entry, is_new] = asked.try_emplace({topic.topic_id, partition.partition_index}, operations.size());
+      if (is_new) operations.push_back({topic.topic_id, {partition.partition_index, 0}});
+      listed.push_back({{topic.topic_name, &partition}, entry->second});
     }
   }
   const auto summaries = parts.states.call<Summary>(group.group_id, operations);
   std::map<NodeId, std::vector<PendingLag>> by_leader;
-  for (std::size_t at = 0; at < listed.size(); ++at) {
-    DescribedOffset& described = *listed[at].described;
+  for (auto& [lag, at] : listed) {
+    DescribedOffset& described = *lag.described;
     const ErrorCode error = protocol::error_from_wire(summaries[at].error_code);
     if (error == ErrorCode::unknown_topic_or_partition || error == ErrorCode::invalid_request) continue;
     // Kafka reports no start offset and no error here, as if the group had never read the partition.
@@ -87,8 +91,8 @@ void describe_start_offsets(ShareParts& parts, DescribedOffsets& group) {
     described.start_offset = summaries[at].start_offset;
     described.leader_epoch = summaries[at].leader_epoch;
     if (described.start_offset < 0 || summaries[at].delivery_complete_count < 0) continue;
-    listed[at].finished = described.start_offset + summaries[at].delivery_complete_count;
-    by_leader[parts.node.leader_of(listed[at].topic, described.partition_index)].push_back(listed[at]);
+    lag.finished = described.start_offset + summaries[at].delivery_complete_count;
+    by_leader[parts.node.leader_of(lag.topic, described.partition_index)].push_back(lag);
   }
   for (const auto& [leader, pending] : by_leader) look_up_lags(parts, leader, pending);
 }
@@ -105,6 +109,7 @@ DescribedOffsets describe_group_offsets(RequestContext& context, ShareParts& par
                                         const DescribeShareGroupOffsetsRequest::DescribeShareGroupOffsetsRequestGroup& wanted) {
   if (!may_access(context, wanted.group_id))
     return undescribed_offsets(wanted.group_id, {ErrorCode::group_authorization_failed});
+  if (wanted.group_id.empty()) return undescribed_offsets(wanted.group_id, {ErrorCode::invalid_group_id});
   const ImageRef image = parts.node.control.image();
   DescribedOffsets group = undescribed_offsets(wanted.group_id, {});
   if (wanted.topics) {
@@ -141,6 +146,7 @@ protocol::DescribeShareGroupOffsetsResponse serve_describe_offsets(RequestContex
   for (const auto& wanted : request.groups) {
     response.groups.push_back(describe_group_offsets(context, parts, wanted));
     context.metrics.error(response.groups.back().error_code);
+    context.world.yield();
   }
   return response;
 }

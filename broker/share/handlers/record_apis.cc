@@ -48,7 +48,7 @@ ErrorCode apply_acknowledgements(RequestContext& context, ShareParts& parts, con
                                  const GroupPartition& partition, std::span<const Acknowledgement> runs,
                                  std::vector<PendingAcknowledgement>& pending) {
   const ErrorCode refused = find_led_partition(context, parts.node, partition).error;
-  if (refused != ErrorCode::none || runs.empty()) return refused;
+  if (refused != ErrorCode::none) return refused;
   const std::shared_ptr<LeaderShare> share = parts.shares.find({session.group, partition.topic, partition.index});
   if (share == nullptr) return ErrorCode::unknown_topic_or_partition;
   SharePartition* const state = share->state();
@@ -64,20 +64,20 @@ ErrorCode apply_acknowledgements(RequestContext& context, ShareParts& parts, con
   return ErrorCode::none;
 }
 
-// May wait, until they are stored. `has_all`: a partition without acknowledgements gets a result too.
+// May wait, until they are stored.
 template <class Request>
 AcknowledgeErrors acknowledge_all(RequestContext& context, ShareParts& parts, const ShareSession& session,
-                                  const Request& request, bool has_all) {
+                                  const Request& request) {
   AcknowledgeErrors errors;
   std::vector<PendingAcknowledgement> pending;
   for (const auto& topic : request.topics) {
     for (const auto& data : topic.partitions) {
-      if (data.acknowledgement_batches.empty() && !has_all) continue;
+      if (data.acknowledgement_batches.empty()) continue;
       const GroupPartition partition{topic.topic_id, data.partition_index};
       const auto runs = parse_acknowledgements(data.acknowledgement_batches, request.is_renew_ack);
-      const ErrorCode error =
-          runs ? apply_acknowledgements(context, parts, session, partition, *runs, pending) : ErrorCode::invalid_request;
-      if (ErrorCode& known = errors[partition]; known == ErrorCode::none) known = error;
+      const bool is_valid = runs && !errors.contains(partition);
+      errors[partition] =
+          is_valid ? apply_acknowledgements(context, parts, session, partition, *runs, pending) : ErrorCode::invalid_request;
     }
   }
   if (pending.empty()) return errors;
@@ -146,7 +146,7 @@ protocol::ShareAcknowledgeResponse serve_share_acknowledge(RequestContext& conte
   const auto session =
       parts.sessions.resume(request.group_id.value_or(""), request.member_id.value_or(""), request.share_session_epoch);
   if (!session) return reject_whole(request, {session.error()});
-  const AcknowledgeErrors errors = acknowledge_all(context, parts, **session, request, true);
+  const AcknowledgeErrors errors = acknowledge_all(context, parts, **session, request);
   if (request.share_session_epoch == last_session_epoch) parts.sessions.close(*session);
   ShareResponse<protocol::ShareAcknowledgeResponse> response{context, parts.node, **session};
   for (const auto& [partition, error] : errors) response.add(partition, error);
@@ -183,11 +183,15 @@ protocol::ShareFetchResponse respond_to_share_fetch(RequestContext& context, con
                                                     std::vector<FetchedShare> fetched, const AcknowledgeErrors& acknowledged) {
   std::map<GroupPartition, FetchedShare*> listed;
   for (const auto& [partition, error] : acknowledged) listed[partition] = nullptr;
+  // The session keeps some partitions that do not exist, because this broker's metadata may be older than the client's.
+  std::int64_t unknown_left = 10'000;
   for (FetchedShare& one : fetched) {
     const auto slot = session.partitions.find(one.partition);
     const bool has_error = one.error != ErrorCode::none;
     const bool was_due = slot != session.partitions.end() && std::exchange(slot->second.must_report, has_error);
     if (was_due || has_error || !one.acquired.empty()) listed[one.partition] = &one;
+    if (has_error && one.error != ErrorCode::not_leader_or_follower && --unknown_left < 0)
+      session.partitions.erase(one.partition);
   }
   ShareResponse<protocol::ShareFetchResponse> response{context, node, session};
   for (const auto& [partition, one] : listed) {
@@ -219,7 +223,7 @@ protocol::ShareFetchResponse serve_share_fetch(RequestContext& context, SharePar
     }
     return reject_whole(request, session.error());
   }
-  const AcknowledgeErrors acknowledged = acknowledge_all(context, parts, **session, request, false);
+  const AcknowledgeErrors acknowledged = acknowledge_all(context, parts, **session, request);
   if (request.share_session_epoch == last_session_epoch) parts.sessions.close(*session);
   const bool fetches = request.share_session_epoch != last_session_epoch && !request.is_renew_ack;
   return respond_to_share_fetch(

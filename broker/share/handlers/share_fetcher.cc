@@ -29,7 +29,7 @@ class ShareFetcher {
     if (!results_.empty() && !try_all(deadline)) {
       context_.slot.release();
       context_.metrics.node().requests_waiting->add(1);
-      while (!wait_once(deadline)) find_shares();
+      for (find_shares(); !wait_once(deadline);) find_shares();
       context_.metrics.node().requests_waiting->add(-1);
     }
     return std::move(results_);
@@ -50,9 +50,10 @@ class ShareFetcher {
       std::shared_ptr<LeaderShare>& share = slot->second.share;
       if (share == nullptr || !share->is_current()) {
         share = parts_.shares.open({session_.group, result.partition.topic, result.partition.index}, found.partition);
-        share->revalidate();
+        slot->second.awaited_read = share->revalidate();
       }
       result.share = share;
+      result.awaited_read = slot->second.awaited_read;
     }
   }
 
@@ -90,7 +91,7 @@ class ShareFetcher {
     const std::int64_t wanted = std::min<std::int64_t>(request_.min_bytes, bytes_left_);
     std::int64_t found = 0;
     for (const FetchedShare& result : results_) {
-      const std::optional<std::int64_t> from = result.share == nullptr ? std::nullopt : next_offset(*result.share);
+      const std::optional<std::int64_t> from = result.share == nullptr ? std::nullopt : next_offset(result);
       if (!from) continue;
       const PartitionRead read = read_partition(node_.fetch, *result.share->partition(),
                                                 {*from, bytes_left_, result.share->settings().reads_committed});
@@ -101,8 +102,9 @@ class ShareFetcher {
   }
 
   // Empty if no record can be acquired now.
-  [[nodiscard]] std::optional<std::int64_t> next_offset(LeaderShare& share) const {
-    if (session_.is_closed || !share.may_deliver()) return std::nullopt;
+  [[nodiscard]] std::optional<std::int64_t> next_offset(const FetchedShare& result) const {
+    LeaderShare& share = *result.share;
+    if (session_.is_closed || !share.may_deliver(result.awaited_read)) return std::nullopt;
     SharePartition& state = *share.state();
     const log::Log& log = share.partition()->log();
     auto from = state.next_offset(share.settings());
@@ -119,7 +121,7 @@ class ShareFetcher {
   // Returns whether it has acquired nothing, but another attempt may.
   [[nodiscard]] bool try_one(FetchedShare& result) {
     LeaderShare& share = *result.share;
-    const std::optional<std::int64_t> from = next_offset(share);
+    const std::optional<std::int64_t> from = next_offset(result);
     if (!from) return false;
     // The last consumer of a redelivered record may have found it corrupt.
     const ReadOptions options{*from, std::min(bytes_left_, (2 * records_left_ * share.record_bytes) + 16'384),
@@ -129,19 +131,25 @@ class ShareFetcher {
       available += share.peek()->count_available({std::max(batch.first, *from), batch.last, batch.is_deliverable});
       return available >= records_left_;
     });
-    if (!scanned && scanned.error() == ErrorCode::offset_out_of_range) return next_offset(share) != from;
+    if (!scanned && scanned.error() == ErrorCode::offset_out_of_range) return next_offset(result) != from;
     result.error = scanned ? ErrorCode::none : scanned.error();
-    if (!scanned || scanned->batches.empty() || session_.is_closed || !share.may_deliver()) return false;
-    // A throttled response has no records, so the quota decides before any is locked.
+    if (!scanned || scanned->batches.empty() || session_.is_closed || !share.may_deliver(result.awaited_read)) return false;
     const auto bytes = static_cast<std::int64_t>(scanned->ends.back());
-    is_throttled_ = context_.quotas != nullptr && available > 0 && !context_.quotas->charge_fetch(context_, bytes);
-    if (is_throttled_) return false;
     const AcquireRequest request{session_.member, records_left_, request_.batch_size, request_.share_acquire_mode == 1};
+    // A throttled response has no records, so the quota decides on a copy, before any is locked.
+    if (context_.quotas != nullptr && available > 0) {
+      const auto due =
+          SharePartition{*share.state()}.acquire(request, *from, scanned->batches, share.settings(), context_.world.now());
+      is_throttled_ =
+          !due.empty() && !context_.quotas->charge_fetch(
+                              context_, static_cast<std::int64_t>(scanned->slice(due.front().first, due.back().last).bytes));
+      if (is_throttled_) return false;
+    }
     result.acquired = share.state()->acquire(request, *from, scanned->batches, share.settings(), context_.world.now());
     share.changed();
     if (result.acquired.empty()) {
       context_.world.yield();
-      return next_offset(share) != from;
+      return next_offset(result) != from;
     }
     result.records = scanned->slice(result.acquired.front().first, result.acquired.back().last);
     share.record_bytes = 1 + (bytes / (scanned->batches.back().last + 1 - scanned->batches.front().first));

@@ -11,6 +11,7 @@ namespace squall::broker::share {
 struct FetchedShare {
   GroupPartition partition;
   std::shared_ptr<LeaderShare> share{};
+  std::uint64_t awaited_read = 0;
   protocol::ErrorCode error = protocol::ErrorCode::none;
   log::FileRange records{};
   std::vector<StateBatch> acquired{};

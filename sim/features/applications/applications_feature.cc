@@ -12,6 +12,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/text.h"
+#include "core/protocol/internal_topics.h"
 #include "sim/engine/operator/procedures.h"
 #include "sim/features/applications/application_phases.h"
 #include "sim/features/applications/episode_sequence.h"
@@ -166,8 +167,7 @@ class ApplicationsFeature::State final : private ApplicationReplicaObserver {
   }
 
   void launch() {
-    traffic_.logs().follow(
-        [](const std::string& topic) { return topic != "__consumer_offsets" && topic != "__transaction_state"; });
+    traffic_.logs().follow([](const std::string& topic) { return !protocol::is_internal_topic(topic); });
     traffic_.logs().catch_up();
     const Scenario& scenario = cluster_.scenario;
     for (const StubSpec& stub : scenario.stubs) {

@@ -85,6 +85,7 @@ class ShareFeature {
 
   void configure() {
     for (ShareGroup& group : groups_) {
+      for (auto& [name, history] : group.histories()) history.start_at(group.first_offset(name));
       const auto outcome = std::make_shared<ShareAdmin::Outcome>(std::unexpected("no response"));
       with_admin(group, set_up_phase, stop_limit, [outcome](ShareAdmin& admin, Instant deadline) {
         auto configured = admin.configure(deadline);

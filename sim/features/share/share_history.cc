@@ -252,7 +252,8 @@ void ShareHistory::saw_start(std::int64_t start, std::int64_t log_start) {
   for (std::int64_t offset = from; offset < start; ++offset) {
     const Track& known = find(offset);
     totals_.given_up += known.has_record && !known.is_accept_sent && !known.is_reject_sent ? 1 : 0;
-    if (partition_.slot(offset).known() && partition_.first_required(offset) == offset) check_passed(offset);
+    if (!settings_.has_hidden_records && partition_.slot(offset).known() && partition_.first_required(offset) == offset)
+      check_passed(offset);
   }
   advance_position();
 }

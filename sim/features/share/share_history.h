@@ -64,6 +64,7 @@ class ShareHistory {
     std::string group;
     std::int64_t delivery_limit = 5;
     std::optional<std::int64_t> first_offset{};  // empty: the log end at the first fetch
+    bool has_hidden_records = false;             // aborted or compacted, so only the final log shows which are due
   };
 
   ShareHistory(CheckList& checks, const PartitionHistory& partition, Settings settings, ShareTotals& totals);
@@ -80,6 +81,11 @@ class ShareHistory {
   void confirmed(const Acquisition& acquisition, std::span<const Verdict> verdicts);
 
   // ---- the harness ----
+  // Call it before the members start, once the preloaded records are known.
+  void start_at(std::optional<std::int64_t> first_offset) {
+    settings_.first_offset = position_ = first_offset;
+    first_offset_ = first_offset.value_or(INT64_MAX);
+  }
   // A broker has started to lead. Without server events, `delay` bounds how late that is noticed.
   void elected(NodeId leader, std::int32_t epoch, Duration delay = {});
   // Judges the overlaps of locks whose sessions are known by now.

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "broker/config/config.h"
+#include "core/protocol/internal_topics.h"
 #include "sim/engine/cluster_run.h"
 #include "sim/features/replication/nodes/replication_invariants.h"
 #include "sim/features/storage/nodes/storage_waivers.h"
@@ -24,7 +25,9 @@ void start_invariant_checks(ClusterRun& run, TransactionChecks& transactions, co
   const auto deletable_below = [&run](std::string_view topic, std::int32_t partition) {
     const PartitionHistory* const history = run.model.history.find(topic, partition);
     if (!topic.starts_with("__") && run.cluster.plan.is_outside_topic(topic)) return std::optional<Offset>{};
-    return history != nullptr ? std::optional{Offset{history->deletable_below()}} : std::nullopt;
+    // The share coordinator deletes what its snapshots cover. The checks of share groups judge that.
+    const bool is_known = history != nullptr && topic != protocol::share_state_topic_name;
+    return is_known ? std::optional{Offset{history->deletable_below()}} : std::nullopt;
   };
   const auto replica_damage = [&run](NodeId server, std::string_view log) {
     return ReplicaDamage{.faults = run.model.atlas.faults_on(server, log),

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "core/base/text.h"
+#include "core/protocol/internal_topics.h"
 #include "tools/squall/control/ctl.h"
 
 namespace squall::tools {
@@ -37,7 +38,7 @@ std::string ctl_state_text(JsonView state) {
   std::size_t internal = 0;
   for (const JsonView partition : state["partitions"].elements()) {
     const std::string name = fmt::format("{}/{}", ctl_cell(partition["topic"]), ctl_cell(partition["partition"]));
-    if (name.starts_with("__consumer_offsets/") || name.starts_with("__transaction_state/")) {
+    if (protocol::is_internal_topic(name.substr(0, name.rfind('/')))) {
       ++internal;
       continue;
     }

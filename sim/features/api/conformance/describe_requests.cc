@@ -2,6 +2,7 @@
 #include <set>
 
 #include "broker/config/config.h"
+#include "core/protocol/internal_topics.h"
 #include "core/protocol/messages/api_versions.h"
 #include "core/protocol/messages/describe_cluster.h"
 #include "core/protocol/messages/describe_quorum.h"
@@ -85,9 +86,9 @@ std::optional<protocol::MetadataResponse> send_metadata(ApiClient& api, const Me
   check_broker_list(api, response->brokers, &protocol::MetadataResponse::MetadataResponseBroker::node_id, version >= 1);
   constexpr std::int16_t first_with_epochs = 7;
   for (const TopicMetadata& topic : response->topics) {
-    api.expect(version < 1 || topic.is_internal == (topic.error_code == 0 && (topic.name == "__consumer_offsets" ||
-                                                                              topic.name == "__transaction_state")),
-               "returned a wrong is_internal for {}", topic.name.value_or(""));
+    api.expect(
+        version < 1 || topic.is_internal == (topic.error_code == 0 && protocol::is_internal_topic(topic.name.value_or(""))),
+        "returned a wrong is_internal for {}", topic.name.value_or(""));
     for (const auto& partition : topic.partitions) {
       check_partition_state(api, partition, version >= first_with_epochs);
       api.expect((partition.leader_id < 0) == (partition.error_code != 0), "returned leader {} with error code {}",

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 
+#include "sim/scenario/language/feature_keys.h"
 #include "sim/scenario/language/parse_internal.h"
 #include "sim/scenario/language/workload_rows.h"
 
@@ -61,7 +62,8 @@ void check_table_topics(const Scenario& scenario, ErrorSink& errors) {
     const auto is_move = [](AdminOperation operation) { return operation == AdminOperation::move_replica; };
     if (workload.kind == WorkloadKind::admin && std::ranges::all_of(workload.operations, is_move)) continue;
     const auto table = std::ranges::find_if(scenario.workloads, is_its_table);
-    if (workload.kind == WorkloadKind::table || table == scenario.workloads.end()) continue;
+    if (workload.kind == WorkloadKind::table || is_feature_protocol(workload.protocol) || table == scenario.workloads.end())
+      continue;
     errors.report(workload.place, "workload",
                   fmt::format("\"{}\" is the topic of a table workload; use another topic", table->topic));
   }

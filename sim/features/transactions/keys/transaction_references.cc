@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "sim/features/transactions/keys/transactions_keys.h"
+#include "sim/scenario/language/feature_keys.h"
 #include "sim/scenario/language/parse_internal.h"
 
 namespace squall::scenarios {
@@ -55,6 +56,7 @@ void check_transaction_references(const Scenario& scenario, ErrorSink& errors) {
     for (const WorkloadSpec& other : scenario.workloads) {
       if (!other.uses(workload.topic) || other.kind == WorkloadKind::transactions || other.kind == WorkloadKind::admin)
         continue;
+      if (schema::is_feature_protocol(other.protocol)) continue;
       errors.report(other.place, "workload",
                     fmt::format("\"{}\" is written in transactions; use another topic, or read it with `readers` or `input`",
                                 workload.topic));

@@ -65,6 +65,23 @@ std::int64_t iso_duration_ms(std::string_view text) {
   return total;
 }
 
+FetchPass read_partition(FetchService& fetch, const Partition& partition, const ReadOptions& options) {
+  FetchLimits limits;
+  limits.naming = TopicNaming::by_id;
+  limits.max_bytes = std::min<std::int64_t>(options.bytes_max, INT32_MAX);
+  limits.read_committed = options.reads_committed;
+  limits.checks_every_read = options.is_verified && fetch.repairs_logs;
+  FetchPass pass;
+  FetchPartition& wanted = pass.items.emplace_back().wanted;
+  wanted.key = {partition.topic_id(), {}, partition.name().partition};
+  wanted.fetch_offset = Offset{options.from};
+  wanted.current_leader_epoch = wanted.last_fetched_epoch = no_epoch;
+  wanted.max_bytes = static_cast<std::int32_t>(limits.max_bytes);
+  pass.due.push_back(0);
+  read_partitions(fetch, limits, pass);
+  return pass;
+}
+
 }  // namespace
 
 log::FileRange ScannedRange::slice(std::int64_t first, std::int64_t last) const {
@@ -85,26 +102,16 @@ log::FileRange ScannedRange::slice(std::int64_t first, std::int64_t last) const 
   return {nullptr, 0, to - from, std::move(pieces)};
 }
 
-PartitionRead read_partition(FetchService& fetch, const Partition& partition, const ReadOptions& options) {
-  FetchLimits limits;
-  limits.naming = TopicNaming::by_id;
-  limits.max_bytes = std::min<std::int64_t>(options.bytes_max, INT32_MAX);
-  limits.read_committed = options.reads_committed;
-  limits.checks_every_read = options.is_verified && fetch.repairs_logs;
-  FetchPass pass;
-  FetchPartition& wanted = pass.items.emplace_back().wanted;
-  wanted.key = {partition.topic_id(), {}, partition.name().partition};
-  wanted.fetch_offset = Offset{options.from};
-  wanted.current_leader_epoch = wanted.last_fetched_epoch = no_epoch;
-  wanted.max_bytes = static_cast<std::int32_t>(limits.max_bytes);
-  pass.due.push_back(0);
-  read_partitions(fetch, limits, pass);
-  return std::move(pass.items.front().read);
+std::int64_t readable_bytes(FetchService& fetch, const Partition& partition, const ReadOptions& options) {
+  // A remote read would use up its download, which a small cache then drops.
+  if (options.from < partition.log().local_log_start_offset().value()) return options.bytes_max;
+  const FetchPass pass = read_partition(fetch, partition, options);
+  return pass.answer_at_once ? options.bytes_max : pass.readable_bytes;
 }
 
 std::expected<ScannedRange, ErrorCode> scan_log(FetchService& fetch, Partition& partition, ReadOptions options,
                                                 const std::function<bool(const LogBatch&)>& is_enough) {
-  PartitionRead read = read_partition(fetch, partition, options);
+  PartitionRead read = std::move(read_partition(fetch, partition, options).items.front().read);
   if (read.error != ErrorCode::none) return std::unexpected(read.error);
   if (read.range.bytes == 0) return ScannedRange{};
   ScannedRange scanned{std::move(read.range)};

@@ -27,8 +27,8 @@ struct ScannedRange {
   [[nodiscard]] log::FileRange slice(std::int64_t first, std::int64_t last) const;
 };
 
-// May wait.
-[[nodiscard]] PartitionRead read_partition(FetchService& fetch, const Partition& partition, const ReadOptions& options);
+// May wait. What counts towards a fetch's `min_bytes`. It is `bytes_max` if the fetch should not wait for more.
+[[nodiscard]] std::int64_t readable_bytes(FetchService& fetch, const Partition& partition, const ReadOptions& options);
 
 // May wait. Reads the headers of batches until `is_enough` accepts one. No CRC covers an offset, and the group would never
 // return to a record that it has skipped, so a range with gaps or aborted batches is verified.

@@ -72,7 +72,7 @@ class Effects(admin_cases.Requests, unittest.TestCase):
         self.assertEqual(self.features(), before)
         self.assertEqual(self.upgrade(RELEASE_4_4), 0)
         self.wait_for(lambda: self.features() == RELEASE_4_4)
-        self.wait_for(lambda: "event=feature-not-implemented feature=share.version" in broker.output())
+        self.wait_for(lambda: "event=feature-not-implemented feature=streams.version" in broker.output())
 
     def test_a_node_without_a_quorum_setting_restarts_after_an_upgrade(self):
         node = self.node()

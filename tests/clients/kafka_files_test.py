@@ -72,8 +72,8 @@ class KafkaFiles(BrokerTest):
 
     def test_the_default_features_of_kafka_4_4_are_tolerated_and_named(self):
         node = self.stopped_node()
-        tolerated = {"share.version": 2, "streams.version": 1}
-        for name, level in {"metadata.version": 33, **tolerated}.items():
+        tolerated = {"streams.version": 1}
+        for name, level in {"metadata.version": 33, "share.version": 2, **tolerated}.items():
             append(node.log_dir / METADATA, None, feature_level(name, level))
         for _ in range(2):  # the second start reads the registration that the first one wrote at level 33
             node.start()

@@ -110,11 +110,12 @@ class Replication(WireTest):
         self.assertEqual(codes(self.call("FindCoordinator", 3, key="billing")), [])
         self.assertEqual(len(self.describe("__consumer_offsets")["partitions"][0]["replica_nodes"]), 2)
 
-    def test_the_default_factor_is_capped_with_a_warning_and_the_share_topic_is_not_created(self):
+    def test_the_default_factor_is_capped_with_a_warning(self):
         node = self.start()
         self.assertEqual(codes(self.call("FindCoordinator", 3, key="billing")), [])
         self.wait_for(lambda: "replication-reduced" in node.output())
-        self.assertEqual(codes(self.describe("__share_group_state", create=True)), [UNKNOWN_TOPIC_OR_PARTITION])
+        self.assertEqual(codes(self.call("FindCoordinator", 6, coordinator_keys=["jobs:AAAAAAAAAAAAAAAAAAAAAg:0"], key_type=2)), [])
+        self.assertEqual(len(self.describe("__share_group_state")["partitions"]), 50)
         self.assertEqual(codes(self.call("FindCoordinator", 3, key="payments", key_type=1)), [])
         self.assertEqual(len(self.describe("__transaction_state")["partitions"]), 50)
 

@@ -206,7 +206,7 @@ class RoundTrip(unittest.TestCase):
         self.create_node(LATEST, dynamic=False)
         self.node.format()
         self.run_squall(dynamic=False)
-        self.assertIn("feature=share.version finalized=2", self.node.output())
+        self.assertIn("feature=streams.version finalized=1", self.node.output())
         self.run_kafka_after_squall()
 
     def test_kafka_opens_a_cluster_that_squall_created(self):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Share and streams groups of Apache Kafka: check-cluster names them, Squall keeps their ids, and Kafka loads them again."""
+"""Share and streams groups of Apache Kafka: check-cluster names the latter, Squall keeps the ids of both, and Kafka loads them again."""
 
 import json
 import subprocess
@@ -60,7 +60,7 @@ class ReservedGroupsTest(unittest.TestCase):
         self.client.call("IncrementalAlterConfigs", 1, resources=[{"resource_type": 16, "resource_name": "all", "configs": [{"name": "metrics", "value": "*"}]}])
         self.create_groups()
         self.assert_reserved(TYPES)
-        self.assertEqual(self.check_cluster(), (1, {"all": "client-metrics", **{group: f"{kind}-group" for group, kind in TYPES.items()}}))
+        self.assertEqual(self.check_cluster(), (1, {"all": "client-metrics", "running": "streams-group", "stopped": "streams-group"}))
         self.node.stop()
         self.node.start_squall()
         self.assert_reserved(TYPES)

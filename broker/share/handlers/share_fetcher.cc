@@ -93,9 +93,8 @@ class ShareFetcher {
     for (const FetchedShare& result : results_) {
       const std::optional<std::int64_t> from = result.share == nullptr ? std::nullopt : next_offset(result);
       if (!from) continue;
-      const PartitionRead read = read_partition(node_.fetch, *result.share->partition(),
-                                                {*from, bytes_left_, result.share->settings().reads_committed});
-      found += read.error == ErrorCode::none && !read.is_remote ? static_cast<std::int64_t>(read.range.bytes) : wanted;
+      found += readable_bytes(node_.fetch, *result.share->partition(),
+                              {*from, bytes_left_, result.share->settings().reads_committed});
       if (found >= wanted) return true;
     }
     return false;

@@ -108,7 +108,7 @@ class Long(Case):
 
     def test_only_the_fixed_examples_pass(self):
         for options, cause in [(["--http-request", "POST /orders", *INTAKE], "responded with status 202 and was killed"),
-                               (["--http-stub", "WEBHOOK_URL=/hook", *WEBHOOK], "and was not repeated")]:
+                               (["--http-stub", "WEBHOOK_URL=/hook", *WEBHOOK], "and app did not repeat it")]:
             self.assertIn(cause, self.squall(1, "test", "--runs", "1", "--jobs", "1", *options, FIXED=""))
             self.assertIn("this is the same run", self.squall(1, "replay", "squall-test/failure.json", FIXED=""))
             self.assertIn("at-least-once, from", self.squall(0, "test", "--runs", "3", "--jobs", "1", *options, FIXED="true"))

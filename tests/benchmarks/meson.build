@@ -21,6 +21,7 @@ benchmark('brokers', python, args: files('broker_benchmark.py'), suite: 'kafka',
   env: test_environment)
 benchmark('transaction rate', python, args: [files('transaction_rate.py'), squall_broker], suite: 'kafka', timeout: 600,
   env: test_environment)
+benchmark('share rate', python, args: [files('share_rate.py'), squall_broker], suite: 'kafka', timeout: 600, env: test_environment)
 benchmark('cluster link', python, args: [files('link.py'), squall_broker], suite: 'kafka', timeout: 600,
   env: test_environment)
 foreach measure : ['rate', 'memory', 'offsets']

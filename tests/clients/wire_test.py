@@ -155,7 +155,7 @@ class Administration(WireTest):
             self.assertIn("does not use SASL", call("SaslAuthenticate", 2)["error_message"])
             self.assertIn("No authorizer is configured", call("DescribeAcls", 3)["error_message"])
             self.assertEqual(codes([call("CreateAcls", 3, creations=[{}, {}]), call("DeleteAcls", 3, filters=[{}])]), [54] * 3)
-        self.assertIn("Only group and transaction", self.call("FindCoordinator", 3, key="a", key_type=2)["error_message"])
+        self.assertIn("needs version 6", self.call("FindCoordinator", 3, key="a", key_type=2)["error_message"])
 
     def test_descriptions(self):
         self.start()

@@ -55,15 +55,15 @@ CHANGES["6e7312b2"] = {
     "dense/three_nodes@1#3d686361": {"end": 2},
     "dense/zookeeper_mode@1#d69d0073": {"end": 191, "faults": -86},
 }
-# A start reads two checkpoints and a marker more, and creates that marker.
+# A start reads two checkpoints and a marker more, and creates that marker. ApiVersions lists the APIs of share groups.
 CHANGES["4cb5b4b3"] = {
     "own/failed.toml@1#b2371be9": {"end": 70, "findings": 14, "counts": {"records_read": 55}},
-    "own/inconclusive.toml@1#e4917a86": {"end": 28},
-    "own/passed.toml@1#9f9316cf": {"end": 28},
-    "dense/dedicated_controllers@1#e66d50ae": {"end": 31},
-    "dense/group@1#c38e2994": {"end": 68},
-    "dense/one_node@1#3feb40c5": {"end": 13},
-    "dense/three_nodes@1#3d686361": {"end": 224},
+    "own/inconclusive.toml@1#e4917a86": {"end": 29},
+    "own/passed.toml@1#9f9316cf": {"end": 29},
+    "dense/dedicated_controllers@1#e66d50ae": {"end": 32},
+    "dense/group@1#c38e2994": {"end": 69},
+    "dense/one_node@1#3feb40c5": {"end": 14},
+    "dense/three_nodes@1#3d686361": {"end": 225},
     "dense/zookeeper_mode@1#d69d0073": {"end": 124, "faults": -14},
 }
 

@@ -20,7 +20,10 @@ NOT_READERS = re.compile(r"broker/config/(\w+_keys|kafka_behavior|config_(advice
                          r"|broker/monitoring/.*|broker/handlers/32_describe_configs\.cc")
 # Keys whose names the server builds: the keys, the file, and the text that reads them.
 COMPOSED = [
-    (r"group\.consumer\.(min|max)\.(session\.timeout|heartbeat\.interval)\.ms", "broker/config/config_schema.cc", '"group.consumer.{0}.{{}}"'),
+    (r"group\.consumer\.(?:min|max)\.(?:session\.timeout|heartbeat\.interval)\.ms", "broker/config/config_schema.cc", '"group.{{}}.{{}}{{}}"'),
+    (r"group\.share\.(?:min|max)\.(?:(?:session\.timeout|heartbeat\.interval|record\.lock\.duration)\.ms|delivery\.count\.limit"
+     r"|partition\.max\.record\.locks)", "broker/config/config_schema.cc", '"group.{{}}.{{}}{{}}"'),
+    (r"share\.coordinator\.state\.topic\.(.*)", "broker/share/state_coordinator.cc", 'setting("{0}")'),
     (r"(quota|controller\.quota)\.window\.(num|size\.seconds)", "broker/quotas/client_quotas.cc", 'quota_window(config, "{0}")'),
     (r"remote\.log\.manager\.(?:copy|fetch)\.(max\.bytes\.per\.second)", "broker/config/tiered_settings.cc", 'prefix + "{0}"'),
     (r"remote\.log\.manager\.fetch\.(quota\.window\.(?:num|size\.seconds))", "broker/config/tiered_settings.cc", 'prefix + "{0}"'),

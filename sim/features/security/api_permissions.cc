@@ -15,6 +15,7 @@
 #include "core/protocol/messages/alter_partition.h"
 #include "core/protocol/messages/alter_partition_reassignments.h"
 #include "core/protocol/messages/alter_replica_log_dirs.h"
+#include "core/protocol/messages/alter_share_group_offsets.h"
 #include "core/protocol/messages/alter_user_scram_credentials.h"
 #include "core/protocol/messages/assign_replicas_to_dirs.h"
 #include "core/protocol/messages/begin_quorum_epoch.h"
@@ -29,6 +30,7 @@
 #include "core/protocol/messages/delete_acls.h"
 #include "core/protocol/messages/delete_groups.h"
 #include "core/protocol/messages/delete_records.h"
+#include "core/protocol/messages/delete_share_group_offsets.h"
 #include "core/protocol/messages/delete_topics.h"
 #include "core/protocol/messages/describe_acls.h"
 #include "core/protocol/messages/describe_client_quotas.h"
@@ -38,6 +40,7 @@
 #include "core/protocol/messages/describe_log_dirs.h"
 #include "core/protocol/messages/describe_producers.h"
 #include "core/protocol/messages/describe_quorum.h"
+#include "core/protocol/messages/describe_share_group_offsets.h"
 #include "core/protocol/messages/describe_topic_partitions.h"
 #include "core/protocol/messages/describe_transactions.h"
 #include "core/protocol/messages/describe_user_scram_credentials.h"
@@ -65,6 +68,9 @@
 #include "core/protocol/messages/offset_for_leader_epoch.h"
 #include "core/protocol/messages/produce.h"
 #include "core/protocol/messages/remove_raft_voter.h"
+#include "core/protocol/messages/share_fetch.h"
+#include "core/protocol/messages/share_group_describe.h"
+#include "core/protocol/messages/share_group_heartbeat.h"
 #include "core/protocol/messages/sync_group.h"
 #include "core/protocol/messages/txn_offset_commit.h"
 #include "core/protocol/messages/unregister_broker.h"
@@ -245,6 +251,21 @@ class Tester {
     if (send<ListGroupsRequest>({}) && !on_cluster(Op::describe)) judge_listing(AclResource::group);
     send<OffsetDeleteRequest>({on_group(Op::remove), Op::read});
     send<DeleteGroupsRequest>({on_group(Op::remove)}, [&](auto& request) { request.groups_names = {tenant_.name}; });
+  }
+
+  // A request that would create or change a group is sent only without its grant.
+  void test_share_groups() {
+    const bool reads = on_group(Op::read);
+    send<ShareGroupHeartbeatRequest>({reads && on_topic(0, Op::describe)}, [&](auto& request) {
+      request.member_epoch = 5;
+      request.subscribed_topic_names = std::vector{tenant_.topics[0]};
+    });
+    send<ShareGroupDescribeRequest>({on_group(Op::describe)}, [&](auto& request) { request.group_ids = {tenant_.name}; });
+    if (!reads || !on_topic(0, Op::read)) send<ShareFetchRequest>({false}, [](auto& request) { request.topics.resize(1); });
+    send<DescribeShareGroupOffsetsRequest>({on_group(Op::describe)},
+                                           [&](auto& request) { request.groups.push_back({tenant_.name, std::nullopt}); });
+    if (!reads) send<AlterShareGroupOffsetsRequest>({false});
+    if (!on_group(Op::remove)) send<DeleteShareGroupOffsetsRequest>({false});
   }
 
   void test_transactions() {
@@ -456,7 +477,9 @@ class Tester {
       for (const Part& part : parts_) {
         if (per_topic && part.name.starts_with(tenant_.topics.at(1 - index))) continue;
         is_denied = is_denied || part.is_denial();
-        is_undecided = is_undecided || is_retriable(part.code);
+        // As in Kafka, a disabled share.version is reported first.
+        const bool is_disabled = part.code == ErrorCode::unsupported_version && api_info(api_)->name.contains("Share");
+        is_undecided = is_undecided || is_retriable(part.code) || is_disabled;
         if (need.is_met && part.code == ErrorCode::group_id_not_found) is_undecided = true;  // it replaces the topics
       }
       const std::string subject = per_topic ? " for " + tenant_.topics.at(index) : "";
@@ -539,6 +562,7 @@ void test_broker_permissions(const PermissionRound& round) {
   tester.test_cluster();
   if (!round.tenant.uses_coordinators) return;
   tester.test_groups();
+  tester.test_share_groups();
   tester.test_transactions();
 }
 

@@ -32,6 +32,9 @@ ShareAdmin::ShareAdmin(Cluster& cluster, ShareGroup& group, runtime::World& worl
     : cluster_{cluster}, group_{group}, world_{world}, options_{options} {}
 
 ShareAdmin::Outcome ShareAdmin::enable_dead_letters(Instant deadline) {
+  const std::string prefix{cluster_.plan.broker_value("errors.deadletterqueue.topic.name.prefix").value_or("dlq.")};
+  if (!group_.dead_letter_topic().starts_with(prefix))
+    return std::unexpected(fmt::format("`dead_letters` must start with \"{}\"", prefix));
   constexpr std::int16_t metadata_version_with_dead_letters = 31;
   const auto connection = brokers_.any_connection(deadline);
   if (!connection) return std::unexpected(connection.error().to_string());
@@ -55,7 +58,7 @@ ShareAdmin::Outcome ShareAdmin::enable_dead_letters(Instant deadline) {
                    {"cleanup.policy", "delete"},
                    {"retention.ms", "-1"},
                    {"retention.bytes", "-1"},
-                   {"max.message.bytes", "1048588"},
+                   {"max.message.bytes", "100000000"},
                    {"segment.bytes", "1073741824"}};
   const auto created = client::Admin{world_, options_}.create_topics({&topic, 1}, deadline);
   if (created && created->front().code == ErrorCode::topic_already_exists) return {};  // another group uses it too

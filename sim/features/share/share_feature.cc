@@ -40,7 +40,8 @@ class ShareFeature {
     hooks.on_rare_event([this](const runtime::ProductEvent& event) { note_election(event); });
     hooks.on_sample([this] { sample(); });
     cluster_.added_partitions.observe([this](const TopicPlan& topic, std::int32_t index) { add_partition(topic, index); });
-    model_.history.on_loss([this](PartitionId id, const WaiverRecord& loss) { waive(share_log_lost_waiver, id, loss.cause); });
+    model_.history.on_loss(
+        [this](PartitionId id, const WaiverRecord& loss) { waive(share_log_lost_waiver, id, loss.cause, loss.scope.offsets); });
     setup.impact.on_finish([this](Impact& impact) { report(impact); });
   }
 
@@ -101,12 +102,12 @@ class ShareFeature {
   // ---- waivers ----
 
   // For the share partitions that depend on the partition `id`.
-  void waive(const WaiverRule& rule, PartitionId id, const WaiverCause& cause) {
+  void waive(const WaiverRule& rule, PartitionId id, const WaiverCause& cause, SubjectRange offsets = {}) {
     for (ShareGroup& group : groups_) {
       for (const auto& [name, history] : group.histories()) {
         const ShareLogs logs{history.subject(), cluster_.plan.offsets_partition_of(group.name()),
                              state_partition_of(group, name), group.dead_letter_topic()};
-        waive_share_partition(run_.checks.waivers(), rule, logs, model_.history.partition(id).subject(), cause);
+        waive_share_partition(run_.checks.waivers(), rule, logs, model_.history.partition(id).subject(offsets), cause);
       }
     }
   }
@@ -152,12 +153,15 @@ class ShareFeature {
         waive_all(*rule, "a fault may have cost metadata");
     }
     for (const ServerNode& server : cluster_.servers) {
-      if (model_.quiet.had_fault(FaultKind::clock_drift, server.node) && drifting_.insert(server.node).second)
+      if (!model_.quiet.had_fault(FaultKind::clock_drift, server.node)) continue;
+      if (model_.quiet.covers(cluster_.now() - server.config->milliseconds("group.share.record.lock.duration.ms")))
+        run_.checks.waivers().close(share_clock_drift_waiver, {.server = server.plan->id}, cluster_.now());
+      else
         waive_drifting_locks(run_.checks.waivers(), server.plan->id, cluster_.now());
     }
     for (ShareGroup& group : groups_) {
       if (cluster_.inspector == nullptr) poll_elections(group);
-      for (auto& [name, history] : group.histories()) history.judge_overlaps();
+      for (auto& [name, history] : group.histories()) history.judge_suspects();
     }
   }
 
@@ -222,40 +226,49 @@ class ShareFeature {
       with_admin(group, "share groups catch up", advancing_task_limit,
                  [letters](ShareAdmin& admin, Instant) { *letters = admin.read_dead_letters(); });
     if (run_.stopped()) return;
-    if (logs->size() < group.histories().size() || (!group.dead_letter_topic().empty() && !*letters))
+    std::size_t judged = 0;
+    if (*letters) group.totals().dead_letters = 0;
+    for (auto& [name, log] : *logs) {
+      const bool is_compacted = cluster_.plan.may_be_compacted(name.topic);
+      if (!drop_removed_records(group, name, log, is_compacted)) continue;
+      ++judged;
+      ShareHistory& history = group.history(name);
+      history.judge_log(log.records, log.log_start, is_compacted);
+      if (has_member(group, name.topic)) history.judge_finished(log.records);
+      if (!*letters) continue;
+      history.judge_dead_letters(log.records, (**letters)[name]);
+      group.totals().dead_letters = group.totals().dead_letters.value_or(0) + std::ssize((**letters)[name]);
+    }
+    if (judged < group.histories().size() || (!group.dead_letter_topic().empty() && !*letters))
       setup_.impact.add_note(fmt::format(
           "share group \"{}\" is not fully checked, because a partition could not be read to its end", group.name()));
-    for (auto& [name, log] : *logs) {
-      ShareHistory& history = group.history(name);
-      // Retention and compaction have gone on since the read.
-      const std::int64_t deleted = setup_.impact.log_start(model_.history.partition_id(name.topic, name.partition.value()));
-      log.log_start = std::max(log.log_start, deleted);
-      std::erase_if(log.records, [&](const SeenRecord& one) { return one.offset < deleted; });
-      const bool is_compacted = cluster_.plan.may_be_compacted(name.topic);
-      const std::vector<SeenRecord> kept = is_compacted ? still_there(group, name, log.records) : log.records;
-      history.judge_log(kept, log.log_start, is_compacted);
-      if (has_member(group, name.topic)) history.judge_finished(kept);
-      if (!*letters) continue;
-      history.judge_dead_letters(kept, (**letters)[name]);
-      group.totals().dead_letters += std::ssize((**letters)[name]);
-    }
   }
 
-  [[nodiscard]] std::vector<SeenRecord> still_there(ShareGroup& group, const client::TopicPartition& name,
-                                                    const std::vector<SeenRecord>& before) {
+  // Retention and compaction have gone on since the read. False if the partition cannot be read again.
+  [[nodiscard]] bool drop_removed_records(ShareGroup& group, const client::TopicPartition& name, ReadLog& log,
+                                          bool is_compacted) {
     const auto again = std::make_shared<std::optional<ReadLog>>();
-    with_admin(group, "share groups catch up", advancing_task_limit,
-               [again, name](ShareAdmin& admin, Instant) { *again = admin.read_log(name); });
-    std::vector<SeenRecord> kept;
-    std::ranges::set_intersection(before, again->value_or(ReadLog{}).records, std::back_inserter(kept), {}, &SeenRecord::offset,
-                                  &SeenRecord::offset);
-    return kept;
+    if (is_compacted) {
+      with_admin(group, "share groups catch up", advancing_task_limit,
+                 [again, name](ShareAdmin& admin, Instant) { *again = admin.read_log(name); });
+      if (!*again) return false;
+    }
+    log.log_start =
+        std::max(log.log_start, setup_.impact.log_start(model_.history.partition_id(name.topic, name.partition.value())));
+    std::erase_if(log.records, [&](const SeenRecord& one) {
+      return one.offset < log.log_start ||
+             (*again && !std::ranges::binary_search((*again)->records, one.offset, {}, &SeenRecord::offset));
+    });
+    return true;
   }
 
   void drain() {
     for (const PartitionId id : model_.atlas.lost_partitions())
       waive(share_log_unavailable_waiver, id, {cluster_.now(), model_.atlas.why_lost(id)});
-    for (ShareGroup& group : groups_) judge(group);
+    for (ShareGroup& group : groups_) {
+      judge(group);
+      for (auto& [name, history] : group.histories()) history.judge_suspects(true);
+    }
   }
 
   // ---- the report ----
@@ -284,7 +297,7 @@ class ShareFeature {
                         {"unconfirmed", "acknowledgements not confirmed", totals.unconfirmed},
                         {"redelivered", "delivered again", totals.redelivered},
                         {"given_up", "given up at the delivery limit", totals.given_up}};
-      if (!group.dead_letter_topic().empty()) figures.counts.push_back({"dead_letters", "dead letters", totals.dead_letters});
+      if (totals.dead_letters) figures.counts.push_back({"dead_letters", "dead letters", *totals.dead_letters});
     }
   }
 
@@ -294,7 +307,6 @@ class ShareFeature {
   ClusterModel& model_ = run_.model;
   std::list<ShareGroup> groups_;
   std::map<const ShareHistory*, std::int32_t> polled_epochs_;  // one more than the last that was seen; never iterated
-  std::set<NodeIndex> drifting_;
   bool has_lost_metadata_ = false;
 };
 

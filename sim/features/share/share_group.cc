@@ -40,7 +40,8 @@ ShareHistory& ShareGroup::history(const client::TopicPartition& partition) {
       model_.history.partition(model_.history.partition_id(partition.topic, partition.partition.value()));
   const auto limit = parse_quantity(cluster_.plan.broker_value("group.share.delivery.count.limit").value_or("5"), Unit::count);
   const bool has_hidden_records = first_.client.reads_committed || cluster_.plan.may_be_compacted(partition.topic);
-  const ShareHistory::Settings settings{name_, limit.value_or(5), first_offset(partition), has_hidden_records};
+  const ShareHistory::Settings settings{name_, limit.value_or(5), first_offset(partition), has_hidden_records,
+                                        [this](Instant from) { return model_.quiet.covers(from); }};
   return histories_.try_emplace(partition, checks_, records, settings, totals_).first->second;
 }
 

@@ -82,39 +82,44 @@ void ShareHistory::elected(NodeId leader, std::int32_t epoch, Duration delay) {
   election_delay_ = delay;
 }
 
-// The waiver covers only this delivery.
-void ShareHistory::waive_if_deposed(const Acquisition& acquisition, const Track& known) {
-  const NodeId broker = acquisition.hold->session->broker;
-  if (known.confirmed_by == no_node || known.confirmed_by == broker) return;
-  const bool may_be_unnoticed = election_delay_ > Duration{} && epochs_[known.confirmed_by] <= epochs_[broker] &&
-                                checks_.now() - std::min(known.finished_at, known.released_at) < election_delay_;
-  if (epochs_[broker] >= epochs_[known.confirmed_by] && !may_be_unnoticed) return;
-  Subject scope = subject({acquisition.first, acquisition.last + 1});
-  scope.server = broker;
-  const Instant now = checks_.now();
-  checks_.waivers()
-      .open(share_deposed_leader_waiver, scope,
-            {now, fmt::format("broker-{} was elected after broker-{}", known.confirmed_by, broker)})
-      .until = now + Duration{1};
+void ShareHistory::judge_repeat(const Repeat& repeat) {
+  const auto& [acquisition, offset, known, at] = repeat;
+  const Hold& hold = *acquisition.hold;
+  Subject about = subject({offset, offset + 1});
+  about.server = hold.session->broker;
+  // Without a fault, a broker learns of its successor at once. The waiver covers only this delivery.
+  constexpr Duration propagation_max = std::chrono::seconds{5};
+  const bool may_be_unaware = at < elected_at_ + propagation_max || !settings_.is_quiet_since(hold.asked);
+  if (may_be_unaware && epochs_[about.server] < epochs_[known.confirmed_by]) {
+    const WaiverCause cause{at, fmt::format("broker-{} was elected after broker-{}", known.confirmed_by, about.server)};
+    checks_.waivers().open(share_deposed_leader_waiver, about, cause).until = at + Duration{1};
+  }
+  const std::string delivery =
+      fmt::format("{} got {} with delivery count {}", hold.session->node, name_of(offset), acquisition.deliveries);
+  if (known.finished_at < hold.asked) {
+    Check{checks_, share_acknowledgements_check}.during(at).fail(
+        "delivered_again", about,
+        fmt::format("{}, although broker-{} had confirmed its acknowledgement at {}", delivery, known.confirmed_by,
+                    show_time(known.finished_at)));
+  } else {
+    Check{checks_, share_counts_check}.during(at).fail(
+        "repeated", about, fmt::format("{}, after a confirmed release of delivery {}", delivery, known.released_in));
+  }
 }
 
 void ShareHistory::check_delivery(const Acquisition& acquisition, std::int64_t offset, const Track& known) {
   const Hold& hold = *acquisition.hold;
-  const bool was_finished = known.finished_at < hold.asked;
-  const bool is_repeated = known.released_at < hold.asked && acquisition.deliveries <= known.released_in;
-  if (was_finished || is_repeated) waive_if_deposed(acquisition, known);
   Subject about = subject({offset, offset + 1});
   about.server = hold.session->broker;
+  if (known.finished_at < hold.asked || (known.released_at < hold.asked && acquisition.deliveries <= known.released_in)) {
+    repeats_.push_back({{acquisition.hold, offset, offset, acquisition.deliveries}, offset, known, checks_.now()});
+  } else {
+    Check{checks_, share_acknowledgements_check}.pass("delivered_again", about);
+  }
   const auto delivery = [&] {
     return fmt::format("{} got {} with delivery count {}", hold.session->node, name_of(offset), acquisition.deliveries);
   };
-  Check{checks_, share_acknowledgements_check}.expect(!was_finished, "delivered_again", about, [&] {
-    return fmt::format("{}, although broker-{} had confirmed its acknowledgement at {}", delivery(), known.confirmed_by,
-                       show_time(known.finished_at));
-  });
   const Check counts{checks_, share_counts_check};
-  counts.expect(!is_repeated, "repeated", about,
-                [&] { return fmt::format("{}, after a confirmed release of delivery {}", delivery(), known.released_in); });
   counts.expect(acquisition.deliveries >= 1 && acquisition.deliveries <= settings_.delivery_limit, "beyond_limit", about,
                 [&] { return fmt::format("{}, but the limit is {}", delivery(), settings_.delivery_limit); });
   const std::int64_t possible = known.times_seen + 1 + open_fetches_ + std::ssize(blind_fetches_);
@@ -152,23 +157,32 @@ void ShareHistory::acquired(const Acquisition& acquisition) {
 
 // A broker releases the locks of a session whose connection it has lost, and a new leadership starts without locks. A client
 // learns of either only later.
-void ShareHistory::judge_overlaps() {
-  std::erase_if(overlaps_, [&](const Overlap& one) {
-    const SessionLife& first = *one.earlier->session;
-    const SessionLife& second = *one.later->session;
-    const auto is_unproven = [&](const SessionLife& session) { return session.alive_at <= one.at; };
-    if (elected_at_ + election_delay_ >= std::min(one.earlier->asked, one.later->asked)) return true;
-    if (is_unproven(first) || is_unproven(second))
-      return (is_unproven(first) && first.has_ended) || (is_unproven(second) && second.has_ended);
-    if (checks_.now() < one.at + election_delay_) return false;
-    Subject about = subject({one.offset, one.offset + 1});
-    about.server = first.broker;
-    Check{checks_, share_locks_check}.during(one.at).fail(
-        "held_twice", about,
-        fmt::format("{} got {} from broker-{} at {}, while the lock of {} lasted until at least {}", second.node,
-                    name_of(one.offset), first.broker, show_time(one.at), first.node, show_time(one.earlier->lock_end)));
-    return true;
-  });
+bool ShareHistory::judge_overlap(const Overlap& overlap) {
+  const SessionLife& first = *overlap.earlier->session;
+  const SessionLife& second = *overlap.later->session;
+  const auto is_unproven = [&](const SessionLife& session) { return session.alive_at <= overlap.at; };
+  if (elected_at_ + election_delay_ >= std::min(overlap.earlier->asked, overlap.later->asked)) return true;
+  if (is_unproven(first) || is_unproven(second))
+    return (is_unproven(first) && first.has_ended) || (is_unproven(second) && second.has_ended);
+  if (checks_.now() < overlap.at + election_delay_) return false;
+  Subject about = subject({overlap.offset, overlap.offset + 1});
+  about.server = first.broker;
+  Check{checks_, share_locks_check}
+      .during(overlap.at)
+      .fail("held_twice", about,
+            fmt::format("{} got {} from broker-{} at {}, while the lock of {} lasted until at least {}", second.node,
+                        name_of(overlap.offset), first.broker, show_time(overlap.at), first.node,
+                        show_time(overlap.earlier->lock_end)));
+  return true;
+}
+
+void ShareHistory::judge_suspects(bool is_final) {
+  std::erase_if(overlaps_, [&](const Overlap& one) { return judge_overlap(one); });
+  const auto is_due = [&](const Repeat& one) { return is_final || checks_.now() >= one.at + election_delay_; };
+  for (const Repeat& one : repeats_) {
+    if (is_due(one)) judge_repeat(one);
+  }
+  std::erase_if(repeats_, is_due);
 }
 
 // ---- acknowledgements ----
@@ -247,12 +261,13 @@ void ShareHistory::check_passed(std::int64_t offset) {
 void ShareHistory::saw_start(std::int64_t start, std::int64_t log_start) {
   if (start <= start_) return;
   if (!settings_.first_offset) first_offset_ = std::min(first_offset_, start);
-  const std::int64_t from = std::max({std::exchange(start_, start), first_offset_, log_start});
+  const std::int64_t from = std::max(std::exchange(start_, start), first_offset_);
   if (!position_) position_ = start;
   for (std::int64_t offset = from; offset < start; ++offset) {
     const Track& known = find(offset);
     totals_.given_up += known.has_record && !known.is_accept_sent && !known.is_reject_sent ? 1 : 0;
-    if (!settings_.has_hidden_records && partition_.slot(offset).known() && partition_.first_required(offset) == offset)
+    if (offset >= log_start && !settings_.has_hidden_records && partition_.slot(offset).known() &&
+        partition_.first_required(offset) == offset)
       check_passed(offset);
   }
   advance_position();

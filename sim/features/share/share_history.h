@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -55,7 +56,7 @@ struct ShareTotals {
   std::int64_t unconfirmed = 0;
   std::int64_t redelivered = 0;
   std::int64_t given_up = 0;
-  std::int64_t dead_letters = 0;
+  std::optional<std::int64_t> dead_letters;  // empty: the topic was not read
 };
 
 class ShareHistory {
@@ -65,6 +66,7 @@ class ShareHistory {
     std::int64_t delivery_limit = 5;
     std::optional<std::int64_t> first_offset{};  // empty: the log end at the first fetch
     bool has_hidden_records = false;             // aborted or compacted, so only the final log shows which are due
+    std::function<bool(Instant)> is_quiet_since{};
   };
 
   ShareHistory(CheckList& checks, const PartitionHistory& partition, Settings settings, ShareTotals& totals);
@@ -88,8 +90,8 @@ class ShareHistory {
   }
   // A broker has started to lead. Without server events, `delay` bounds how late that is noticed.
   void elected(NodeId leader, std::int32_t epoch, Duration delay = {});
-  // Judges the overlaps of locks whose sessions are known by now.
-  void judge_overlaps();
+  // Judges the suspicious deliveries whose sessions and leaders are known by now.
+  void judge_suspects(bool is_final = false);
   // The coordinator has reported this start offset. Records below `log_start` may have been deleted before their delivery.
   void saw_start(std::int64_t start, std::int64_t log_start);
   // `log` is what a consumer with the group's isolation level has read from `log_start` on. It may lack compacted records.
@@ -134,11 +136,20 @@ class ShareHistory {
     Instant at{};
   };
 
+  // A delivery that contradicts a confirmed acknowledgement.
+  struct Repeat {
+    Acquisition acquisition;
+    std::int64_t offset = 0;
+    Track before;
+    Instant at{};
+  };
+
   [[nodiscard]] Track& track(std::int64_t offset);
   [[nodiscard]] const Track& find(std::int64_t offset) const;
   [[nodiscard]] std::string name_of(std::int64_t offset) const;
   void check_delivery(const Acquisition& acquisition, std::int64_t offset, const Track& known);
-  void waive_if_deposed(const Acquisition& acquisition, const Track& known);
+  void judge_repeat(const Repeat& repeat);
+  [[nodiscard]] bool judge_overlap(const Overlap& overlap);  // false: not yet
   // The fetches without a response that may have acquired a record since then.
   [[nodiscard]] std::int64_t blind_fetches_since(Instant since) const;
   [[nodiscard]] bool may_have_reached_limit(std::int64_t offset) const;
@@ -151,6 +162,7 @@ class ShareHistory {
   ShareTotals& totals_;
   std::map<std::int64_t, std::array<Track, block_size>> blocks_;
   std::vector<Overlap> overlaps_;
+  std::vector<Repeat> repeats_;
   std::vector<Instant> blind_fetches_;  // when each ended
   std::int64_t open_fetches_ = 0;
   std::map<NodeId, std::int32_t> epochs_;  // of each broker's latest leadership

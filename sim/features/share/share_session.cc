@@ -272,6 +272,8 @@ bool ShareConsumer::fetch(Link& link) {
     ++one.responses;
     one.error = ErrorCode::none;
   }
+  // An idle member has recovered too.
+  node_.goes_on = node_.goes_on || (cluster_.healed && response && failed.empty());
   return response && failed.empty();
 }
 

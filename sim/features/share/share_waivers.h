@@ -10,9 +10,8 @@ namespace squall::scenarios {
 
 inline const WaiverRule share_log_lost_waiver{
     "share_log_lost", WaiverBasis::fault,
-    "share_locks_exclusive share_acknowledgements_kept share_deliveries_counted share_start_skips_nothing "
-    "share_dead_letters_kept "
-    "share_records_match",
+    "share_locks_exclusive share_acknowledgements_kept share_deliveries_counted/repeated share_deliveries_counted/too_high "
+    "share_start_skips_nothing share_dead_letters_kept share_records_match",
     "a fault may have cost records of the partition, of the group's stored state, or of its dead-letter topic"};
 
 inline const WaiverRule share_log_unavailable_waiver{"share_log_unavailable", WaiverBasis::fault, "share_records_finished",
@@ -33,16 +32,19 @@ struct ShareLogs {
   std::string_view dead_letter_topic{};
 };
 
-// Opens the waiver if the share partition needs the log `affected`.
+// Opens the waiver if the share partition needs the records `affected`. A coordinator never skips a single corrupt batch.
 inline void waive_share_partition(WaiverLedger& waivers, const WaiverRule& rule, const ShareLogs& logs, const Subject& affected,
                                   const WaiverCause& cause) {
   const auto is = [&](std::string_view topic, std::int32_t index) {
     return affected.topic == topic && affected.partition == index;
   };
-  if (is(logs.own.topic, logs.own.partition) || is(logs.dead_letter_topic, 0) ||
-      is(protocol::offsets_topic_name, logs.offsets_partition) ||
-      is(protocol::share_state_topic_name, logs.state_partition.value_or(affected.partition)))
-    waivers.open(rule, logs.own, cause);
+  const bool is_own = is(logs.own.topic, logs.own.partition);
+  const bool is_of_coordinator = is(protocol::offsets_topic_name, logs.offsets_partition) ||
+                                 is(protocol::share_state_topic_name, logs.state_partition.value_or(affected.partition));
+  Subject scope = logs.own;
+  if (is_own) scope.offsets = affected.offsets;
+  if (is_own || is(logs.dead_letter_topic, 0) || (is_of_coordinator && affected.offsets.to == INT64_MAX))
+    waivers.open(rule, scope, cause);
 }
 
 inline void waive_drifting_locks(WaiverLedger& waivers, NodeId broker, Instant now) {

@@ -107,6 +107,7 @@ GeneratedScenario generate(const Recipe& recipe) {
   add_lasting_changes(draft, choices.in("lasting changes"));
   add_hardware_settings(draft, choices.in("hardware settings"));
   add_continuations(draft, choices, recipe.continuations);
+  end_load_on_hard_disks(draft);
   return finish_scenario(draft, recipe);
 }
 

@@ -85,6 +85,16 @@ void add_dense_load(Draft& draft, const Choices& choices) {
   draft.produced_bytes *= factor;
 }
 
+// With tiny segments, a few records per second can keep a hard disk fully busy, and a follower then never catches up.
+// A run does not shed its load under a bound in [expect], so the producers stop halfway through the time for recovery.
+void end_load_on_hard_disks(Draft& draft) {
+  if (draft.hardware != "hdd-1g" || !draft.expect.has("full_isr_after_heal")) return;
+  for (Table& workload : draft.workloads) {
+    const bool writes = workload.has("produce") || (workload.has("transactions") && !workload.has("input"));
+    if (writes && !workload.has("stop")) workload.time("stop", draft.duration + std::chrono::seconds{20} + (draft.unit * 20));
+  }
+}
+
 void add_large_load(Draft& draft, const Choices& choices) {
   if (draft.required != "large") return;
   for (Table& workload : draft.workloads) {

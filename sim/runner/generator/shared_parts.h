@@ -20,6 +20,7 @@ void add_client_options(Draft& draft, const Choices& choices);
 void add_free_settings(Draft& draft, const Choices& choices);
 void add_hardware_settings(Draft& draft, const Choices& choices);
 void add_large_load(Draft& draft, const Choices& choices);
+void end_load_on_hard_disks(Draft& draft);
 void add_existing_data(Draft& draft, const Choices& choices);
 
 // `name` is in the list of generator.cc, and `choices` are those of the whole recipe.

@@ -8,6 +8,7 @@
 #include "core/runtime/events.h"
 #include "sim/scenario/language/admin_effect.h"
 #include "sim/scenario/language/application_findings.h"
+#include "sim/scenario/language/feature_keys.h"
 #include "sim/scenario/language/parse_internal.h"
 
 namespace squall::scenarios {
@@ -67,7 +68,9 @@ std::string_view missing_for_bound(BoundSubject subject, const Scenario& scenari
   using enum WorkloadKind;
   const auto has = [&](WorkloadKind kind) { return std::ranges::count(scenario.workloads, kind, &WorkloadSpec::kind) > 0; };
   const auto unless = [](bool is_there, std::string_view what) { return is_there ? std::string_view{} : what; };
-  const auto has_group = [](const WorkloadSpec& one) { return !one.group.empty() || !one.input.empty(); };
+  const auto has_group = [](const WorkloadSpec& one) {
+    return (!one.group.empty() && !schema::is_feature_protocol(one.protocol)) || !one.input.empty();
+  };
   const auto cuts_over = [](const FaultSpec& one) {
     return one.kind == FaultKind::promote || one.kind == FaultKind::fail_over;
   };
@@ -291,9 +294,9 @@ Keys keys_of(ExpectSpec& spec) {
   add_time_bound(keys, "full_isr_after_heal", '<', spec.full_isr_after_heal,
                  "time until all brokers are unfenced and each partition has had a leader and a full ISR (default: "
                  "replica.lag.time.max.ms + broker.session.timeout.ms, or + the ZooKeeper session and one tick)");
-  add_time_bound(
-      keys, "groups_settle_after_heal", '<', spec.groups_settle_after_heal,
-      "time until every group is in one generation with all partitions assigned (default: derived from the group's timeouts)");
+  add_time_bound(keys, "groups_settle_after_heal", '<', spec.groups_settle_after_heal,
+                 "time until every consumer group is in one generation with all partitions assigned (default: derived from the "
+                 "group's timeouts)");
   add_time_bound(keys, "migrated_after_heal", '<', spec.migrated_after_heal,
                  R"(time until the migration or rollback ends; "0s": before the heal (default: 2 minutes))");
   add_time_bound(keys, "produce_latency_max", '<', spec.produce_latency_max, "latency of one batch, in every acks mode");

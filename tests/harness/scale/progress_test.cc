@@ -96,6 +96,17 @@ TEST(Overload, ABrokerThatStaysDownFailsTheRecoveryOnceTheLoadHasEnded) {
   EXPECT_THAT(backfill.findings(), testing::StartsWith("recovers"));
 }
 
+TEST(Overload, ADeviceWithLittleDataIsBusyButNotSaturated) {
+  Saturation saturation;
+  MachineWork work{};
+  const auto stored = [] { return std::int64_t{100}; };
+  (void)saturation.sample({}, work, 1'000, stored);
+  work.cpu_per_core = std::chrono::milliseconds{100};
+  const Saturation::Load load = saturation.sample(Instant{std::chrono::milliseconds{100}}, work, 1'000, stored);
+  EXPECT_TRUE(load.is_busy);
+  EXPECT_EQ(load.busy_device, "");
+}
+
 TEST(Overload, NeedsBusyHardwareAndData) {
   const auto busy_device = [](std::int64_t bytes, std::int64_t cpu_ms) {
     Saturation saturation;

@@ -19,7 +19,7 @@ struct ShareChecks : testing::Test {
     const auto session = std::make_shared<SessionLife>(NodeId{broker}, member, member, end_of_time);
     const Acquisition acquisition{std::make_shared<Hold>(session, now, now + 10s), 0, 0, count, {{0, checksum}}};
     history.acquired(acquisition);
-    history.judge_overlaps();
+    history.judge_suspects();
     return acquisition;
   }
   void confirm(const Acquisition& acquisition, Verdict verdict) {
@@ -40,8 +40,12 @@ topic = [{ name = "jobs", partitions = 2, replication = 3 }])",
   Instant now{1s};
   CheckList list{[this] { return now; }};
   ClusterModel model{plan, list};
+  bool is_quiet = false;
   ShareTotals totals;
-  ShareHistory history{list, model.history.partition(model.track("jobs", 0)), {"workers", 2, 0}, totals};
+  ShareHistory history{list,
+                       model.history.partition(model.track("jobs", 0)),
+                       {"workers", 2, 0, false, [this](Instant) { return is_quiet; }},
+                       totals};
   std::vector<SeenRecord> log{{0, 7}};
 };
 using ShareInsideWaiver = ShareChecks;
@@ -103,6 +107,35 @@ TEST_F(ShareOutsideWaiver, share_log_lost) {
   for (const std::string_view other : {"__share_group_state-1", "__consumer_offsets-2", "jobs-1"})
     lose(share_log_lost_waiver, other);
   deliver("b", 1);
+  EXPECT_EQ(violations("share_acknowledgements_kept"), 1U);
+}
+
+TEST_F(ShareChecks, ACorruptBatchExcusesOnlyItsOwnOffsets) {
+  confirm(deliver("a", 1), Verdict::accept);
+  for (Subject batch : {log_subject("jobs-0"), log_subject("__share_group_state-2")}) {
+    batch.offsets = {1, 5};
+    waive_share_partition(list.waivers(), share_log_lost_waiver, {history.subject(), 4, 2}, batch, {now, "bit rot"});
+  }
+  deliver("b", 1);
+  EXPECT_EQ(violations("share_acknowledgements_kept"), 1U);
+}
+
+TEST_F(ShareChecks, ADeposedLeaderMustStopInAQuietCluster) {
+  history.elected(NodeId{2}, 1);
+  confirm(deliver("a", 1, 2), Verdict::accept);
+  is_quiet = true;
+  now += 5s;
+  deliver("b", 1, 1);
+  EXPECT_EQ(violations("share_acknowledgements_kept"), 1U);
+}
+
+TEST_F(ShareChecks, ALateNoticedSuccessorMustKeepAcknowledgements) {
+  history.elected(NodeId{1}, 1, 5s);
+  confirm(deliver("a", 1, 1), Verdict::accept);
+  deliver("b", 1, 2);
+  history.elected(NodeId{2}, 2, 5s);
+  now += 5s;
+  history.judge_suspects();
   EXPECT_EQ(violations("share_acknowledgements_kept"), 1U);
 }
 

@@ -29,7 +29,7 @@ void add_share_keys(Keys& keys, WorkloadSpec& workload) {
   keys.add("acquire", &spec.acquire, words({"batch_optimized", "record_limit"}), "batch_optimized",
            "share.acquire.mode: with record_limit, a fetch never exceeds `poll_records`");
   keys.add("dead_letters", &spec.dead_letters, any_text(), "",
-           R"(a dead-letter topic, such as "dlq.jobs". Squall creates it, and raises share.version to 2)");
+           R"(a dead-letter topic, such as "dlq.jobs". Squall creates it, and enables Kafka 4.4's feature levels for it)");
 }
 
 void validate_share_member(Section& section, WorkloadSpec& workload) {
@@ -58,6 +58,16 @@ std::string share_obstacle(const Scenario& scenario, const WorkloadSpec& workloa
   if (scenario.cluster.ensemble > 0) return "a share group needs KRaft; replace `ensemble` with `controllers` in [cluster]";
   if (count_own_faults(scenario.faults, FaultKind::promote) + count_own_faults(scenario.faults, FaultKind::fail_over) > 0)
     return "a cluster link does not copy share groups, so their members cannot follow a cutover; use a consumer group";
+  for (const ApplicationSpec& application : scenario.applications) {
+    if (std::ranges::count(application.share_groups, workload.group) > 0)
+      return fmt::format("the application \"{}\" uses this group too; rename one", application.name);
+  }
+  for (const FaultSpec& fault : scenario.faults) {
+    for (const auto& [key, value] : fault.step.config) {
+      if (key == "group.share.delivery.count.limit" || key == "share.coordinator.state.topic.num.partitions")
+        return fmt::format("a step cannot change {} under a share group; set it in [cluster] config", key);
+    }
+  }
   const std::string& dead_letters = workload.parts.get<ShareSpec>().dead_letters;
   if (std::ranges::count(scenario.topics, dead_letters, &TopicSpec::name) > 0)
     return fmt::format("Squall creates the dead-letter topic \"{}\" itself; remove its [[topic]]", dead_letters);

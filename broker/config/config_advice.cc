@@ -101,6 +101,14 @@ class ConfigAdviser {
       ordered(key("min."), key(""));
       ordered(key(""), key("max."));
     }
+    for (const std::string_view name : {"session.timeout.ms", "heartbeat.interval.ms", "record.lock.duration.ms",
+                                        "delivery.count.limit", "partition.max.record.locks"}) {
+      const auto key = [&](std::string_view bound) {
+        return find_broker_config_key(fmt::format("group.share.{}{}", bound, name))->name;
+      };
+      ordered(key("min."), key(""));
+      ordered(key(""), key("max."));
+    }
     ordered("group.min.session.timeout.ms", "group.max.session.timeout.ms");
     rejected_by_kafka(
         config_.integer("group.consumer.heartbeat.interval.ms") >= config_.integer("group.consumer.session.timeout.ms"),

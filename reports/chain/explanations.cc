@@ -78,7 +78,8 @@ std::vector<Explanation> explanations_of(const RunResult& result) {
     const std::string text =
         fmt::format("\"{}\" skipped {} at offsets {}-{}, because {}", one.consumer, counted(one.records(), "record"),
                     one.first_offset, one.last_offset, describe(one.cause));
-    all.push_back(explanation_of(one.partition, scope_of(one), "reset", text, result));
+    all.push_back(explanation_of(one.partition, scope_of(one), one.cause == SkipCause::delivery_limit ? "given up" : "reset",
+                                 text, result));
   }
 
   const auto longest = std::ranges::find_if(

@@ -89,6 +89,8 @@ std::string origin_text(const HarmCause& cause, const Plan& plan, const RunResul
     case full_disk: return full_disk_text(cause, result, plan);
     case fatal_error: return "a server's fatal error";
     case long_poll: return "the records of one poll take longer than the poll interval" + meanwhile;
+    case expired_locks:
+      return "the records of one poll take longer than their locks last, so other members get them too" + meanwhile;
     case consumer_work:
       if (!cause.skew) return "the consumer's own work on each record" + meanwhile;
       return fmt::format(
@@ -145,9 +147,9 @@ std::string bottleneck_text(const HarmCause& cause, const RunResult& result, con
 }
 
 Json cause_json(const HarmCause& cause, const RunResult& result) {
-  constexpr std::array names{"faults",         "overload",       "full-disk",        "fatal-error",    "long-poll",
-                             "consumer-work",  "stopped-client", "open-transaction", "small-requests", "large-records",
-                             "old-timestamps", "earlier-faults", "earlier-exit",     "no-fault"};
+  constexpr std::array names{"faults",        "overload",       "full-disk",      "fatal-error",      "long-poll",
+                             "expired-locks", "consumer-work",  "stopped-client", "open-transaction", "small-requests",
+                             "large-records", "old-timestamps", "earlier-faults", "earlier-exit",     "no-fault"};
   static_assert(names.size() == std::to_underlying(HarmCause::Kind::no_fault) + 1U);
   return Json::object(
       {{"kind", names.at(std::to_underlying(cause.kind))},

@@ -182,7 +182,7 @@ class ImpactPrinter {
       lines.push_back(fmt::format("{} offsets {}-{}, \"{}\", at {}", one.partition, one.first_offset, one.last_offset,
                                   one.consumer, show_moment(one.at)));
     }
-    row("offset reset", lines);
+    row(std::ranges::count(impact_.skipped, SkipCause::delivery_limit, &Skip::cause) > 0 ? "skipped" : "offset reset", lines);
   }
 
   void print_link() {

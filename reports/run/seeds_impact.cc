@@ -91,7 +91,7 @@ std::string SeedsImpact::source_summary() const {
     text += fmt::format("{}{} of {} acknowledged records lost", text.empty() ? "" : "; ", lost_, acked_);
   if (lost_ > 0) text += fmt::format(" (worst: seed {})", lost_max_seed_);
   if (expired_ > 0) text += fmt::format("; {} expired unread", expired_);
-  if (skipped_ > 0) text += fmt::format("; {} skipped by offset resets", skipped_);
+  if (skipped_ > 0) text += fmt::format("; {} skipped by consumers", skipped_);
   if (duplicated_ > 0) text += fmt::format("; {} duplicated", duplicated_);
   text += outage_max_ == Duration{}
               ? "; no write outage"

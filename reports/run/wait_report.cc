@@ -19,11 +19,11 @@ namespace {
 
 // The names in JSON, in the order of the enums.
 constexpr auto awaited_names = std::to_array<std::string_view>(
-    {"unknown",         "client",          "controller",    "ensemble",    "leader",         "only-replica",
-     "any-replica",     "in-sync-replica", "min-isr",       "election",    "follower",       "link",
-     "old-leader",      "metadata",        "connection",    "backoff",     "fetch-wait",     "in-flight-limit",
-     "error",           "server",          "silent-member", "busy-member", "evicted-member", "heartbeat",
-     "first-rebalance", "rebalance",       "application",   "transaction", "record-lock"});
+    {"unknown",         "client",         "controller", "ensemble",        "leader",    "only-replica", "any-replica",
+     "in-sync-replica", "min-isr",        "election",   "follower",        "link",      "old-leader",   "metadata",
+     "connection",      "backoff",        "fetch-wait", "in-flight-limit", "error",     "server",       "silent-member",
+     "busy-member",     "evicted-member", "heartbeat",  "first-rebalance", "rebalance", "application",  "transaction",
+     "record-lock",     "expired-lock",   "assignment"});
 constexpr auto obstacle_names = std::to_array<std::string_view>({"",
                                                                  "lost",
                                                                  "down",
@@ -50,7 +50,7 @@ constexpr auto obstacle_names = std::to_array<std::string_view>({"",
 constexpr auto wait_end_names = std::to_array<std::string_view>(
     {"", "fault-ended", "broker-session", "replica-lag", "leader-moved", "controller-election", "request-timeout",
      "connect-timeout", "member-session", "poll-interval", "transaction-timeout", "abandoned", "run-ended"});
-static_assert(awaited_names.size() == std::to_underlying(Awaited::record_lock) + 1U);
+static_assert(awaited_names.size() == std::to_underlying(Awaited::assignment) + 1U);
 static_assert(obstacle_names.size() == std::to_underlying(Obstacle::Kind::fault) + 1U);
 static_assert(wait_end_names.size() == std::to_underlying(WaitEnd::run_ended) + 1U);
 
@@ -126,6 +126,8 @@ std::string_view group_wait_text(const WaitPart& part) {
     case rebalance: return "until the rebalance ended";
     case application: return "in the consumer's own work";
     case record_lock: return "for a record that another member had locked";
+    case expired_lock: return "in work on records whose locks had expired";
+    case assignment: return "until a running member was assigned the partition";
     default:
       return part.ended_by == WaitEnd::transaction_timeout ? "until an open transaction timed out"
                                                            : "until an open transaction ended";

@@ -340,6 +340,10 @@ class CauseFinder {
       return part.wait.awaited == Awaited::evicted_member && part.length > total / 10;
     };
     if (std::ranges::any_of(parts, is_often_evicted)) return CauseKind::long_poll;
+    const auto has_lost_locks = [total = total_length(parts)](const WaitPart& part) {
+      return part.wait.awaited == Awaited::expired_lock && part.length > total / 10;
+    };
+    if (std::ranges::any_of(parts, has_lost_locks)) return CauseKind::expired_locks;
     if (longest == Awaited::transaction) return CauseKind::open_transaction;
     if (longest == Awaited::in_flight_limit) return CauseKind::small_requests;
     if (longest == Awaited::application) {
@@ -356,6 +360,9 @@ class CauseFinder {
         *std::ranges::max_element(impact_.partitions, {}, [](const PartitionImpact& one) { return one.lag.records; });
     const auto topic_of = [](const PartitionImpact& one) { return EventSubject::of_partition_name(one.partition, '/').name; };
     const auto topic = std::ranges::find(plan_.topics, topic_of(top), &TopicPlan::name);
+    // The members of a share group can all work on one partition.
+    const auto shares = [&](const WorkloadPlan& one) { return one.other_group && one.uses(topic_of(top)); };
+    if (std::ranges::any_of(plan_.workloads, shares)) return std::nullopt;
     std::int64_t total = 0;
     for (const PartitionImpact& one : impact_.partitions) total += topic_of(one) == topic_of(top) ? one.load.records : 0;
     if (topic == plan_.topics.end() || 2 * top.load.records * topic->partitions <= 3 * total) return std::nullopt;

@@ -43,6 +43,7 @@ struct HarmCause {
     full_disk,
     fatal_error,
     long_poll,
+    expired_locks,
     consumer_work,
     stopped_client,
     open_transaction,

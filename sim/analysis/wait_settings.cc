@@ -98,7 +98,8 @@ std::optional<WaitSetting> setting_of(const Plan& plan, const WaitPart& part, st
   const WorkloadPlan* const workload = part.workload == not_recorded ? nullptr : &plan.workloads.at(part.workload);
   if (wait.awaited == only_replica || wait.awaited == any_replica || wait.awaited == in_sync_replica || wait.awaited == min_isr)
     return replica_setting(plan, wait, topic.empty() && workload != nullptr ? workload->topic : topic);
-  if (wait.awaited == record_lock) return server_timer(plan, "group.share.record.lock.duration.ms");
+  if (wait.awaited == record_lock || wait.awaited == expired_lock)
+    return server_timer(plan, "group.share.record.lock.duration.ms");
   switch (part.ended_by) {
     case WaitEnd::broker_session: return broker_session_setting(plan, wait);
     case WaitEnd::replica_lag: return server_timer(plan, "replica.lag.time.max.ms");

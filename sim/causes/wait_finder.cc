@@ -122,15 +122,14 @@ FoundWait WaitFinder::follow_read(const Readers& readers, const MeteredPartition
   const client::TopicPartition name{partition.topic, PartitionIndex{partition.index}};
   const std::optional<GroupPlan>& group = readers.workload->group;
   FoundWait found{.topic = partition.topic, .index = partition.index};
-  const auto [state_partition, holder] = impact_.find_consumer(*readers.workload)->dependency_of(partition);
+  const auto [state_partition, holder, has_expired_locks] = impact_.find_consumer(*readers.workload)->dependency_of(partition);
   if (state_partition && !partitions_.unavailable({partition.topic, partition.index})) {
     found.wait = partitions_.unavailable({protocol::share_state_topic_name, *state_partition, not_recorded, true});
     found.wait.log = AwaitedLog::share_state;
     if (found.wait) return {found.wait, std::string{protocol::share_state_topic_name}, *state_partition};
     const Obstacle stopped_holder = holder ? obstacles_.stopped(*holder) : Obstacle{};
-    // Its own work explains the lag of a running holder, unless the other members get nothing meanwhile.
-    if (holder && (stopped_holder || is_starved))
-      return {{Awaited::record_lock, stopped_holder, *holder}, partition.topic, partition.index};
+    if (stopped_holder) return {{Awaited::record_lock, stopped_holder, holder.value_or(0)}, partition.topic, partition.index};
+    if (has_expired_locks || holder) return {{.awaited = has_expired_locks ? Awaited::expired_lock : Awaited::application}};
     found.wait = {};
   }
   Obstacle stopped;
@@ -161,6 +160,17 @@ FoundWait WaitFinder::follow_read(const Readers& readers, const MeteredPartition
       continue;
     if (!is_starved && state->stage == client::RequestState::Stage::in_flight) found.wait.awaited = Awaited::fetch_wait;
     return found;
+  }
+  const auto has_client = [&](std::size_t at) {
+    return impact_.find_member(at)->client != nullptr && !obstacles_.stopped(cluster_.clients[at]->node);
+  };
+  if (state_partition) {
+    const auto is_assigned = [&](std::size_t at) {
+      return has_client(at) && impact_.find_member(at)->client->request_state(name);
+    };
+    if (std::ranges::none_of(readers.clients, has_client)) return {{Awaited::client, stopped}};
+    if (std::ranges::none_of(readers.clients, is_assigned))
+      return {{Awaited::assignment, stopped}, partition.topic, partition.index};
   }
   FoundWait of_group = group ? follow_group(*group) : FoundWait{{stopped ? Awaited::client : Awaited::unknown, stopped}};
   if (of_group.wait) return of_group;

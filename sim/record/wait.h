@@ -85,7 +85,9 @@ enum class Awaited : std::uint8_t {
   rebalance,
   application,
   transaction,
-  record_lock,  // a member of a share group holds the oldest unfinished record
+  record_lock,   // a member of a share group holds the oldest unfinished record
+  expired_lock,  // such a member still works on records whose locks have expired
+  assignment,    // no running member of a share group has the partition
 };
 
 // What the client's request was doing.

@@ -70,6 +70,9 @@ constexpr auto exemptions = std::to_array<Exemption>({
      "*/security.inter.broker.protocol, */sasl.enabled.mechanisms, */sasl.mechanism.*, */sasl.jaas.config, "
      "*/squall.metrics.host",
      "the simulator derives it from the scenario's tables"},
+    {"*/group.share.max.*.ms, */group.share.m??.delivery.count.limit, */group.share.m??.partition.max.record.locks",
+     "only bounds what a group may set, and the share workload uses the broker's values"},
+    {"*/errors.deadletterqueue.*", "the share workload creates and enables its dead-letter topic itself"},
     {"*/cordoned.log.dirs", "names directories that the simulator chooses, and `*` would prevent the creation of topics"},
     {"*.class.name, */principal.builder.class, */sasl.*.class", "names a Java class, and only Kafka's own is accepted"},
     {"*/ssl.*, */squall.ssl.kernel.enable*", "configures OpenSSL or the kernel, and the simulator has a model of TLS"},

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "broker/share/handlers/share_handlers.h"
+#include "core/protocol/internal_topics.h"
 #include "core/protocol/messages/alter_share_group_offsets.h"
 #include "core/protocol/messages/delete_share_group_offsets.h"
 #include "core/protocol/messages/describe_share_group_offsets.h"
@@ -69,11 +70,12 @@ void describe_start_offsets(ShareParts& parts, DescribedOffsets& group) {
   std::vector<std::pair<PendingLag, std::size_t>> listed;  // with the index of its operation
   std::map<GroupPartition, std::size_t> asked;
   const ImageRef image = parts.node.control.image();
+  const bool has_states = image->find(protocol::share_state_topic_name) != nullptr;
   for (auto& topic : group.topics) {
     for (DescribedOffset& partition : topic.partitions) {
       partition.start_offset = no_start;
       const MetadataImage::Topic known = topic.topic_id.is_zero() ? nullptr : image->find(topic.topic_id);
-      if (known == nullptr || known->partition(partition.partition_index) == nullptr) continue;
+      if (!has_states || known == nullptr || known->partition(partition.partition_index) == nullptr) continue;
       const auto [entry, is_new] = asked.try_emplace({topic.topic_id, partition.partition_index}, operations.size());
       if (is_new) operations.push_back({topic.topic_id, {partition.partition_index, 0}});
       listed.push_back({{topic.topic_name, &partition}, entry->second});

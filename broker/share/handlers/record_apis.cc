@@ -146,7 +146,16 @@ protocol::ShareAcknowledgeResponse serve_share_acknowledge(RequestContext& conte
   const auto session =
       parts.sessions.resume(request.group_id.value_or(""), request.member_id.value_or(""), request.share_session_epoch);
   if (!session) return reject_whole(request, {session.error()});
-  const AcknowledgeErrors errors = acknowledge_all(context, parts, **session, request);
+  AcknowledgeErrors errors = acknowledge_all(context, parts, **session, request);
+  // As in Kafka, a partition without acknowledgements is listed only if it is denied.
+  for (const auto& topic : request.topics) {
+    for (const auto& data : topic.partitions) {
+      const GroupPartition partition{topic.topic_id, data.partition_index};
+      if (data.acknowledgement_batches.empty() &&
+          find_led_partition(context, parts.node, partition).error == ErrorCode::topic_authorization_failed)
+        errors[partition] = ErrorCode::topic_authorization_failed;
+    }
+  }
   if (request.share_session_epoch == last_session_epoch) parts.sessions.close(*session);
   ShareResponse<protocol::ShareAcknowledgeResponse> response{context, parts.node, **session};
   for (const auto& [partition, error] : errors) response.add(partition, error);

@@ -267,7 +267,15 @@ class ShareFeature {
       waive(share_log_unavailable_waiver, id, {cluster_.now(), model_.atlas.why_lost(id)});
     for (ShareGroup& group : groups_) {
       judge(group);
-      for (auto& [name, history] : group.histories()) history.judge_suspects(true);
+      ConsumerMeter& meter = setup_.impact.consumer(group.workload());
+      for (auto& [name, history] : group.histories()) {
+        history.judge_suspects(true);
+        if (!group.dead_letter_topic().empty()) continue;
+        for (const auto& [offset, at] : history.given_up()) meter.gave_up(name, offset, at);
+      }
+      // The next sample checks `skipped_max`.
+      if (meter.records_skipped() > 0)
+        run_.driver.run_until("share groups catch up", cluster_.now() + std::chrono::seconds{1}, nullptr);
     }
   }
 
@@ -280,6 +288,10 @@ class ShareFeature {
         ConsumerMeter::Dependency dependency{state_partition_of(group, name)};
         const SessionLife* const holder = group.history(name).oldest_holder();
         for (const auto& client : cluster_.clients) {
+          const auto lock_end = group.lock_ends().find(client->name);
+          if (lock_end != group.lock_ends().end() && lock_end->second < cluster_.now() &&
+              cluster_.target.state(client->node) == ProcessState::running)
+            dependency.has_expired_locks = true;
           if (holder != nullptr && client->name == holder->node) dependency.holder = client->node;
         }
         return dependency;
@@ -290,13 +302,15 @@ class ShareFeature {
   void report(Impact& impact) {
     for (ShareGroup& group : groups_) {
       const ShareTotals& totals = group.totals();
+      std::int64_t given_up = 0;
+      for (const auto& [name, history] : group.histories()) given_up += std::ssize(history.given_up());
       FeatureFigures& figures = impact.features.emplace_back("share_groups", "share group", group.name());
       figures.counts = {{"accepted", "accepted", totals.accepted},
                         {"released", "released", totals.released},
                         {"rejected", "rejected", totals.rejected},
                         {"unconfirmed", "acknowledgements not confirmed", totals.unconfirmed},
                         {"redelivered", "delivered again", totals.redelivered},
-                        {"given_up", "given up at the delivery limit", totals.given_up}};
+                        {"given_up", "given up at the delivery limit", given_up}};
       if (totals.dead_letters) figures.counts.push_back({"dead_letters", "dead letters", *totals.dead_letters});
     }
   }

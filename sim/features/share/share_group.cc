@@ -45,6 +45,12 @@ ShareHistory& ShareGroup::history(const client::TopicPartition& partition) {
   return histories_.try_emplace(partition, checks_, records, settings, totals_).first->second;
 }
 
+void ShareGroup::acquired(const client::TopicPartition& partition, const Acquisition& acquisition) {
+  const std::int64_t before = totals_.redelivered;
+  history(partition).acquired(acquisition);
+  impact_.consumer(first_).add_redelivered(totals_.redelivered - before);
+}
+
 void ShareGroup::report_progress(const client::TopicPartition& partition) {
   const ShareHistory& known = history(partition);
   if (const auto position = known.position()) impact_.consumer(first_).progressed(partition, *position, known.finished_ahead());

@@ -39,6 +39,9 @@ class ShareGroup {
   [[nodiscard]] Histories& histories() { return histories_; }
   [[nodiscard]] ShareTotals& totals() { return totals_; }
 
+  void acquired(const client::TopicPartition& partition, const Acquisition& acquisition);
+  // When the first lock of each working member ends, by the member's name.
+  [[nodiscard]] std::map<std::string, Instant>& lock_ends() { return lock_ends_; }
   // Call it after the members have finished records, or the start offset has moved.
   void report_progress(const client::TopicPartition& partition);
   void saw_start(const client::TopicPartition& partition, std::int64_t start);
@@ -52,6 +55,7 @@ class ShareGroup {
   std::string name_;
   ShareTotals totals_;
   Histories histories_;
+  std::map<std::string, Instant> lock_ends_;
 };
 
 }  // namespace squall::scenarios::share

@@ -196,11 +196,10 @@ void ShareHistory::advance_position() {
   }
 }
 
-bool ShareHistory::processed(std::int64_t offset, Verdict verdict) {
+void ShareHistory::processed(std::int64_t offset, Verdict verdict) {
   Track& known = track(offset);
-  if (verdict != Verdict::release && position_ <= offset && !std::exchange(known.is_done, true)) ++finished_ahead_;
+  if (verdict != Verdict::release && !std::exchange(known.is_done, true) && position_ <= offset) ++finished_ahead_;
   advance_position();
-  return verdict != Verdict::gap && std::exchange(known.is_processed, true);
 }
 
 void ShareHistory::acknowledging(const Acquisition& acquisition, std::span<const Verdict> verdicts) {
@@ -232,7 +231,7 @@ void ShareHistory::confirmed(const Acquisition& acquisition, std::span<const Ver
 
 const SessionLife* ShareHistory::oldest_holder() const {
   const Hold* const hold = position_ ? find(*position_).hold.get() : nullptr;
-  return hold == nullptr ? nullptr : hold->session.get();
+  return hold == nullptr || hold->session->has_ended ? nullptr : hold->session.get();
 }
 
 // ---- the start offset ----
@@ -265,12 +264,19 @@ void ShareHistory::saw_start(std::int64_t start, std::int64_t log_start) {
   if (!position_) position_ = start;
   for (std::int64_t offset = from; offset < start; ++offset) {
     const Track& known = find(offset);
-    totals_.given_up += known.has_record && !known.is_accept_sent && !known.is_reject_sent ? 1 : 0;
+    const bool is_unfinished = known.has_record && !known.is_done;
+    if (is_unfinished && may_have_reached_limit(offset)) passed_unfinished_.emplace_back(offset, checks_.now());
     if (offset >= log_start && !settings_.has_hidden_records && partition_.slot(offset).known() &&
         partition_.first_required(offset) == offset)
       check_passed(offset);
   }
   advance_position();
+}
+
+std::vector<std::pair<std::int64_t, Instant>> ShareHistory::given_up() const {
+  auto records = passed_unfinished_;
+  std::erase_if(records, [&](const auto& one) { return find(one.first).is_done; });
+  return records;
 }
 
 void ShareHistory::judge_log(std::span<const SeenRecord> log, std::int64_t log_start, bool is_compacted) {

@@ -55,7 +55,6 @@ struct ShareTotals {
   std::int64_t rejected = 0;
   std::int64_t unconfirmed = 0;
   std::int64_t redelivered = 0;
-  std::int64_t given_up = 0;
   std::optional<std::int64_t> dead_letters;  // empty: the topic was not read
 };
 
@@ -76,8 +75,7 @@ class ShareHistory {
   void fetch_sent() { ++open_fetches_; }
   void fetch_ended(bool is_answered);
   void acquired(const Acquisition& acquisition);
-  // Returns whether a member has processed the record before.
-  [[nodiscard]] bool processed(std::int64_t offset, Verdict verdict);
+  void processed(std::int64_t offset, Verdict verdict);
   // `verdicts` has one entry for each offset from `acquisition.first` on.
   void acknowledging(const Acquisition& acquisition, std::span<const Verdict> verdicts);
   void confirmed(const Acquisition& acquisition, std::span<const Verdict> verdicts);
@@ -107,6 +105,8 @@ class ShareHistory {
   [[nodiscard]] std::int64_t finished_ahead() const { return finished_ahead_; }
   // Null unless a member holds the record at `position`.
   [[nodiscard]] const SessionLife* oldest_holder() const;
+  // The delivered records that the start offset has passed, with the time, unless a member has finished them after all.
+  [[nodiscard]] std::vector<std::pair<std::int64_t, Instant>> given_up() const;
   [[nodiscard]] Subject subject(SubjectRange offsets = {}) const;
 
  private:
@@ -123,7 +123,6 @@ class ShareHistory {
     bool has_record = false;
     bool is_accept_sent = false;
     bool is_reject_sent = false;
-    bool is_processed = false;
     bool is_done = false;  // as far as the application is concerned
   };
   static constexpr std::int64_t block_size = 64;
@@ -163,6 +162,7 @@ class ShareHistory {
   std::map<std::int64_t, std::array<Track, block_size>> blocks_;
   std::vector<Overlap> overlaps_;
   std::vector<Repeat> repeats_;
+  std::vector<std::pair<std::int64_t, Instant>> passed_unfinished_;
   std::vector<Instant> blind_fetches_;  // when each ended
   std::int64_t open_fetches_ = 0;
   std::map<NodeId, std::int32_t> epochs_;  // of each broker's latest leadership

@@ -19,7 +19,10 @@ class ShareMember {
  public:
   ShareMember(const FeatureSetup& setup, ShareGroup& group, ClientNode& node, runtime::World& world)
       : setup_{setup}, group_{group}, node_{node}, world_{world}, random_{world.fork_random("workload")} {}
-  ~ShareMember() { meter_.client = nullptr; }
+  ~ShareMember() {
+    meter_.client = nullptr;
+    group_.lock_ends().erase(node_.name);
+  }
   ShareMember(const ShareMember&) = delete;
   ShareMember(ShareMember&&) = delete;
   ShareMember& operator=(const ShareMember&) = delete;
@@ -74,6 +77,7 @@ class ShareMember {
       meter_.busy = true;
       is_alive = polled.empty() || work(polled);
       meter_.busy = false;
+      group_.lock_ends().erase(node_.name);
       if (is_alive && !member_.auto_commit) consumer_->commit(world_.now() + plan_.request_timeout);
     }
     if (is_alive) consumer_->close(world_.now() + plan_.request_timeout);
@@ -99,6 +103,7 @@ class ShareMember {
     const Duration renewal = polled.front().lock_duration / 2;
     Instant next_renewal = spec_.renew == Value::word("true") ? world_.now() + renewal : end_of_time;
     for (const Instant done = world_.now() + takes; !cluster_.healed && !cluster_.stopping && world_.now() < done;) {
+      group_.lock_ends()[node_.name] = polled.front().acquisition.hold->lock_end;
       world_.sleep_until(std::min({done, next_renewal, world_.now() + share_poll_time}));
       if (world_.now() < next_renewal) continue;
       next_renewal = world_.now() + renewal;
@@ -148,9 +153,8 @@ class ShareMember {
                                   : Verdict::accept;
     }
     ShareHistory& history = group_.history(delivery.partition);
-    for (std::int64_t offset = delivery.acquisition.first; const Verdict verdict : verdicts) {
-      if (history.processed(offset++, verdict)) setup_.impact.consumer(plan_).add_redelivered(1);
-    }
+    for (std::int64_t offset = delivery.acquisition.first; const Verdict verdict : verdicts)
+      history.processed(offset++, verdict);
     group_.report_progress(delivery.partition);
     consumer_->acknowledge(delivery, std::move(verdicts));
   }

@@ -218,7 +218,7 @@ void ShareConsumer::receive(const Delivery& common, const protocol::ShareFetchRe
   for (Delivery& delivery : deliveries) {
     delivery.is_corrupt = is_corrupt || cursor.error().has_value();
     if (delivery.is_corrupt) callbacks_.on_error({.failure = client::Failure::corrupt});
-    group_.history(common.partition).acquired(delivery.acquisition);
+    group_.acquired(common.partition, delivery.acquisition);
     buffer_.push_back(std::move(delivery));
   }
 }

@@ -121,7 +121,8 @@ class ContinuationWriter {
   void read(const Choices& /*choices*/) {
     add_fault("drop_cache", Table{}.word("node", node_));
     for (Table& workload : draft_.workloads) {
-      if (workload.has("group") && workload.has("consume")) {
+      const bool can_seek = !workload.has("protocol") || !workload.find("protocol")->scalar.contains("share");
+      if (workload.has("group") && workload.has("consume") && can_seek) {
         if (!workload.has("rewind_at")) workload.word("rewind_at", now());
       } else if (workload.has("consume") && workload.has("name")) {
         const std::string& quoted = workload.find("name")->scalar;

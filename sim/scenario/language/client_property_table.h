@@ -89,6 +89,7 @@ inline constexpr auto rows = std::to_array<Row>({
     {"heartbeat.interval.ms", "heartbeat_interval", both, ms},
     {"max.poll.interval.ms", "max_poll_interval", both, ms, 1'000, hour_ms},
     {"max.poll.records", "poll_records", java, count},
+    {"share.acquire.mode", "acquire", java, word},
 });
 
 struct Word {
@@ -124,6 +125,8 @@ inline constexpr auto words = std::to_array<Word>({
     {"metadata_recovery", "none", "none"},
     {"protocol", "classic", "eager"},
     {"protocol", "consumer", "consumer"},
+    {"acquire", "batch_optimized", "batch_optimized"},
+    {"acquire", "record_limit", "record_limit"},
     {"assignor", "range", "range"},
     {"assignor", "rangeassignor", "range"},
     {"assignor", "roundrobin", "roundrobin"},

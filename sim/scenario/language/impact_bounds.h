@@ -107,8 +107,8 @@ inline constexpr std::array<ImpactBoundKey, 23> impact_bound_keys{{
      "longest time that a group has uncommitted records and commits nothing, which includes its commit interval; checked while "
      "it lasts"},
     {"skipped_max", &ImpactBounds::skipped_max, BoundForm::count, BoundSubject::consumed,
-     "Offset resets skip no more records than the scenario allows.",
-     "records that offset resets skipped; checked after each reset"},
+     "Offset resets and delivery limits skip no more records than the scenario allows.",
+     "records that offset resets skipped, or that a share group gave up without a dead letter"},
     {"under_replicated_max", &ImpactBounds::under_replicated_max, BoundForm::time_or_zero, BoundSubject::topics,
      "No partition is under-replicated for longer than the scenario allows.",
      "longest time that a partition is under-replicated; the run continues until it is known"},

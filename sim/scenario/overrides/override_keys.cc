@@ -93,6 +93,7 @@ std::string unknown_key_message(std::string_view key, const std::vector<KeyCandi
                                                                     {"max.in.flight.requests.per.connection", "in_flight"},
                                                                     {"max.poll.records", "poll_records"},
                                                                     {"group.protocol", "protocol"},
+                                                                    {"share.acquire.mode", "acquire"},
                                                                     {"auto.offset.reset", "from"}});
   std::string_view near = nearest_word(key, words);
   for (const auto& [typed, ours] : client_names) {

@@ -58,6 +58,17 @@ std::optional<Obstacle> group_obstacle(const Plan& plan, const GroupPlan& group,
 
 std::optional<Obstacle> workload_obstacle(const Plan& plan, const WorkloadPlan& workload, const broker::BrokerConfig& config) {
   if (workload.group) return group_obstacle(plan, *workload.group, config);
+  if (workload.other_group) {
+    std::int64_t members = 0;
+    for (const WorkloadPlan& other : plan.workloads) {
+      if (other.other_group && other.other_group->name == workload.other_group->name && !other.stop)
+        members += static_cast<std::int64_t>(other.clients);
+    }
+    if (const std::int64_t most = config.integer("group.share.max.size"); members > most)
+      return Obstacle{"clients",
+                      fmt::format("the group has {} members, but group.share.max.size is {}; raise it, or use fewer clients",
+                                  members, most)};
+  }
   const TransactionPlan& own = workload.transactions;
   if (const Duration most = config.milliseconds("transaction.max.timeout.ms"); own.timeout > most) {
     return Obstacle{

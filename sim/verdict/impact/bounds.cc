@@ -132,7 +132,7 @@ void ImpactMeter::check_skips() {
     if (skipped <= bound->least()) continue;
     const Skip& last = consumer.skips().back();
     return breach("skipped_max",
-                  fmt::format("offset resets skipped {}, but skipped_max is {}; {} \"{}\" was reset on {} because {}",
+                  fmt::format("consumers skipped {}, but skipped_max is {}; {} \"{}\" skipped the last on {} because {}",
                               counted(skipped, "record"), bound->least(), consumer.is_group() ? "group" : "workload",
                               last.consumer, last.partition, describe(last.cause)),
                   bound_subject(consumer, last.partition));

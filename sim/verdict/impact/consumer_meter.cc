@@ -69,6 +69,14 @@ void ConsumerMeter::count_skip(const Cursor& cursor, std::int64_t offset, Instan
   if (skips_.size() < listed_ranges_max) skips_.push_back(skip);
 }
 
+void ConsumerMeter::gave_up(const client::TopicPartition& partition, std::int64_t offset, Instant at) {
+  const Cursor* const cursor = find(partition);
+  if (cursor == nullptr) return;
+  const Skip skip{name_, cursor->partition->name, offset * scale_, ((offset + 1) * scale_) - 1, SkipCause::delivery_limit, at};
+  records_skipped_[skip.cause] += skip.records();
+  if (skips_.size() < listed_ranges_max) skips_.push_back(skip);
+}
+
 std::int64_t ConsumerMeter::records_skipped() const {
   std::int64_t sum = 0;
   for (const auto& [cause, records] : records_skipped_) sum += records;

@@ -89,10 +89,12 @@ class ConsumerMeter {
   // it has finished `ahead` later ones.
   void progressed(const client::TopicPartition& partition, std::int64_t position, std::int64_t ahead);
   void add_redelivered(std::int64_t records) { redelivered_ += records; }
+  void gave_up(const client::TopicPartition& partition, std::int64_t offset, Instant at);
   // What else the reads of a share group can wait for.
   struct Dependency {
     std::optional<std::int32_t> state_partition{};  // of `__share_group_state`
     std::optional<std::uint32_t> holder{};          // the node that has locked the oldest unfinished record
+    bool has_expired_locks = false;                 // a member still works on records whose locks have expired
   };
   void set_dependency(std::function<Dependency(const MeteredPartition&)> find) { find_dependency_ = std::move(find); }
   [[nodiscard]] Dependency dependency_of(const MeteredPartition& partition) const {

@@ -26,13 +26,14 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 9> loss_caus
 }};
 
 // In the order of SkipCause.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 6> skip_causes{{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 7> skip_causes{{
     {"offsets-expired", "the group's committed offsets had expired (offsets.retention.minutes)"},
     {"offsets-lost", "the group's committed offsets were lost or deleted"},
     {"no-committed-offset", "the consumer started again without a committed offset"},
     {"out-of-range", "the consumer's position was outside the log"},
     {"corrupt-batch", "the consumer could not read a corrupt batch"},
     {"new-partition", "producers wrote to a new partition before the consumer started at its end"},
+    {"delivery-limit", "they reached group.share.delivery.count.limit, and the group has no dead-letter topic"},
 }};
 
 std::string scaling_mark(const Impact& impact, std::string_view key) {
@@ -49,7 +50,9 @@ std::string record_clauses(const Impact& impact) {
   }
   if (impact.records_expired > 0) text += fmt::format("; {} removed by retention unread", impact.records_expired);
   if (const std::int64_t skipped = impact.records_skipped.value_or(0); skipped > 0)
-    text += fmt::format("; {} skipped by an offset reset", skipped);
+    text += fmt::format(
+        "; {} skipped{}", skipped,
+        std::ranges::count(impact.skipped, SkipCause::delivery_limit, &Skip::cause) > 0 ? "" : " by an offset reset");
   for (const Backlog& one : impact.backlogs) text += fmt::format("; {} not yet read by \"{}\"", one.records, one.consumer);
   if (impact.records_duplicated > 0)
     text += fmt::format("; {} duplicated", impact.records_duplicated) + scaling_mark(impact, "records_duplicated");

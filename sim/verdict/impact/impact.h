@@ -89,7 +89,8 @@ enum class SkipCause : std::uint8_t {
   no_committed_offset,
   out_of_range,
   corrupt_batch,
-  new_partition
+  new_partition,
+  delivery_limit,  // of a share group; this is no offset reset
 };
 
 // Records that were in the log when an offset reset moved a consumer past them. In real units, also in a scaled run.

@@ -126,7 +126,7 @@ class Figures(unittest.TestCase):
         self.assertAlmostEqual(impact["records_skipped"], 133, delta=3)
         self.assertEqual(impact["skipped_by_cause"], {"offsets-expired": impact["records_skipped"]})
         self.assertIn("offsets.retention.minutes", self.violation(away() + "skipped_max = 100", "skipped_max")["what"])
-        self.assertIn("skipped by offset resets: offsets-expired", self.squall(away(), "sweep", "--seeds", "1..1"))
+        self.assertIn("skipped by consumers: offsets-expired", self.squall(away(), "sweep", "--seeds", "1..1"))
         self.assertEqual(self.impact(away(config="offsets.retention.minutes = 60"))["records_skipped"], 0)
 
     def test_other_resets_have_their_own_causes(self):

@@ -197,6 +197,14 @@ TEST_F(PartitionInvariants, FollowerMustNotRunAheadOfTheHighWatermark) {
   expect_violation("isr_has_committed", "no leader has committed more than 0");
 }
 
+TEST_F(PartitionInvariants, ALeaderThatDroppedTransactionStatesKeepsItsHighWatermarkAsAFollower) {
+  monitor.drops_states(Offset{27});
+  monitor.follows(two, LeaderEpoch{0}, Offset{27});
+  expect_none();
+  monitor.follows(two, LeaderEpoch{0}, Offset{28});
+  expect_violation("isr_has_committed", "no leader has committed more than 27");
+}
+
 TEST_F(PartitionInvariants, FollowerMustNotAppendToADivergedTail) {
   commit(two, {one, two});
   monitor.leader_appended(two, LeaderEpoch{1}, batch(0, 1));

@@ -38,6 +38,7 @@ TableExample table_example(std::string_view name) {
       {"producer", {"workload[1]", workload + "produce = 't'\n"}},
       {"consumer", {"workload[1]", workload + "consume = 't'\n"}},
       {"group member", {"workload[1]", workload + "consume = 't'\ngroup = 'g'\n"}},
+      {"share group member", {"workload[1]", workload + "consume = 't'\ngroup = 'g'\nprotocol = 'share'\n"}},
       {"admin client", {"workload[1]", workload + "admin = 't'\noperations = ['describe']\n"}},
       {"znode client", {"workload[1]", "[cluster]\nensemble = 3\n[[workload]]\nznodes = '/a'\n"}},
       {"transactional producer", {"workload[1]", workload + "transactions = 't'\n"}},

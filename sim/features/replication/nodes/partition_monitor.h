@@ -122,6 +122,8 @@ class PartitionMonitor {
   // ---- decisions ----
   void leads(const LeaderView& leader, Offset high_watermark);
   void follows(NodeId node, LeaderEpoch epoch, Offset high_watermark);
+  // A leader that is still offline raises its high watermark, to drop the transaction states below `end`.
+  void drops_states(Offset end) { high_watermark_max_ = std::max(high_watermark_max_, end); }
   // The leader of `epoch` has counted `fetch` as a follower's progress.
   void fetch_counted(NodeId leader, LeaderEpoch epoch, const broker::ObservedFetch& fetch);
   void high_watermark_advanced(const LeaderView& leader, Offset high_watermark);

@@ -24,7 +24,8 @@ Duration sample_share_brokers(Draft& draft, const Choices& choices) {
     config.number("share.coordinator.snapshot.update.records.per.snapshot", choices.one_of("updates", {0, 1, 3, 20}));
   config.millis("share.coordinator.write.timeout.ms", draft.timeout(choices, "write timeout", 80, 400));
   const Duration session = draft.timeout(choices, "session", 100, 400);
-  config.millis("group.share.session.timeout.ms", session);
+  config.millis("group.share.session.timeout.ms", session).number("group.share.min.session.timeout.ms", 1);
+  config.number("group.share.min.heartbeat.interval.ms", 1).number("group.share.min.record.lock.duration.ms", 1000);
   config.millis("group.share.heartbeat.interval.ms", session * choices.between("heartbeat", 10, 25) / 100);
   config.millis("group.share.initialize.retry.interval.ms", draft.timer(choices, "state check", 100, 600));
   config.number("group.share.delivery.count.limit", choices.one_of("delivery limit", {2, 3, 3, 5, 10}));
@@ -94,6 +95,7 @@ void add_share_groups(Draft& draft, const Choices& choices) {
   group.words("consume", topics).word("group", "workers").word("protocol", "share");
   if (choices.percent("latest", 15)) group.word("from", "latest");
   if (choices.percent("committed", draft.has_transactions ? 75 : 15)) group.word("isolation", "read_committed");
+  if (choices.percent("backlog", 25)) group.time("start", draft.duration * choices.between("start", 20, 70) / 100);
   if (choices.percent("dead letters", 35)) group.word("dead_letters", "dlq.workers");
   for (std::int64_t number = 1; number <= choices.one_of("workloads", {1, 1, 2}); ++number) {
     const std::string name = "workers " + std::to_string(number);

@@ -24,7 +24,7 @@ void add_share_keys(Keys& keys, WorkloadSpec& workload) {
   keys.under(share_member_keys);
   keys.add("release", &spec.release, probability(), "0",
            "probability that a member releases a record, which is then delivered again");
-  keys.add("reject", &spec.reject, probability(), "0", "probability that a member rejects a record");
+  keys.add("reject", &spec.reject, probability(), "0", "probability that a member rejects a record that it does not release");
   keys.add("renew", &spec.renew, flag(), "false", "a member renews its locks while it works");
   keys.add("acquire", &spec.acquire, words({"batch_optimized", "record_limit"}), "batch_optimized",
            "share.acquire.mode: with record_limit, a fetch never exceeds `poll_records`");

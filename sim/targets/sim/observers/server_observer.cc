@@ -257,6 +257,7 @@ void ServerObserver::event(const runtime::ProductEvent& event) {
           replica != nullptr && is_checked() && is_observed(replica->partition, Resume::no))
         check_producers(*replica);
       return;
+    case EventName::records_lost: return records_lost(event);
     case EventName::log_moved: return log_moved(event);
     case EventName::log_recovered: return log_recovered(event);
     case EventName::log_damaged: return log_damaged(event);
@@ -322,6 +323,16 @@ std::vector<std::string> ServerObserver::paths_of_log(std::string_view name) con
     if (machine_.disk(path).names().find(path) != nullptr) paths.push_back(std::move(path));
   }
   return paths;
+}
+
+void ServerObserver::records_lost(const runtime::ProductEvent& event) {
+  const auto name = log::parse_directory_name(event.text("partition").value_or(""));
+  const bool is_accepted = log::parse_damage_kind(event.text("reason").value_or("")).has_value();
+  if (!is_checked() || !is_accepted || !name || name->topic != protocol::transaction_state_topic_name) return;
+  const broker::Partition* const partition = broker_->partition(name->topic, name->partition.value());
+  PartitionMonitor* const monitor = partition == nullptr ? nullptr : cluster_.find(partition_key_of(*partition));
+  const std::int64_t to = event.number("to").value_or(-1);
+  if (monitor != nullptr) monitor->drops_states(Offset{to < 0 ? event.number("from").value_or(0) : to});
 }
 
 void ServerObserver::log_recovered(const runtime::ProductEvent& event) {

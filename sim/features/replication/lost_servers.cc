@@ -34,6 +34,11 @@ class LostServers::Watch {
   }
 
   void follow_cluster() {
+    // A server may be down when it is lost, and have been the only one to know the last decisions.
+    auto& known = cluster_.image_at_loss;
+    if (auto newest = cluster_.newest_image();
+        newest != nullptr && !cluster_.znodes_decide && (known == nullptr || newest->end_offset > known->end_offset))
+      known = std::move(newest);
     if (cluster_.plan.dynamic_voters) {
       if (auto voters = cluster_.view().voters(); !voters.empty()) voters_ = std::move(voters);
     }

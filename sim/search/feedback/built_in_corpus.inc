@@ -1,5 +1,5 @@
 // Written by tools/checks/fuzz_coverage.py --distil, except for the seeds below 100, each of which catches a written mutant,
-// and the runs for kubernetes, which come from `squall fuzz --save-corpus`.
+// and the runs for kubernetes and share, which come from `squall fuzz --save-corpus`.
 R"(
 {"focus":"security","seed":763000601,"run_seed":763000601}
 {"focus":"all","seed":761000061,"run_seed":462049,"resamples":[{"prefix":"fault/2/","seed":905241},{"prefix":"disk patterns/","seed":976546}]}
@@ -7,6 +7,7 @@ R"(
 {"focus":"tiered","seed":761000072,"run_seed":990580,"resamples":[{"prefix":"fault/6/","seed":109125},{"prefix":"ensemble/","seed":558604}],"continuations":[{"at_ns":5032742851,"node":"broker-1","partition":"","seed":125980},{"at_ns":7867749267,"node":"broker-1","partition":"","seed":506221}]}
 {"focus":"link","seed":761000472,"run_seed":761000472,"continuations":[{"at_ns":11874951846,"node":"destination-1","partition":"","seed":521131}]}
 {"focus":"all","seed":761000364,"run_seed":629291,"resamples":[{"prefix":"fault/","seed":216077},{"prefix":"client options/","seed":657449}]}
+{"focus":"share","seed":880000414,"run_seed":880000414}
 {"focus":"groups","seed":761000121,"run_seed":761000121,"continuations":[{"at_ns":7947989845,"node":"broker-3","partition":"orders-0","seed":557883}]}
 {"focus":"quorum","seed":761000201,"run_seed":864775,"resamples":[{"prefix":"fault/","seed":535486}],"continuations":[{"at_ns":5733863858,"node":"controller-3","partition":"","seed":258463}]}
 {"focus":"security","seed":761000535,"run_seed":124248,"resamples":[{"prefix":"fault/","seed":507307}]}
@@ -17,6 +18,7 @@ R"(
 {"focus":"link","seed":761000338,"run_seed":761000338}
 {"focus":"all","seed":763000234,"run_seed":763000234}
 {"focus":"all","seed":761000246,"run_seed":761000246}
+{"focus":"share","seed":880000121,"run_seed":880000121}
 {"focus":"storage","seed":763000189,"run_seed":239053,"resamples":[{"prefix":"fault/","seed":832461}]}
 {"focus":"all","seed":761000331,"run_seed":907825,"resamples":[{"prefix":"fault/12/","seed":869017}]}
 {"focus":"zookeeper","seed":763000474,"run_seed":763000474}
@@ -27,6 +29,7 @@ R"(
 {"focus":"link","seed":763000367,"run_seed":763000367}
 {"focus":"all","seed":761000581,"run_seed":761000581}
 {"focus":"tiered","seed":763000064,"run_seed":763000064}
+{"focus":"share","seed":880000612,"run_seed":880000612}
 {"focus":"all","seed":763000141,"run_seed":763000141}
 {"focus":"compaction","seed":763000331,"run_seed":763000331,"continuations":[{"at_ns":4987975095,"node":"broker-1","partition":"orders-1","seed":75902}]}
 {"focus":"groups","seed":761000121,"run_seed":382013,"resamples":[{"prefix":"fault/","seed":844516}]}
@@ -37,6 +40,7 @@ R"(
 {"focus":"compaction","seed":761000422,"run_seed":575450,"resamples":[{"prefix":"fault/15/","seed":207804}],"continuations":[{"at_ns":646689625,"node":"broker-1","partition":"orders-0","seed":784464}]}
 {"focus":"storage","seed":763000172,"run_seed":763000172}
 {"focus":"security","seed":761000519,"run_seed":761000519,"continuations":[{"at_ns":3253141159,"node":"broker-1","partition":"","seed":486164}]}
+{"focus":"share","seed":880000669,"run_seed":880000669}
 {"focus":"groups","seed":761000007,"run_seed":626148,"resamples":[{"prefix":"fault/","seed":885861}]}
 {"focus":"link","seed":761000236,"run_seed":761000236,"continuations":[{"at_ns":12109424807,"node":"destination-1","partition":"","seed":281473},{"at_ns":16165482094,"node":"destination-1","partition":"","seed":40204}]}
 {"focus":"quorum","seed":761000495,"run_seed":761000495}
@@ -47,6 +51,7 @@ R"(
 {"focus":"all","seed":761000061,"run_seed":722745,"resamples":[{"prefix":"fault/2/","seed":905241}],"continuations":[{"at_ns":1167300149,"node":"controller-1","partition":"","seed":380029},{"at_ns":2380321401,"node":"controller-1","partition":"","seed":714189}]}
 {"focus":"all","seed":761000246,"run_seed":896762,"resamples":[{"prefix":"fault/","seed":884935},{"prefix":"znodes/","seed":266262},{"prefix":"fault/5/","seed":599739}]}
 {"focus":"all","seed":763000306,"run_seed":763000306,"continuations":[{"at_ns":15803107699,"node":"broker-3","partition":"orders-0","seed":718142}]}
+{"focus":"share","seed":880000311,"run_seed":880000311}
 {"focus":"all","seed":763000886,"run_seed":763000886}
 {"focus":"tiered","seed":761000394,"run_seed":677352,"resamples":[{"prefix":"fault/","seed":823114}]}
 {"focus":"tiered","seed":761000234,"run_seed":10621,"resamples":[{"prefix":"existing data/","seed":82210},{"prefix":"fault/","seed":573532}],"continuations":[{"at_ns":9551284128,"node":"broker-1","partition":"__remote_log_metadata-0","seed":877345},{"at_ns":11655366989,"node":"broker-2","partition":"orders-0","seed":449728}]}
@@ -57,6 +62,7 @@ R"(
 {"focus":"all","seed":763000304,"run_seed":763000304}
 {"focus":"all","seed":761000061,"run_seed":120647,"resamples":[{"prefix":"fault/","seed":501585}],"continuations":[{"at_ns":4002256469,"node":"broker-1","partition":"api-2-1-1-3-0","seed":208421},{"at_ns":5244381965,"node":"broker-2","partition":"api-2-1-1-3-0","seed":484633}]}
 {"focus":"compaction","seed":763000215,"run_seed":763000215}
+{"focus":"share","seed":880000504,"run_seed":37793,"resamples":[{"prefix":"replication/","seed":724308}]}
 {"focus":"zookeeper","seed":761000260,"run_seed":936609,"resamples":[{"prefix":"fault/6/","seed":930975}]}
 {"focus":"tiered","seed":763000350,"run_seed":763000350}
 {"focus":"all","seed":761000503,"run_seed":610242,"resamples":[{"prefix":"fault/","seed":928833}]}
@@ -67,6 +73,7 @@ R"(
 {"focus":"zookeeper","seed":20,"run_seed":20}
 {"focus":"security","seed":14,"run_seed":14}
 {"focus":"quorum","seed":23,"run_seed":23}
+{"focus":"share","seed":880000595,"run_seed":880000595}
 {"focus":"tiered","seed":761000523,"run_seed":939000,"resamples":[{"prefix":"fault/9/","seed":967304},{"prefix":"znodes/","seed":661951}]}
 {"focus":"quorum","seed":763000029,"run_seed":763000029}
 {"focus":"groups","seed":763000430,"run_seed":169467,"resamples":[{"prefix":"transactions/","seed":861731}]}
@@ -77,6 +84,7 @@ R"(
 {"focus":"quorum","seed":763000681,"run_seed":763000681}
 {"focus":"all","seed":761000246,"run_seed":53919,"resamples":[{"prefix":"fault/","seed":929904},{"prefix":"patterns/","seed":964647},{"prefix":"existing data/","seed":847148}]}
 {"focus":"groups","seed":761000436,"run_seed":761000436}
+{"focus":"share","seed":880000214,"run_seed":880000214}
 {"focus":"storage","seed":761000552,"run_seed":359471,"resamples":[{"prefix":"fault/","seed":505338},{"prefix":"fault/3/","seed":554367}]}
 {"focus":"replication","seed":763000579,"run_seed":763000579}
 {"focus":"large","seed":763000026,"run_seed":763000026,"continuations":[{"at_ns":2286000000,"node":"broker-1","partition":"","seed":496434}]}
@@ -87,6 +95,7 @@ R"(
 {"focus":"storage","seed":761000136,"run_seed":761000136,"continuations":[{"at_ns":1762917262,"node":"broker-2","partition":"","seed":141517}]}
 {"focus":"tiered","seed":761000005,"run_seed":246626,"resamples":[{"prefix":"fault/2/","seed":451773}],"continuations":[{"at_ns":12857993324,"node":"broker-1","partition":"","seed":235319},{"at_ns":12864244208,"node":"broker-1","partition":"","seed":644194}]}
 {"focus":"storage","seed":761000574,"run_seed":761000574,"continuations":[{"at_ns":2643201109,"node":"broker-3","partition":"orders-1","seed":245150},{"at_ns":4009686039,"node":"broker-3","partition":"orders-0","seed":820123}]}
+{"focus":"share","seed":880000742,"run_seed":880000742}
 {"focus":"transactions","seed":761000028,"run_seed":823810,"resamples":[{"prefix":"fault/","seed":149041}]}
 {"focus":"compaction","seed":761000471,"run_seed":171906,"resamples":[{"prefix":"brokers/","seed":357375}]}
 {"focus":"replication","seed":761000046,"run_seed":761000046}
@@ -97,6 +106,7 @@ R"(
 {"focus":"all","seed":761000001,"run_seed":95459,"resamples":[{"prefix":"admin/","seed":970081}]}
 {"focus":"link","seed":761000111,"run_seed":593824,"resamples":[{"prefix":"fault/2/","seed":123847}]}
 {"focus":"all","seed":761000311,"run_seed":862930,"resamples":[{"prefix":"fault/","seed":541579}],"continuations":[{"at_ns":2341993154,"node":"controller-3","partition":"","seed":168466}]}
+{"focus":"share","seed":880000527,"run_seed":744881,"resamples":[{"prefix":"fault/13/","seed":706137}]}
 {"focus":"all","seed":761000478,"run_seed":761000478,"continuations":[{"at_ns":224926858,"node":"zookeeper-4","partition":"","seed":703806},{"at_ns":1067668889,"node":"zookeeper-5","partition":"","seed":759235}]}
 {"focus":"tiered","seed":761000072,"run_seed":371253,"resamples":[{"prefix":"fault/1/","seed":572611}]}
 {"focus":"tiered","seed":761000234,"run_seed":27361,"resamples":[{"prefix":"existing data/","seed":82210},{"prefix":"fault/","seed":244396}]}
@@ -107,6 +117,7 @@ R"(
 {"focus":"security","seed":763000427,"run_seed":763000427,"continuations":[{"at_ns":5083999995,"node":"broker-1","partition":"","seed":503040}]}
 {"focus":"storage","seed":763000189,"run_seed":763000189,"continuations":[{"at_ns":5335215785,"node":"broker-3","partition":"","seed":308996}]}
 {"focus":"security","seed":763000633,"run_seed":763000633}
+{"focus":"share","seed":880000143,"run_seed":33704,"resamples":[{"prefix":"fault/","seed":88448}]}
 {"focus":"groups","seed":761000536,"run_seed":761000536,"continuations":[{"at_ns":585237505,"node":"broker-1","partition":"orders-1","seed":907217}]}
 {"focus":"compaction","seed":761000162,"run_seed":761000162,"continuations":[{"at_ns":5654702157,"node":"broker-1","partition":"orders-0","seed":310554}]}
 {"focus":"zookeeper","seed":763000073,"run_seed":606543,"resamples":[{"prefix":"fault/5/","seed":537531}]}
@@ -117,6 +128,7 @@ R"(
 {"focus":"groups","seed":763000430,"run_seed":763000430}
 {"focus":"storage","seed":763000013,"run_seed":763000013}
 {"focus":"compaction","seed":761000576,"run_seed":540694,"resamples":[{"prefix":"fault/","seed":653055}]}
+{"focus":"share","seed":880000047,"run_seed":263542,"resamples":[{"prefix":"migration/","seed":414542}]}
 {"focus":"zookeeper","seed":763000789,"run_seed":763000789}
 {"focus":"tiered","seed":761000234,"run_seed":790307,"resamples":[{"prefix":"fault/","seed":1637}]}
 {"focus":"security","seed":761000327,"run_seed":465642,"resamples":[{"prefix":"brokers/","seed":57623}],"continuations":[{"at_ns":2418079324,"node":"broker-1","partition":"","seed":432679}]}
@@ -127,6 +139,7 @@ R"(
 {"focus":"groups","seed":763000257,"run_seed":763000257}
 {"focus":"tiered","seed":763000110,"run_seed":763000110}
 {"focus":"all","seed":763000024,"run_seed":763000024,"continuations":[{"at_ns":227912371,"node":"broker-1","partition":"","seed":321630},{"at_ns":719587839,"node":"broker-1","partition":"","seed":392493}]}
+{"focus":"share","seed":880000567,"run_seed":880000567}
 {"focus":"all","seed":763000555,"run_seed":763000555}
 {"focus":"link","seed":763000376,"run_seed":763000376}
 {"focus":"all","seed":761000025,"run_seed":761000025}
@@ -137,6 +150,7 @@ R"(
 {"focus":"all","seed":761000467,"run_seed":401699,"resamples":[{"prefix":"brokers/","seed":546104}]}
 {"focus":"compaction","seed":763000319,"run_seed":763000319}
 {"focus":"tiered","seed":763000432,"run_seed":763000432,"continuations":[{"at_ns":4973415960,"node":"broker-3","partition":"orders-1","seed":777528}]}
+{"focus":"share","seed":880000246,"run_seed":880000246}
 {"focus":"replication","seed":761000094,"run_seed":667598,"resamples":[{"prefix":"fault/","seed":807433}]}
 {"focus":"tiered","seed":763000927,"run_seed":763000927}
 {"focus":"all","seed":761000372,"run_seed":706579,"resamples":[{"prefix":"fault/3/","seed":631789}]}
@@ -147,6 +161,7 @@ R"(
 {"focus":"transactions","seed":763000218,"run_seed":763000218}
 {"focus":"security","seed":761000055,"run_seed":761000055,"continuations":[{"at_ns":7112236615,"node":"controller-1","partition":"","seed":805060}]}
 {"focus":"all","seed":763000557,"run_seed":763000557}
+{"focus":"share","seed":880000011,"run_seed":579168,"resamples":[{"prefix":"fault/","seed":465286},{"prefix":"fault/10/","seed":573239},{"prefix":"migration/","seed":653348}]}
 {"focus":"all","seed":761000246,"run_seed":954988,"resamples":[{"prefix":"fault/","seed":884935}]}
 {"focus":"quorum","seed":763000053,"run_seed":763000053}
 {"focus":"storage","seed":763000748,"run_seed":952467,"resamples":[{"prefix":"fault/6/","seed":223892}]}
@@ -157,6 +172,7 @@ R"(
 {"focus":"all","seed":761000246,"run_seed":645694,"resamples":[{"prefix":"fault/","seed":929904},{"prefix":"patterns/","seed":964647}]}
 {"focus":"zookeeper","seed":761000099,"run_seed":761000099,"continuations":[{"at_ns":9196479403,"node":"broker-2","partition":"","seed":597656}]}
 {"focus":"quorum","seed":763000438,"run_seed":763000438}
+{"focus":"share","seed":880000411,"run_seed":880000411}
 {"focus":"groups","seed":761000427,"run_seed":761000427,"continuations":[{"at_ns":2683046477,"node":"broker-1","partition":"","seed":357131},{"at_ns":1551908707,"node":"broker-1","partition":"orders-1","seed":258615}]}
 {"focus":"all","seed":763000690,"run_seed":763000690}
 {"focus":"all","seed":761000246,"run_seed":170331,"resamples":[{"prefix":"fault/","seed":884935},{"prefix":"fault/10/","seed":100823}],"continuations":[{"at_ns":421712492,"node":"broker-1","partition":"orders-0","seed":348315}]}
@@ -167,6 +183,7 @@ R"(
 {"focus":"all","seed":763000851,"run_seed":763000851}
 {"focus":"link","seed":761000374,"run_seed":761000374}
 {"focus":"link","seed":761000070,"run_seed":341251,"resamples":[{"prefix":"fault/10/","seed":502578}]}
+{"focus":"share","seed":880000535,"run_seed":880000535}
 {"focus":"all","seed":761000315,"run_seed":761000315,"continuations":[{"at_ns":2904517026,"node":"broker-2","partition":"orders-1","seed":976644}]}
 {"focus":"compaction","seed":761000336,"run_seed":810224,"resamples":[{"prefix":"fault/10/","seed":200579}]}
 {"focus":"quorum","seed":763000864,"run_seed":763000864}
@@ -177,6 +194,7 @@ R"(
 {"focus":"security","seed":761000327,"run_seed":761000327}
 {"focus":"groups","seed":761000121,"run_seed":691654,"resamples":[{"prefix":"fault/2/","seed":623369}],"continuations":[{"at_ns":11398717839,"node":"broker-3","partition":"__consumer_offsets-0","seed":153941}]}
 {"focus":"zookeeper","seed":761000542,"run_seed":761000542}
+{"focus":"share","seed":880000018,"run_seed":749785,"resamples":[{"prefix":"fault/","seed":56346}]}
 {"focus":"tiered","seed":761000083,"run_seed":13991,"resamples":[{"prefix":"fault/2/","seed":837513}],"continuations":[{"at_ns":6624579515,"node":"broker-2","partition":"","seed":32297}]}
 {"focus":"all","seed":761000092,"run_seed":761000092,"continuations":[{"at_ns":2059711575,"node":"zookeeper-2","partition":"","seed":359666}]}
 {"focus":"link","seed":761000521,"run_seed":761000521}
@@ -187,6 +205,7 @@ R"(
 {"focus":"groups","seed":761000451,"run_seed":911357,"resamples":[{"prefix":"fault/","seed":770673}]}
 {"focus":"zookeeper","seed":761000260,"run_seed":937451,"resamples":[{"prefix":"fault/","seed":837062}]}
 {"focus":"all","seed":763000733,"run_seed":763000733}
+{"focus":"share","seed":880000535,"run_seed":528256,"resamples":[{"prefix":"fault/9/","seed":411631}]}
 {"focus":"all","seed":763000836,"run_seed":763000836}
 {"focus":"zookeeper","seed":763000393,"run_seed":763000393}
 {"focus":"all","seed":763000478,"run_seed":763000478}
@@ -197,6 +216,7 @@ R"(
 {"focus":"all","seed":763000912,"run_seed":763000912}
 {"focus":"replication","seed":763000203,"run_seed":763000203}
 {"focus":"quorum","seed":761000495,"run_seed":102468,"resamples":[{"prefix":"fault/","seed":754415},{"prefix":"large/","seed":129306}]}
+{"focus":"share","seed":880000454,"run_seed":880000454}
 {"focus":"storage","seed":763000825,"run_seed":763000825}
 {"focus":"tiered","seed":763000232,"run_seed":763000232,"continuations":[{"at_ns":5380924855,"node":"broker-1","partition":"orders-0","seed":168672}]}
 {"focus":"compaction","seed":761000416,"run_seed":761000416,"continuations":[{"at_ns":10466024609,"node":"broker-1","partition":"api-6-1-1-9-0","seed":607214},{"at_ns":12607652519,"node":"broker-1","partition":"users-0","seed":390881},{"at_ns":19291839950,"node":"broker-1","partition":"users-0","seed":121029}]}

@@ -50,7 +50,10 @@ bool has_read_only_mirror(const Cluster& cluster, NodeIndex server) {
 
 bool is_group_api(ApiKey api) { return client_api_of(std::to_underlying(api)).timing == ApiTiming::of_group; }
 
-bool waits_for_offsets_topic(ApiKey api) { return client_api_of(std::to_underlying(api)).timing == ApiTiming::after_commit; }
+bool waits_for_coordinator_log(ApiKey api) {
+  const bool is_of_share_state = api >= ApiKey::initialize_share_group_state && api <= ApiKey::read_share_group_state_summary;
+  return is_of_share_state || client_api_of(std::to_underlying(api)).timing == ApiTiming::after_commit;
+}
 
 bool is_transaction_api(ApiKey api) { return api >= ApiKey::add_partitions_to_txn && api <= ApiKey::txn_offset_commit; }
 
@@ -368,7 +371,7 @@ void ExchangeWatch::judge_duration(const Exchange& exchange, const ResponseSumma
   const bool needs_followers = exchange.api == ApiKey::produce || exchange.api == ApiKey::delete_records;
   // Other requests may wait for a long poll of the metadata log.
   Duration wait = needs_followers ? allowances.replication : std::chrono::seconds{1};
-  if (waits_for_offsets_topic(exchange.api)) wait = std::max(wait, allowances.replication);
+  if (waits_for_coordinator_log(exchange.api)) wait = std::max(wait, allowances.replication);
   if (exchange.api == ApiKey::list_offsets) wait += store_read_time(cluster_.plan);
   // It may wait for the previous transaction's markers and its last state record, and then for its own writes.
   if (has_transactional_id(exchange) || is_transaction_api(exchange.api))

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "broker/share/core/state_store.h"
 
 namespace squall::broker::share {

@@ -126,6 +126,7 @@ ShareAdmin::Outcome ShareAdmin::skip_existing_data(Instant deadline) {
 }
 
 bool ShareAdmin::read_start_offsets(Instant deadline) {
+  group_.without_lag().clear();
   protocol::DescribeShareGroupOffsetsRequest request;
   request.groups.push_back({group_.name(), std::nullopt});
   const auto code_of = [](const protocol::DescribeShareGroupOffsetsResponse& response) {
@@ -136,8 +137,10 @@ bool ShareAdmin::read_start_offsets(Instant deadline) {
   if (!response) return false;
   for (const auto& topic : response->groups.front().topics) {
     for (const auto& partition : topic.partitions) {
-      if (partition.start_offset >= 0 && group_.uses(topic.topic_name))
-        group_.saw_start({topic.topic_name, PartitionIndex{partition.partition_index}}, partition.start_offset);
+      if (partition.start_offset < 0 || !group_.uses(topic.topic_name)) continue;
+      const client::TopicPartition name{topic.topic_name, PartitionIndex{partition.partition_index}};
+      group_.saw_start(name, partition.start_offset);
+      if (partition.lag == 0 && partition.error_code == 0) group_.without_lag().insert(name);
     }
   }
   return true;

@@ -189,6 +189,20 @@ class ShareFeature {
     return records;
   }
 
+  // Apache Kafka stores the start offset from before each acknowledgement, so an idle group's stays behind.
+  static void infer_start_offsets(ShareGroup& group, const Logs& logs) {
+    for (const auto& [name, log] : logs) {
+      const ShareHistory& history = group.history(name);
+      std::int64_t start = history.start();
+      for (const SeenRecord& record : log.records) {
+        if (record.offset < start) continue;
+        if (!group.without_lag().contains(name) && !history.is_confirmed_finished(record.offset)) break;
+        start = record.offset + 1;
+      }
+      group.saw_start(name, start);
+    }
+  }
+
   // The time limit starts again for as long as the group advances. A dead member's locks and session must end first.
   void await_progress(ShareGroup& group, const Logs& logs) {
     const broker::BrokerConfig& config = *cluster_.servers.front().config;
@@ -199,6 +213,7 @@ class ShareFeature {
     for (std::int64_t left = INT64_MAX; !run_.stopped();) {
       with_admin(group, "share groups catch up", settle_limit,
                  [](ShareAdmin& admin, Instant deadline) { (void)admin.read_start_offsets(deadline); });
+      if (cluster_.inspector == nullptr) infer_start_offsets(group, logs);
       if (const std::int64_t now_left = unfinished(group, logs); now_left < std::exchange(left, now_left))
         advanced = cluster_.now();
       if (left == 0) return;
@@ -221,6 +236,8 @@ class ShareFeature {
                  }
                });
     await_progress(group, *logs);
+    if (cluster_.inspector == nullptr && !group.dead_letter_topic().empty())  // the last letters may still be on their way
+      run_.driver.run_until("share groups catch up", cluster_.now() + std::chrono::seconds{5}, nullptr);
     const auto letters = std::make_shared<std::optional<std::map<client::TopicPartition, std::vector<SeenRecord>>>>();
     if (!group.dead_letter_topic().empty() && !run_.stopped())
       with_admin(group, "share groups catch up", advancing_task_limit,

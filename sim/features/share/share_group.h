@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -40,6 +41,8 @@ class ShareGroup {
   [[nodiscard]] ShareTotals& totals() { return totals_; }
 
   void acquired(const client::TopicPartition& partition, const Acquisition& acquisition);
+  // The partitions whose last reported lag is 0.
+  [[nodiscard]] std::set<client::TopicPartition>& without_lag() { return without_lag_; }
   // When the first lock of each working member ends, by the member's name.
   [[nodiscard]] std::map<std::string, Instant>& lock_ends() { return lock_ends_; }
   // Call it after the members have finished records, or the start offset has moved.
@@ -55,6 +58,7 @@ class ShareGroup {
   std::string name_;
   ShareTotals totals_;
   Histories histories_;
+  std::set<client::TopicPartition> without_lag_;
   std::map<std::string, Instant> lock_ends_;
 };
 

@@ -100,6 +100,7 @@ class ShareHistory {
   void judge_dead_letters(std::span<const SeenRecord> log, std::span<const SeenRecord> letters);
 
   [[nodiscard]] std::int64_t start() const { return start_; }  // the highest that was seen; -1: none
+  [[nodiscard]] bool is_confirmed_finished(std::int64_t offset) const { return find(offset).finished_at != end_of_time; }
   // The oldest record that no member has finished, and how many later ones they have.
   [[nodiscard]] std::optional<std::int64_t> position() const { return position_; }
   [[nodiscard]] std::int64_t finished_ahead() const { return finished_ahead_; }

@@ -13,6 +13,9 @@ QUICK_COORDINATORS: Mapping[str, object] = {
     "group.initial.rebalance.delay.ms": 0,
     "group.consumer.heartbeat.interval.ms": 500,
     "group.consumer.min.heartbeat.interval.ms": 100,
+    "share.coordinator.state.topic.num.partitions": 1,
+    "group.share.heartbeat.interval.ms": 500,
+    "group.share.min.heartbeat.interval.ms": 100,
 }
 
 

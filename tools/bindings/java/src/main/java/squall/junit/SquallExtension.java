@@ -23,7 +23,10 @@ public abstract class SquallExtension implements BeforeAllCallback, BeforeEachCa
       "transaction.state.log.num.partitions", 1,
       "group.initial.rebalance.delay.ms", 0,
       "group.consumer.heartbeat.interval.ms", 500,
-      "group.consumer.min.heartbeat.interval.ms", 100);
+      "group.consumer.min.heartbeat.interval.ms", 100,
+      "share.coordinator.state.topic.num.partitions", 1,
+      "group.share.heartbeat.interval.ms", 500,
+      "group.share.min.heartbeat.interval.ms", 100);
 
   private final Deque<Runnable> clientClosers = new ArrayDeque<>();
   private volatile ServerProcess server;

@@ -37,7 +37,7 @@ VERDICTS = [
     ("crashes", "--rate 2/s --faults commit-errors", 1, "SIGSEGV ended it.*FAILED: crashed, in run 1"),
     ("crashes", "--rate 2/s --faults commit-errors --allow crashed", 0, "warnings +crashed in 1 run"),
     ("crashes exits", "--rate 2/s --faults commit-errors", 0, r"exited_with_error in 1 run; to fail on it.*first seen: .*app-1"),
-    ("needs_a_field", "", 2, r"application_runs: .*fed topics +in\n.*scenario.toml --seed 1 --time real\n.*not isolated"),
+    ("needs_a_field", "", 2, r"application_runs: .*fed topics +in\n(?!.*--time real)"),
 ]
 # A file, its text, the command that builds it, the one that runs it, and a part of a frame.
 STACKS = [

@@ -28,9 +28,9 @@ constexpr Duration noticed_collection = std::chrono::milliseconds{25};  // half 
 constexpr Duration downtime_after_exit = std::chrono::seconds{1};
 
 std::int64_t cleaner_buffer_bytes(const broker::BrokerConfig& config) {
-  const bool has_cleaner =
-      config.is_broker && config.boolean("log.cleaner.enable") && config.integer("log.cleaner.threads") > 0;
-  return has_cleaner ? config.integer("log.cleaner.dedupe.buffer.size") : 0;
+  if (!config.is_broker || !config.boolean("log.cleaner.enable")) return 0;
+  // Each of Kafka's cleaner threads has one Java array.
+  return std::min(config.integer("log.cleaner.dedupe.buffer.size"), config.integer("log.cleaner.threads") * INT32_MAX);
 }
 
 // A quota alone adds no cores to the usual machine.

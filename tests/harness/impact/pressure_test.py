@@ -87,6 +87,10 @@ class Memory(Case):
         source = scenario('memory = "2GB", config.log.cleaner.dedupe.buffer.size = 1031500000', LEAK)
         self.assertIn("ran out of its heap of 1.07GB", self.squall(source, "run", code=1))
 
+    def test_a_cleaner_thread_has_at_most_2_gib(self):
+        (memory,) = self.impact(scenario(f'heap = "8GB", config.log.cleaner.dedupe.buffer.size = {2**63 - 1}', LEAK, duration="1s"))["memory"]
+        self.assertEqual(memory["holders"]["the log cleaner's buffer"], 2**31 - 1)
+
     def test_a_bound_names_what_fills_the_heap(self):
         source = scenario(f'heap = "64MB", {SMALL_CLEANER}', LEAK, 'expect.heap_max = "53%"')
         self.assertRegex(self.squall(source, "run", code=1), "(?s)FAILED: heap_max.*for producer ids")

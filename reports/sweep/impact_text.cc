@@ -299,7 +299,7 @@ std::string list_lines(JsonView summary, SummaryLength length) {
     return fmt::format("{} ({} in {})", text_of(one, "cause"), counted(integer_of(one, "records"), "record"), runs(one));
   };
   std::string text = list_line("loss by cause", summary["losses"], by_cause);
-  text += list_line("skipped by offset resets", summary["skipped"], by_cause);
+  text += list_line("skipped by consumers", summary["skipped"], by_cause);
   text += list_line("client errors", summary["errors"], [](JsonView one) {
     return fmt::format("{} {} ({})", integer_of(one, "count"), text_of(one, "name"), text_of(one, "client"));
   });
@@ -337,7 +337,7 @@ std::string loss_clause(JsonView summary) {
     text += fmt::format("; retention removed {}", counted(expired, "unread record"));
   }
   if (const std::int64_t skipped = integer_of(summary, "records_skipped"); skipped > 0) {
-    text += fmt::format("; offset resets skipped {}", counted(skipped, "record"));
+    text += fmt::format("; consumers skipped {}", counted(skipped, "record"));
   }
   for (const auto& [key, noun] :
        {std::pair{"transactions_torn", "torn transaction"}, std::pair{"transactions_lost", "lost transaction"},

@@ -23,6 +23,7 @@ COMPOSED = [
     (r"group\.consumer\.(?:min|max)\.(?:session\.timeout|heartbeat\.interval)\.ms", "broker/config/config_schema.cc", '"group.{{}}.{{}}{{}}"'),
     (r"group\.share\.(?:min|max)\.(?:(?:session\.timeout|heartbeat\.interval|record\.lock\.duration)\.ms|delivery\.count\.limit"
      r"|partition\.max\.record\.locks)", "broker/config/config_schema.cc", '"group.{{}}.{{}}{{}}"'),
+    (r"group\.share\.(.*)", "broker/share/share_node.cc", 'number("{0}")'),
     (r"share\.coordinator\.state\.topic\.(.*)", "broker/share/state_coordinator.cc", 'setting("{0}")'),
     (r"(quota|controller\.quota)\.window\.(num|size\.seconds)", "broker/quotas/client_quotas.cc", 'quota_window(config, "{0}")'),
     (r"remote\.log\.manager\.(?:copy|fetch)\.(max\.bytes\.per\.second)", "broker/config/tiered_settings.cc", 'prefix + "{0}"'),

@@ -325,16 +325,6 @@ std::vector<std::string> ServerObserver::paths_of_log(std::string_view name) con
   return paths;
 }
 
-void ServerObserver::records_lost(const runtime::ProductEvent& event) {
-  const auto name = log::parse_directory_name(event.text("partition").value_or(""));
-  const bool is_accepted = log::parse_damage_kind(event.text("reason").value_or("")).has_value();
-  if (!is_checked() || !is_accepted || !name || name->topic != protocol::transaction_state_topic_name) return;
-  const broker::Partition* const partition = broker_->partition(name->topic, name->partition.value());
-  PartitionMonitor* const monitor = partition == nullptr ? nullptr : cluster_.find(partition_key_of(*partition));
-  const std::int64_t to = event.number("to").value_or(-1);
-  if (monitor != nullptr) monitor->drops_states(Offset{to < 0 ? event.number("from").value_or(0) : to});
-}
-
 void ServerObserver::log_recovered(const runtime::ProductEvent& event) {
   if (!is_checked() || !failed_directories_.empty()) return;
   const std::string_view name = event.text("partition").value_or("");

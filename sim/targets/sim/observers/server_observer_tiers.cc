@@ -4,8 +4,11 @@
 #include "broker/broker.h"
 #include "broker/partition/partition.h"
 #include "core/base/reached.h"
+#include "core/log/damage/damage.h"
 #include "core/log/partition/log_state.h"
+#include "core/protocol/internal_topics.h"
 #include "sim/features/tiered/nodes/tier_monitor.h"
+#include "sim/targets/sim/observers/partition_facts.h"
 #include "sim/targets/sim/observers/server_observer.h"
 #include "sim/world/simulation.h"
 
@@ -94,6 +97,17 @@ void ServerObserver::local_start_moved(Replica& replica, Offset start) {
   }
   replica.files.start_at(start);
   replica.monitor.local_start_moved(id_, start);
+}
+
+// An accepted loss moves the start of a transaction state log.
+void ServerObserver::records_lost(const runtime::ProductEvent& event) {
+  const auto name = log::parse_directory_name(event.text("partition").value_or(""));
+  const bool is_accepted = log::parse_damage_kind(event.text("reason").value_or("")).has_value();
+  if (!is_checked() || !is_accepted || !name || name->topic != protocol::transaction_state_topic_name) return;
+  const broker::Partition* const partition = broker_->partition(name->topic, name->partition.value());
+  PartitionMonitor* const monitor = partition == nullptr ? nullptr : cluster_.find(partition_key_of(*partition));
+  const std::int64_t to = event.number("to").value_or(-1);
+  if (monitor != nullptr) monitor->drops_states(Offset{to < 0 ? event.number("from").value_or(0) : to});
 }
 
 LogStartMove ServerObserver::start_move(const Replica& replica, Offset from, Offset to) const {

@@ -19,7 +19,8 @@ POLICY_VIOLATION = 44
 # The APIs whose clients read the error from the top level. Those of the others read it from each partition, topic, group or resource.
 TOP_LEVEL = {"JoinGroup", "Heartbeat", "LeaveGroup", "SyncGroup", "ListGroups", "ApiVersions", "InitProducerId", "AddOffsetsToTxn", "EndTxn",
              "OffsetDelete", "DescribeCluster", "ListTransactions", "ConsumerGroupHeartbeat", "ListConfigResources", "DescribeQuorum",
-             "UpdateFeatures", "UnregisterBroker", "AlterPartitionReassignments", "ListPartitionReassignments"}
+             "UpdateFeatures", "UnregisterBroker", "AlterPartitionReassignments", "ListPartitionReassignments", "ShareGroupHeartbeat",
+             "ShareFetch", "ShareAcknowledge"}
 TOP_LEVEL_VERSIONS = {"OffsetFetch": range(2, 8), "FindCoordinator": range(4), "AddPartitionsToTxn": range(4, 9),
                       "DescribeLogDirs": range(3, 9), "ElectLeaders": range(1, 9)}
 

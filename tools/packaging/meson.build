@@ -4,7 +4,7 @@ source_root = meson.project_source_root()
 data_dir = 'share/squall'
 
 foreach suite : ['benchmarks', 'broker', 'compaction', 'compare', 'dense', 'examples', 'grey', 'groups', 'incidents', 'kubernetes', 'link', 'migration', 'quorum',
-    'replication', 'requests', 'security', 'tiered', 'transactions', 'zookeeper', 'zookeeper_mode']
+    'replication', 'requests', 'security', 'share', 'tiered', 'transactions', 'zookeeper', 'zookeeper_mode']
   install_subdir(source_root / 'scenarios' / suite, install_dir: data_dir / 'scenarios')
 endforeach
 install_subdir(source_root / 'tools/schedulers', install_dir: data_dir)

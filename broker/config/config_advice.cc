@@ -109,6 +109,10 @@ class ConfigAdviser {
       ordered(key("min."), key(""));
       ordered(key(""), key("max."));
     }
+    ordered("group.share.max.size", "group.share.max.share.sessions");
+    rejected_by_kafka(config_.integer("group.share.heartbeat.interval.ms") >= config_.integer("group.share.session.timeout.ms"),
+                      "group.share.heartbeat.interval.ms",
+                      "is not below group.share.session.timeout.ms, so members expire between heartbeats");
     ordered("group.min.session.timeout.ms", "group.max.session.timeout.ms");
     rejected_by_kafka(
         config_.integer("group.consumer.heartbeat.interval.ms") >= config_.integer("group.consumer.session.timeout.ms"),

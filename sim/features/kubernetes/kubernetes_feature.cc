@@ -64,6 +64,10 @@ class KubernetesFeature::Pods {
     }
     for (const EnsembleNode& server : cluster_.ensemble) follow(server.node);
     follow_misrouted_clients();
+    // A rolling restart goes on after the heal, and so do its changes of addresses.
+    if (!cluster_.healed || misrouted_clients().empty()) return;
+    reached<"regression: a client reaches the wrong server after the heal">();
+    reset_misrouted_clients();
   }
 
   // A preload restarts the servers.
@@ -74,9 +78,7 @@ class KubernetesFeature::Pods {
   void heal() {
     forget_restarts();
     for (const auto& [node, pod] : pods_) publish(node);
-    sim::Network& network = simulation_.network();
-    for (const sim::Stream* stream : misrouted_clients())
-      network.reset_connections(*stream->sides[0].node, *stream->sides[1].node, 0);
+    reset_misrouted_clients();
   }
 
   // The time limits of the recovery assume that a server restarts at once.
@@ -167,6 +169,11 @@ class KubernetesFeature::Pods {
         found.push_back(stream.get());
     }
     return found;
+  }
+
+  void reset_misrouted_clients() {
+    for (const sim::Stream* stream : misrouted_clients())
+      simulation_.network().reset_connections(*stream->sides[0].node, *stream->sides[1].node, 0);
   }
 
   // Most client libraries never notice. Such a connection is a part of the fault, so it lasts until the heal at most.

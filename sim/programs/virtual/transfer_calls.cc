@@ -140,6 +140,8 @@ CallState handle_read(Call& call) {
     if ((flags & MSG_ERRQUEUE) != 0) return call.returns(-EAGAIN);
     if (!socket->is_tcp()) return receive_datagrams(call, descriptor);
     if (const auto result = tcp_read_result(call, *descriptor)) return call.returns(*result);
+    // As TCP does without urgent data. A Unix socket says EOPNOTSUPP instead if the kernel lacks CONFIG_AF_UNIX_OOB.
+    if ((flags & MSG_OOB) != 0 && !is_ready(*descriptor, POLLPRI)) return call.returns(-EINVAL);
   }
   const bool is_empty = call.number == SYS_read && call[2] == 0;
   const bool blocks = !is_empty && (flags & (MSG_DONTWAIT | MSG_ERRQUEUE | MSG_OOB)) == 0 && is_blocking(*descriptor);

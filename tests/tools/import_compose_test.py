@@ -117,6 +117,18 @@ class Compose(ScratchCase):
         self.assertEqual((database["directory"], database["port"]), ("..", 5432))
         self.assertNotIn(str(self.folder), (self.folder / "out/compose.toml").read_text())
 
+    def test_postgresql_loses_options_that_name_files_of_the_container(self):
+        self.install("postgres")
+        text = BROKER + APP % "db" + "  db: {image: postgres, command: postgres -c config_file=/etc/pg.conf -c wal_level=logical}\n"
+        self.assertIn("the option config_file=/etc/pg.conf of db", self.notes(text, "ignored"))
+        self.assertEqual(self.applications()["db"]["command"][-3:], ["--fsync=off", "-c", "wal_level=logical"])
+
+    def test_a_link_is_a_dependency_with_an_alias(self):
+        self.imported(BROKER + "  app: {image: worker, command: 'true', links: ['kafka:bus']}\n"
+                               "  other: {build: ., command: 'true', environment: {BROKERS: 'bus:9092'}}\n")
+        self.assertEqual(set(self.applications()), {"app", "other"})
+        self.assertNotIn("bus", self.applications()["other"]["env"]["BROKERS"])
+
     def test_redis_keeps_its_options(self):
         text = BROKER + APP % "cache" + "  cache: {image: redis, command: redis-server /etc/r.conf --maxmemory 9mb, environment: [REDIS_ARGS=x]}\n"
         self.install("redis-server")

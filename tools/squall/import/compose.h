@@ -52,6 +52,7 @@ struct ComposeService {
   std::vector<std::int64_t> ports{};
   std::map<std::int64_t, std::int64_t> published{};  // from the host's port to its own
   std::vector<std::string> depends_on{};
+  std::map<std::string, std::string> link_aliases{};  // the names of services, by alias
   bool must_complete = false;
   std::vector<std::string> health_command{};
   std::int64_t replicas = 1;

@@ -314,6 +314,13 @@ class ComposeReader {
     const Yaml& source = service.source;
     const Yaml dependencies = as_mapping(source["depends_on"]);
     for (const auto& [name, how] : dependencies.members()) service.depends_on.push_back(name);
+    const Yaml links = source["links"];
+    for (const Yaml& link : links.items()) {
+      const std::string text = expand_(link);
+      const std::string name = text.substr(0, text.find(':'));
+      if (name != text) service.link_aliases.emplace(text.substr(name.size() + 1), name);
+      if (std::ranges::count(service.depends_on, name) == 0) service.depends_on.push_back(name);
+    }
     const Yaml test = source["healthcheck"]["test"];
     std::vector<std::string> words =
         test.kind() == Yaml::Kind::scalar ? std::vector<std::string>{"CMD-SHELL", expand_(test)} : words_of(test);
@@ -366,6 +373,12 @@ std::vector<ComposeService> read_compose(const std::vector<Yaml>& documents, Sav
         how.fail(fmt::format("{} depends on {}, which no file defines; add that file", service.name, name));
       if (how["condition"].text() == "service_completed_successfully") other->must_complete = true;
     }
+    for (const std::string& name : service.depends_on) {
+      if (std::ranges::count(services, name, &ComposeService::name) == 0)
+        service.source["links"].fail(fmt::format("{} links to {}, which no file defines; add that file", service.name, name));
+    }
+    for (const auto& [alias, name] : service.link_aliases)
+      std::ranges::find(services, name, &ComposeService::name)->host_names.insert(alias);
   }
   reader.add_notes(all);
   saved.note_unused(all, result);

@@ -231,7 +231,7 @@ class ApplicationWriter {
     result_.note_other_keys(
         service.source, "the service " + service.name,
         fmt::format(" image build command entrypoint working_dir environment env_file volumes ports expose hostname "
-                    "container_name networks depends_on healthcheck restart stop_signal stop_grace_period scale deploy "
+                    "container_name networks depends_on links healthcheck restart stop_signal stop_grace_period scale deploy "
                     "mem_limit profiles {}",
                     service.saved_image ? "user " : ""));
     std::string text = fmt::format("\n[[application]]\nname = {}\n", toml_text(application_name(service.name)));

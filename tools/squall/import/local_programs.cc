@@ -118,7 +118,15 @@ LocalProgram local_postgres(const ComposeService& service) {
       .port = 5432,
       .dropped = std::move(dropped)};
   const auto options = std::ranges::find_if(service.command, [](const std::string& word) { return word.starts_with('-'); });
-  if (!is_shell_line(service.command)) program.command.insert(program.command.end(), options, service.command.end());
+  for (auto word = options; word != service.command.end() && !is_shell_line(service.command); ++word) {
+    if (!word->contains("=/")) {
+      program.command.push_back(*word);
+      continue;
+    }
+    // It names a file of the container, such as config_file.
+    if (program.command.back() == "-c") program.command.pop_back();
+    program.dropped.push_back("the option " + *word);
+  }
   if (is_shell_line(service.command)) program.dropped.emplace_back("its command");
   if (folder.empty() && !is_on_path("postgres")) program.obstacle = "PostgreSQL is not installed";
   return program;

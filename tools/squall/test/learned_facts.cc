@@ -281,8 +281,9 @@ void describe_progress_checks(const Baseline& baseline, reports::TestSetup& setu
 void describe_last_error(const Baseline& baseline, reports::TestSetup& setup) {
   constexpr std::size_t size_max = 1'000;
   const std::vector<scenarios::OutputLine>& output = baseline.result.applications->output;
-  const auto last =
-      std::ranges::find(output.rbegin(), output.rend(), supervisor::OutputStream::error, &scenarios::OutputLine::stream);
+  const auto last = std::ranges::find_if(output.rbegin(), output.rend(), [](const scenarios::OutputLine& line) {
+    return line.stream == supervisor::OutputStream::error && line.text.find_first_not_of(" \t\r") != std::string::npos;
+  });
   if (last != output.rend())
     setup.learned.push_back(fmt::format("the last line on stderr of {}: {}", last->node, without_middle(last->text, size_max)));
 }

@@ -106,6 +106,14 @@ class LostServers::Watch {
             fmt::format("{} {} lost for good", fmt::join(loss_.servers, ", "), loss_.servers.size() == 1 ? "is" : "are")};
   }
 
+  // It grants no vote until it has fetched from a leader.
+  [[nodiscard]] bool is_blank_static_voter(const ServerNode& server) const {
+    const ServerInspector* const process =
+        voters_.empty() && atlas_.wipes(server.plan->id) > 0 ? cluster_.inspect(server) : nullptr;
+    const auto quorum = process == nullptr ? std::nullopt : process->quorum();
+    return quorum && quorum->log_end == Offset{0};
+  }
+
   [[nodiscard]] bool has_lost_quorum() const {
     if (cluster_.znodes_decide) return false;
     std::int64_t surplus = 0;
@@ -113,7 +121,10 @@ class LostServers::Watch {
       const bool votes =
           voters_.empty() ? server.plan->is_controller : std::ranges::count(voters_, server.plan->id, &VoterView::id) > 0;
       const bool has_new_disk = !voters_.empty() && atlas_.wipes(server.plan->id) > 0 && !cluster_.is_voter(server, voters_);
-      if (votes) surplus += server.lost || has_new_disk || atlas_.awaits_metadata_repair(server.plan->id) ? -1 : 1;
+      if (votes)
+        surplus +=
+            server.lost || has_new_disk || is_blank_static_voter(server) || atlas_.awaits_metadata_repair(server.plan->id) ? -1
+                                                                                                                           : 1;
     }
     return surplus <= 0;
   }

@@ -105,8 +105,10 @@ class ShareFeature {
   void waive(const WaiverRule& rule, PartitionId id, const WaiverCause& cause, SubjectRange offsets = {}) {
     for (ShareGroup& group : groups_) {
       for (const auto& [name, history] : group.histories()) {
+        // A group starts on a topic only when all its partitions have their states.
+        const bool is_initialised = &rule != &share_log_unavailable_waiver || history.start() >= 0;
         const ShareLogs logs{history.subject(), cluster_.plan.offsets_partition_of(group.name()),
-                             state_partition_of(group, name), group.dead_letter_topic()};
+                             is_initialised ? state_partition_of(group, name) : std::nullopt, group.dead_letter_topic()};
         waive_share_partition(run_.checks.waivers(), rule, logs, model_.history.partition(id).subject(offsets), cause);
       }
     }

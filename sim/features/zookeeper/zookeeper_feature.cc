@@ -61,7 +61,10 @@ class EnsembleWatch {
       if (event.text("role") != "leading") leading_since_.erase(event.node);
       // Before, two may both try to begin the same epoch: a majority follows one of them at most.
       if (number("serves") != 1) return;
-      checks_.one_leader.leads(event.node_name, number("epoch"), number("leader"));
+      // A follower knows its leader only by the name that it has dialled, which may lead to another pod.
+      const auto& pods = cluster_.scenario.kubernetes;
+      if (event.text("role") == "leading" || !pods || pods->old_address != "reused")
+        checks_.one_leader.leads(event.node_name, number("epoch"), number("leader"));
       checks_.list.waivers().close(zookeeper_server_wiped_waiver, {.node = event.node_name}, event.at);
     } else if (event.name == EventName::session_expired) {
       const auto leader = leading_since_.find(event.node);

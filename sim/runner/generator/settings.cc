@@ -27,6 +27,7 @@ bool may_recompress(const Draft& draft, const Topic* /*topic*/) { return draft.r
 bool tolerates_retention(const Draft& draft, const Topic* topic) {
   return !draft.tables.contains("store") && (topic == nullptr || topic == &draft.topics.front());
 }
+bool has_no_heap_limit(const Draft& draft, const Topic* /*topic*/) { return !draft.cluster.has("heap"); }
 bool needs_no_cleaner(const Draft& draft, const Topic* /*topic*/) { return !draft.config.has("log.cleaner.backoff.ms"); }
 bool deletes_no_topic(const Draft& draft, const Topic* /*topic*/) {
   return !draft.tables.contains("link") &&
@@ -91,7 +92,7 @@ constexpr auto free_settings = std::to_array<FreeSetting>({
     {.key = "log.cleaner.enable", .edges = "listed", .suits = needs_no_cleaner},
     {"log.cleaner.threads", "", Range::number, 1, 2},
     {"log.cleaner.backoff.ms", "5000"},
-    {"log.cleaner.dedupe.buffer.size", "max", Range::number, 1200, 4800},
+    {"log.cleaner.dedupe.buffer.size", "max", Range::number, 1200, 4800, has_no_heap_limit},
     {"log.cleaner.io.buffer.size", "min", Range::number, 128, 8192},
     {"log.cleaner.io.buffer.load.factor", "0.6,max"},
     {"log.cleaner.io.max.bytes.per.second", "max", Range::number, 4 << 20, 64 << 20},

@@ -227,6 +227,19 @@ std::optional<TransactionMonitor::UndecidedEnd> TransactionMonitor::batch_append
                          batch.next_offset());
 }
 
+std::optional<TransactionMonitor::UndecidedEnd> TransactionMonitor::unobserved_batch_appended(const Partition& partition,
+                                                                                              ByteView bytes, Instant now) {
+  protocol::RecordBatchView batch;
+  if (!protocol::BatchCursor{bytes}.next(batch) || !batch.is_transactional()) return std::nullopt;
+  const Producer producer{batch.producer_id().value(), batch.producer_epoch().value()};
+  if (!batch.is_control()) {
+    opened_.try_emplace({producer, partition}, now);
+    return std::nullopt;
+  }
+  const auto open = opened_.extract({producer, partition});
+  return open.empty() ? std::nullopt : std::optional{UndecidedEnd{.producer = producer, .opened = open.mapped()}};
+}
+
 // The transaction need not be open any more: a deposed leader may append after its end.
 void TransactionMonitor::records_appended(NodeId leader, const Partition& partition, const Producer& producer, Instant now) {
   opened_.try_emplace({producer, partition}, now);

@@ -47,6 +47,8 @@ class TransactionMonitor {
   void state_committed(const std::string& id, const protocol::TransactionLogValue* value, std::int32_t log = 0);
   // A leader has appended a transactional batch or a marker.
   std::optional<UndecidedEnd> batch_appended(NodeId leader, const Partition& partition, ByteView bytes, Instant now);
+  // The same for a damaged leader, whose commits are not followed. Every marker that ends a transaction is then returned.
+  std::optional<UndecidedEnd> unobserved_batch_appended(const Partition& partition, ByteView bytes, Instant now);
   void records_appended(NodeId leader, const Partition& partition, const Producer& producer, Instant now = {});
   std::optional<UndecidedEnd> marker_appended(NodeId leader, const Partition& partition, const Marker& marker, Offset end);
   // The leader's log is committed up to `end`.

@@ -363,11 +363,12 @@ void ServerObserver::log_event(const runtime::ProductEvent& event) {
   if (!is_checked()) return;
   const Offset offset{std::get<std::int64_t>(event.fields[1].value)};
   Replica* replica = find_by_name(name);
-  if (replica != nullptr && !is_observed(replica->partition, Resume::no)) return;
+  if (replica != nullptr && !is_observed(replica->partition, Resume::no)) return unobserved_log_event(event);
   if (replica == nullptr) {
     const auto parsed = log::parse_directory_name(name);
     const broker::Partition* partition = parsed ? broker_->partition(parsed->topic, parsed->partition.value()) : nullptr;
-    if (partition == nullptr || !partition->online() || !is_observed(*partition, Resume::no)) return;
+    if (partition == nullptr || !partition->online() || !is_observed(*partition, Resume::no))
+      return unobserved_log_event(event);
     replica = &track(*partition, offset);
     if (partition->core().leader() != nullptr) replica->monitor.leads(leader_view_of(id_, *partition), Offset{0});
   }

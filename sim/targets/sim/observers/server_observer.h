@@ -110,6 +110,7 @@ class ServerObserver final : public broker::NodeObserver {
   [[nodiscard]] Replica* find_tracked(const broker::Partition& partition);
   [[nodiscard]] Replica* find_by_name(std::string_view name);
   Replica& track(const broker::Partition& partition, Offset end);
+  void unobserved_log_event(const runtime::ProductEvent& event);
   void records_lost(const runtime::ProductEvent& event);
   void log_recovered(const runtime::ProductEvent& event);
   void log_damaged(const runtime::ProductEvent& event);

@@ -198,4 +198,22 @@ void ServerObserver::sample_idle_restarts() {
   });
 }
 
+// A delayed marker can end a later transaction under a damaged leader too.
+void ServerObserver::unobserved_log_event(const runtime::ProductEvent& event) {
+  const auto name = log::parse_directory_name(event.text("partition").value_or(""));
+  const broker::Partition* const partition = name ? broker_->partition(name->topic, name->partition.value()) : nullptr;
+  if (event.name != runtime::EventName::records_appended || !name || partition == nullptr || !partition->online() ||
+      partition->core().leader() == nullptr)
+    return;
+  const Offset first{event.number("first").value_or(0)};
+  StoredLog files{machine_.disk(partition->log().path()), partition->log().path()};
+  files.allow_gaps();
+  (void)files.load(first, Offset{event.number("last").value_or(0)} + 1);
+  const auto ended = cluster_.transactions.unobserved_batch_appended({name->topic, name->partition.value()},
+                                                                     files.batch_at(first), machine_.simulation().now());
+  if (!ended || !cluster_.scope.has_pending_markers(machine_.index(), ended->opened)) return;
+  reached<"regression: a delayed marker reaches a damaged leader">();
+  cluster_.scope.marker_arrived_late(ended->producer.first, ended->producer.second, ended->opened);
+}
+
 }  // namespace squall::scenarios

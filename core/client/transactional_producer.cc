@@ -144,6 +144,11 @@ Result<void> TransactionalProducer::init(Instant deadline) {
   return init_producer_id(deadline);
 }
 
+Result<void> TransactionalProducer::bump_epoch(Instant deadline) {
+  if (auto valid = require(state_ == State::ready); !valid) return valid;
+  return init_producer_id(deadline);
+}
+
 Result<void> TransactionalProducer::begin() {
   if (auto valid = require(state_ == State::ready); !valid) return valid;
   producer_.core_->start_transaction({.id = id_, .epoch = epoch_}, version_2_);

@@ -48,6 +48,8 @@ class TransactionalProducer {
 
   // Fences earlier producers with this transactional id, and ends their transaction. May be repeated after `timed_out`.
   [[nodiscard]] Result<void> init(Instant deadline);
+  // Gets the next epoch, between two transactions.
+  [[nodiscard]] Result<void> bump_epoch(Instant deadline);
   [[nodiscard]] Result<void> begin();
   // Optional: adds several partitions with one request under the old protocol.
   [[nodiscard]] Result<void> add_partitions(std::span<const TopicPartition> partitions, Instant deadline);

@@ -20,6 +20,7 @@
 #include "reports/run/fate_text.h"
 #include "reports/run/json.h"
 #include "reports/run/recovery_text.h"
+#include "reports/run/server_evidence_report.h"
 #include "reports/run/wait_report.h"
 #include "sim/analysis/harm.h"
 
@@ -238,6 +239,8 @@ Answer answer_of(const Scenario& scenario, const RunResult& result) {
   const Plan plan = needs_plan ? make_plan(scenario, result.seed) : Plan{};
   const std::vector<LongWait> waits = long_waits(plan, result.record, result.impact.outages, answer_waits_max);
   if (const std::string text = fatal_error_text(result); !text.empty()) answer.lines.push_back({"fatal error", text});
+  if (const std::string text = unexplained_exception_text(result); !text.empty() && answer.lines.empty())
+    answer.lines.push_back({"exception", text});
   if (!result.gates.empty()) answer.lines.push_back({"not proven", abridged_finding(result.gates.front())});
   HarmDescription{plan, result, waits, answer}.add();
   const WaitReport report{plan, result};

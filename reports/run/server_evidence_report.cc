@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -33,21 +34,33 @@ void add_comparison_rows(const ComparedReplicas& replicas, EvidenceRows& rows) {
   }
 }
 
+void add_failure_rows(const std::vector<ServerFailure>& failures, std::string_view noun, EvidenceRows& rows) {
+  // Each unexplained stack gets a row of its own.
+  std::map<std::pair<std::string, std::string>, std::pair<const ServerFailure*, std::uint64_t>> kinds;
+  for (const ServerFailure& one : failures)
+    kinds.try_emplace({one.explanation, one.explanation.empty() ? one.exception.signature() : ""}, &one, 0)
+        .first->second.second += one.count;
+  for (const auto& [first, count] : std::views::values(kinds)) {
+    const std::string status = !first->explanation.empty() ? "permitted, as " + first->explanation
+                               : first->known_bug.empty()
+                                   ? "unexplained"
+                                   : fmt::format("unexplained, with the stack of the known bug \"{}\"", first->known_bug);
+    rows.emplace_back(counted(count, noun),
+                      fmt::format("{}; first at {}: {} {}", status, show_time(first->at), first->node, first->what));
+  }
+}
+
 EvidenceRows server_evidence_rows(const ServerEvidence& evidence) {
   EvidenceRows rows;
   if (evidence.replicas) add_comparison_rows(*evidence.replicas, rows);
   if (!evidence.replicas) rows.emplace_back("not compared", "the replicas' files: the run did not reach that step");
+  for (const auto& one : evidence.unaudited) rows.emplace_back("not checked", one.subject + ": " + one.reason);
+  if (evidence.stored_segments)
+    rows.emplace_back("tiering", counted(*evidence.stored_segments, "segment") + " seen in the store");
   rows.emplace_back("logged", fmt::format("{}, with {} and {}", counted(evidence.log_lines, "line"),
                                           counted(evidence.errors, "error"), counted(evidence.warnings, "warning")));
-  std::map<std::string, std::vector<const ServerFailure*>> by_explanation;
-  for (const ServerFailure& one : evidence.failures) by_explanation[one.explanation].push_back(&one);
-  for (const auto& [explanation, failures] : by_explanation) {
-    const ServerFailure& first = *failures.front();
-    rows.emplace_back(
-        counted(failures.size(), "failure"),
-        fmt::format("{}; first at {}: {} {}", explanation.empty() ? "unexplained" : "permitted, as " + explanation,
-                    show_time(first.at), first.node, first.what));
-  }
+  add_failure_rows(evidence.failures, "failure", rows);
+  add_failure_rows(evidence.exceptions, "exception", rows);
   return rows;
 }
 
@@ -60,14 +73,34 @@ Json compared_replicas_json(const ComparedReplicas& replicas) {
                        {"not_compared", Json::array(replicas.omissions, omission)}});
 }
 
+Json logged_exception_json(const LoggedException& exception) {
+  return Json::object({{"type", exception.type}, {"message", exception.message}, {"stack", Json::array(exception.frames)}});
+}
+
 Json server_failure_json(const ServerFailure& failure) {
   return Json::object({{"at_s", seconds_json(failure.at)},
                        {"node", failure.node},
                        {"what", failure.what},
-                       {"explanation", failure.explanation.empty() ? Json{} : Json(failure.explanation)}});
+                       {"explanation", failure.explanation.empty() ? Json{} : Json(failure.explanation)},
+                       {"count", failure.count},
+                       {"exception", failure.exception.empty() ? Json{} : logged_exception_json(failure.exception)},
+                       {"known_bug", failure.known_bug.empty() ? Json{} : Json(failure.known_bug)}});
 }
 
 }  // namespace
+
+std::string leading_exception_type(const RunResult& result) {
+  if (!result.hosted || !result.hosted->evidence.leading) return "";
+  return printable(result.hosted->evidence.leading->exception.type);
+}
+
+std::string unexplained_exception_text(const RunResult& result) {
+  if (!result.hosted) return "";
+  const ServerEvidence& evidence = result.hosted->evidence;
+  const auto found = std::ranges::find(evidence.exceptions, std::string{}, &ServerFailure::explanation);
+  if (evidence.leading || found == evidence.exceptions.end()) return "";
+  return fmt::format("at {}, {} {}", show_time(found->at), found->node, found->what);
+}
 
 std::string server_evidence_text(const RunResult& result) {
   if (!result.hosted) return "";
@@ -86,6 +119,8 @@ Json server_evidence_json(const RunResult& result) {
                        {"errors", evidence.errors},
                        {"warnings", evidence.warnings},
                        {"failures", Json::array(evidence.failures, server_failure_json)},
+                       {"exceptions", Json::array(evidence.exceptions, server_failure_json)},
+                       {"first_finding", evidence.leading ? server_failure_json(*evidence.leading) : Json{}},
                        {"summary", Json::array(server_evidence_rows(evidence), row)}});
 }
 

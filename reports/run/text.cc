@@ -51,7 +51,11 @@ std::string headline(const RunResult& result) {
         return "passed, with permitted loss: " + summary_of(impact);
       return (std::ranges::any_of(result.checks, has_anomaly) ? "passed, with permitted anomalies" : "passed: no violation") +
              cost + (is_uncompacted ? "; nothing was compacted (see the note)" : "");
-    case Verdict::failed: return fmt::format("FAILED: {}{}", result.findings.front().check, has_loss ? cost : "");
+    case Verdict::failed: {
+      const std::string exception = leading_exception_type(result);
+      return fmt::format("FAILED: {}{}{}", result.findings.front().check, exception.empty() ? "" : "; " + exception,
+                         has_loss ? cost : "");
+    }
     case Verdict::did_nothing: return "INCONCLUSIVE: a minimum-activity requirement is not met" + cost;
     case Verdict::interrupted: return fmt::format("interrupted at {}, as requested", show_time(Instant{result.virtual_time}));
   }
@@ -194,6 +198,17 @@ std::string simulated_run_ending(const RunResult& result, const ReportOptions& o
   const bool has_harm = !result.component && result.verdict != Verdict::interrupted && !harm_figures(result).notable().empty();
   if (has_harm && options.can_shrink) text += command_line("explain", result, options);
   return text;
+}
+
+// Empty unless a known difference asks for such a run. Kafka 4 has no ZooKeeper mode.
+std::string kafka_check_line(const Scenario& scenario, const RunResult& result, const ReportOptions& options) {
+  if (result.real || result.hosted || !options.can_replay ||
+      std::ranges::count(result.differences, DifferenceRemedy::run_on_kafka, &KnownDifference::remedy) == 0)
+    return "";
+  const std::string& name = options.set_options.empty() ? scenario.name : options.unchanged_name;
+  const std::string_view target = scenario.cluster.ensemble > 0 ? "kafka-sim:3.9.1" : "kafka-sim:4.4.0";
+  return fmt::format("check it on Kafka: {}\n",
+                     repeat_command(options.command, name, result.seed, target, options.set_options));
 }
 
 std::string real_run_ending(const Scenario& scenario, const RunResult& result, const RealRun& real,
@@ -428,7 +443,7 @@ std::string text_report(const Scenario& scenario, const RunResult& result, const
   text += headline(result) + "\n" + answer_text(answer_of(scenario, result)) + "\n" + failure(result, options);
   if (result.applications) text += read_stacks_text(result, !options.brief);
   text += options.brief ? brief_body(result, options) : detailed_body(result, options);
-  text += differences_text(result.differences, options.brief) + options.more_text;
+  text += differences_text(result.differences, options.brief) + kafka_check_line(scenario, result, options) + options.more_text;
   if (result.applications) text += programs_text(result, options.brief);
   for (const std::string& gate : result.gates) text += "requirement not met: " + printable(gate) + "\n";
   // A long report ends with its verdict too.

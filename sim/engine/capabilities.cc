@@ -34,6 +34,7 @@ std::optional<LanguageError> find_server_program_key(const Scenario& scenario) {
                          "needs server programs; set `program` in [cluster], or use --target kafka-sim:PATH or squall-sim"};
   };
   if (!cluster.release_version.empty()) return needs_programs(cluster.release_version_place, "cluster.release_version");
+  if (!cluster.features_places.empty()) return needs_programs(cluster.features_places.front().second, "cluster.features");
   for (const FaultSpec& fault : scenario.faults) {
     const std::string_view key = server_program_key_of(fault);
     if (key.empty()) continue;
@@ -60,7 +61,7 @@ std::optional<LanguageError> find_missing_capability(const Scenario& scenario, c
   }
   if (scenario.kubernetes && target.simulated_world() == nullptr)
     return missing(scenario.kubernetes->place, "kubernetes", "change addresses");
-  if (!can_inspect && plan.store) return missing(plan.store->place, "store", "provide an object store");
+  if (!simulates_clients && plan.store) return missing(plan.store->place, "store", "provide an object store");
   if (!can_inspect && plan.link) return missing(plan.link->place, "link", "run a second cluster");
   if (const auto topic = std::ranges::find_if(scenario.topics, &TopicSpec::is_preloaded);
       topic != scenario.topics.end() && target.disk_loader() == nullptr) {
@@ -78,7 +79,7 @@ std::optional<LanguageError> find_missing_capability(const Scenario& scenario, c
     if (injector == nullptr && (fault.source != TriggerSource::event || fault.during != ProcessPhase::any)) {
       return missing(fault.place, key, "observe disk calls, probes and shutdowns, which this `on` needs");
     }
-    if (!can_inspect && (fault.kind == FaultKind::unregister_broker || is_voter_change(fault.kind))) {
+    if ((!can_inspect && fault.kind == FaultKind::unregister_broker) || (!simulates_clients && is_voter_change(fault.kind))) {
       return missing(fault.place, key, fmt::format("inspect nodes, which {} needs", kind));
     }
   }
@@ -89,8 +90,8 @@ std::optional<LanguageError> find_missing_capability(const Scenario& scenario, c
     return missing({}, fmt::format("expect.{}", key.name), "inspect nodes, which this bound needs");
   }
   if (!simulates_clients && plan.security) return missing(plan.security->place, "security", "secure a cluster");
-  if (!can_inspect && plan.migration) return missing({}, "migration", "inspect nodes, which a migration needs");
-  if (!can_inspect && plan.dynamic_voters) return missing({}, "cluster", "inspect nodes, which a dynamic quorum needs");
+  if (!simulates_clients && plan.migration) return missing({}, "migration", "inspect nodes, which a migration needs");
+  if (!simulates_clients && plan.dynamic_voters) return missing({}, "cluster", "inspect nodes, which a dynamic quorum needs");
   if (plan.core_first && !can_inject(FaultKind::partition))
     return missing({}, "run", "isolate a server for the check core_recovers");
   return std::nullopt;

@@ -235,6 +235,8 @@ struct Cluster {
   [[nodiscard]] std::optional<std::int64_t> broker_epoch(NodeId broker) const;
   // Whether a majority of the voters is up, and so many in-sync replicas of each declared partition as it wants.
   [[nodiscard]] bool could_serve();
+  // The server's id and directory id. Empty while it has no process; the directory id is zero until it is known.
+  [[nodiscard]] std::optional<VoterView> as_voter(const ServerNode& server) const;
   // Whether the server runs, and is one of the voters.
   [[nodiscard]] bool is_voter(const ServerNode& server, const std::vector<VoterView>& voters) const;
   [[nodiscard]] bool controllers_suffice() const;    // a majority of them is up

@@ -2,10 +2,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/config/config.h"
 #include "raft/metadata/metadata_image.h"
 #include "sim/engine/cluster.h"
 #include "sim/engine/serve_check.h"
 #include "sim/targets/node_inspector.h"
+#include "sim/targets/server_programs.h"
 
 namespace squall::scenarios {
 namespace {
@@ -132,9 +134,23 @@ bool Cluster::has_active_controller() const {
   return std::ranges::any_of(servers, [&](const ServerNode& one) { return one.plan->id == active && is_up(one); });
 }
 
+std::optional<VoterView> Cluster::as_voter(const ServerNode& server) const {
+  if (const ServerInspector* process = inspect(server)) return process->self();
+  const ServerPrograms* const programs = target.server_programs();
+  if (programs == nullptr || !target.has_process(server.node)) return std::nullopt;
+  const auto& given = server.config->given();
+  const auto own = given.find("metadata.log.dir");
+  const std::string& directory = own != given.end() ? own->second : server.config->log_dirs.front();
+  const std::string text = programs->read_file(server.node, directory + "/meta.properties").value_or("");
+  constexpr std::string_view key = "directory.id=";
+  const std::size_t at = text.find(key);
+  const std::string_view id = at == std::string::npos ? "" : std::string_view{text}.substr(at + key.size());
+  return VoterView{server.plan->id, Uuid::parse(id.substr(0, id.find('\n'))).value_or(Uuid{})};
+}
+
 bool Cluster::is_voter(const ServerNode& server, const std::vector<VoterView>& voters) const {
-  const ServerInspector* process = inspect(server);
-  return process != nullptr && std::ranges::find(voters, process->self()) != voters.end();
+  const std::optional<VoterView> self = as_voter(server);
+  return self && std::ranges::find(voters, *self) != voters.end();
 }
 
 bool Cluster::controllers_suffice() const {

@@ -42,6 +42,14 @@ struct ZooKeeperView {
   std::int64_t epoch = 0;
 };
 
+// What the leader of the metadata quorum has reported.
+struct QuorumView {
+  NodeId leader = no_node;
+  LeaderEpoch epoch = no_epoch;
+  Offset high_watermark = no_offset;
+  bool voters_know_each_other = false;  // every voter has replicated the last change of the voters
+};
+
 // What one node knows, while it runs.
 class NodeInsight {
  public:
@@ -96,6 +104,8 @@ class ClusterView {
   [[nodiscard]] virtual std::shared_ptr<const raft::MetadataImage> polled_image() const { return nullptr; }
   // The cluster's dynamic default of min.insync.replicas. A controller sets it by itself for eligible leader replicas.
   [[nodiscard]] virtual std::optional<std::int64_t> polled_min_isr() const { return std::nullopt; }
+  // The last report of the newest leader, which may have stopped since.
+  [[nodiscard]] virtual QuorumView polled_quorum() const { return {}; }
   [[nodiscard]] virtual ZooKeeperView polled_zookeeper(NodeIndex /*node*/) const { return {}; }
 };
 

@@ -85,7 +85,8 @@ constexpr Row rows[] = {
     {{"silent-old-controller", "Kafka",
       "An ISR changed in an outage, after the active controller had fallen silent. Kafka first sends the change to the old "
       "controller, and "
-      "waits 10 to 60 s for it, so the outage may be too short, also under emulation. Check it with --target kafka-sim:PATH."},
+      "waits 10 to 60 s for it, so the outage may be too short, also under emulation. Check it on Kafka.",
+      DifferenceRemedy::run_on_kafka},
      Part::broker,
      changed_isr_after_silent_failover},
     {{"resignation-on-disk-error", "Kafka",
@@ -118,7 +119,8 @@ constexpr Row rows[] = {
     {{"syncs-per-flush", "Kafka",
       "Writes waited for flushes on a slow disk. Kafka also syncs two indexes and shares no flush, so outages are too low "
       "without cluster.emulate = \"kafka\". With it, the order of single syncs can still change an outage by seconds. Check it "
-      "with --target kafka-sim:PATH."},
+      "on Kafka.",
+      DifferenceRemedy::run_on_kafka},
      Part::broker,
      [](const RunFacts& run) {
        const auto flushes = [&](const TopicPlan& topic) {
@@ -130,7 +132,8 @@ constexpr Row rows[] = {
     {{"wall-clock-timers", "Kafka",
       "A server's wall clock jumped. Squall's timeouts use the monotonic clock, and many of Kafka's do not: after a jump "
       "forward its fetchers pause and its controller resigns, so the outage is too short. Emulation covers only the fetchers. "
-      "Check it with --target kafka-sim:PATH."},
+      "Check it on Kafka.",
+      DifferenceRemedy::run_on_kafka},
      Part::broker,
      [](const RunFacts& run) {
        return std::ranges::any_of(run.result.faults, [&](const FaultEntry& one) {
@@ -151,7 +154,8 @@ constexpr Row rows[] = {
     {{"recovery-on-bad-disk", "Kafka",
       "A server failed to start on a full or failing disk, or exited on a full one, and kept its data. Kafka may fail in log "
       "recovery and stay down where Squall serves again for a moment. Kafka 4.4 can also delete intact segments there, so the "
-      "loss may be too low. Check it with --target kafka-sim:PATH."},
+      "loss may be too low. Check it on Kafka.",
+      DifferenceRemedy::run_on_kafka},
      Part::broker,
      [](const RunFacts& run) {
        using enum FaultKind;
@@ -169,7 +173,8 @@ constexpr Row rows[] = {
      [](const RunFacts& run) { return run.hit("quorum: a snapshot vanishes while it is fetched"); }},
     {{"join-below-min-isr", "Kafka",
       "A coordinator below min.insync.replicas rejects every JoinGroup. Kafka fails only the later write, so members get other "
-      "errors, and the count of rebalances may be too low. Check it with --target kafka-sim:PATH."},
+      "errors, and the count of rebalances may be too low. Check it on Kafka.",
+      DifferenceRemedy::run_on_kafka},
      Part::broker,
      [](const RunFacts& run) {
        const auto& times = run.result.impact.cluster.replication;
@@ -317,8 +322,9 @@ constexpr Row rows[] = {
      }},
     {{"kept-eligible-replicas", "Kafka",
       "A partition relied on its eligible leader replicas (ELR) when a reassignment was cancelled, min.insync.replicas changed "
-      "or ELR was disabled. Kafka needs an unclean election there, so the outage or the loss may be too low. Check it with "
-      "--target kafka-sim:PATH."},
+      "or ELR was disabled. Kafka needs an unclean election there, so the outage or the loss may be too low. Check it on "
+      "Kafka.",
+      DifferenceRemedy::run_on_kafka},
      Part::broker,
      [](const RunFacts& run) { return run.hit("regression: own: the ELR avoids an unclean election"); }},
     {{"repeated-registration", "Kafka",
@@ -334,7 +340,8 @@ constexpr Row rows[] = {
     {{"zookeeper-unseen-restart", "Kafka",
       "In ZooKeeper mode, a new controller took a broker out of its ISRs because it had restarted. Kafka misses a restart "
       "while there is no controller, so that broker can lead without its unflushed records, and the loss may be too low. Check "
-      "it with --target kafka-sim:PATH."},
+      "it on Kafka.",
+      DifferenceRemedy::run_on_kafka},
      Part::broker,
      [](const RunFacts& run) {
        // A preload restarts the brokers too.
@@ -355,7 +362,8 @@ constexpr Row rows[] = {
      }},
     {{"zookeeper-failover", "Kafka",
       "A fault caused an outage in ZooKeeper mode. Squall's controller writes each change in one transaction, and a leader in "
-      "controlled shutdown may still extend its ISR, so Kafka may recover later. Check it with --target kafka-sim:PATH."},
+      "controlled shutdown may still extend its ISR, so Kafka may recover later. Check it on Kafka.",
+      DifferenceRemedy::run_on_kafka},
      Part::broker,
      [](const RunFacts& run) {
        const auto follows_fault = [&](const Outage& one) { return one.end > run.result.faults.front().injected_at; };

@@ -221,7 +221,12 @@ class ScenarioRun {
   }
 
   Verdict decide(RunResult& result) {
-    if (!result.findings.empty()) return Verdict::failed;
+    if (!result.findings.empty()) {
+      // The finding may be a known bug, after which the episodes went on.
+      std::ranges::copy_if(first_.run.hooks.unmet_requirements(), std::back_inserter(result.gates),
+                           [](const std::string& gate) { return gate.starts_with(interim_anomaly_prefix); });
+      return Verdict::failed;
+    }
     if (state_.interrupted) return Verdict::interrupted;
     // A feature that stops the run gives the reason. The lack of activity only follows from it.
     if (!state_.stopped || first_.run.hooks.unmet_requirements().empty())

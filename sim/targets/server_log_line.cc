@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "core/base/crc32c.h"
 #include "core/base/text.h"
 
 namespace squall::scenarios {
@@ -67,6 +68,27 @@ bool ServerLogLine::reports_dead_thread() const {
   // Kafka's fetchers and log cleaners end with these words.
   return text.ends_with(": Error due to") || text.ends_with("] Error due to") ||
          std::ranges::any_of(phrases, [this](std::string_view phrase) { return text.contains(phrase); });
+}
+
+bool ServerLogLine::is_fatal() const {
+  return level == Level::error &&
+         (text.starts_with("FATAL ") || text.starts_with("Terminating due to ") || text.contains("Fatal error during") ||
+          text.contains("Encountered fatal fault") || text.contains("due to fatal exception"));
+}
+
+// Words with other characters than letters hold values.
+std::uint32_t ServerLogLine::statement() const {
+  constexpr int words_max = 6;
+  std::uint32_t hash = 0;
+  std::string_view rest = text;
+  for (int words = 0; words < words_max && !rest.empty();) {
+    const std::string_view word = rest.substr(0, rest.find(' '));
+    rest.remove_prefix(std::min(rest.size(), word.size() + 1));
+    if (!std::ranges::all_of(word, [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); })) continue;
+    hash = crc32c(as_bytes(word), hash);
+    ++words;
+  }
+  return hash;
 }
 
 FoldedLogLine::FoldedLogLine(const ServerLogLine& first) : message_{shortened_log_text(first.text)} {}

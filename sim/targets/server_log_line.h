@@ -17,6 +17,10 @@ struct ServerLogLine {
   [[nodiscard]] bool names_exception() const;
   // Whether it says that an uncaught exception has ended a thread.
   [[nodiscard]] bool reports_dead_thread() const;
+  // Whether it announces that the process exits.
+  [[nodiscard]] bool is_fatal() const;
+  // A hash of the logger and the first words, which is the same for most lines of one log statement.
+  [[nodiscard]] std::uint32_t statement() const;
 
   std::string_view whole;
   std::string_view text;  // without the timestamp

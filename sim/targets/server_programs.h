@@ -28,6 +28,7 @@ class ServerProgramObserver {
   virtual void writes(NodeIndex server, std::string_view path, ByteView bytes) = 0;
   // A file call of the server fails with EIO or ENOSPC.
   virtual void got_disk_error(NodeIndex server) = 0;
+  virtual void lost_power(NodeIndex server) = 0;
   virtual void failed_to_sync(NodeIndex server, std::string_view path) = 0;
 
  protected:
@@ -56,6 +57,11 @@ class ServerPrograms {
   [[nodiscard]] virtual std::optional<std::vector<std::string>> list_files(NodeIndex server,
                                                                            const std::string& directory) const = 0;
   [[nodiscard]] virtual std::optional<std::string> read_file(NodeIndex server, const std::string& path) const = 0;
+  // The segment files in the directory of tiered storage, by their paths below it.
+  [[nodiscard]] virtual std::vector<std::string> list_stored_segments() const = 0;
+  [[nodiscard]] virtual std::optional<std::string> read_stored_segment(const std::string& path) const = 0;
+  // Tells the view whether the controller is a broker in ZooKeeper mode.
+  virtual void set_zookeeper_decides(bool decides) = 0;
   // As `NodeInspector::has_pending_request`. Requests that a server encrypts are not seen.
   [[nodiscard]] virtual bool has_pending_request(NodeIndex server, protocol::ApiKey api, Instant time) = 0;
   // As `NodeInspector::stored_batches`, from the server's simulated disks.

@@ -36,6 +36,11 @@ void Check::fail(std::string_view code, const Subject& subject, std::string what
   if (const auto on_first = std::exchange(list_->on_first_, nullptr)) on_first();
 }
 
+void CheckList::lead_with(const CheckInfo& check) {
+  const auto found = std::ranges::find(findings_, check.name, &Finding::check);
+  if (found != findings_.end()) std::rotate(findings_.begin(), found, found + 1);
+}
+
 void Check::fail_formatted(std::string_view code, const Subject& subject, fmt::string_view message,
                            fmt::format_args arguments) const {
   fail(code, subject, fmt::vformat(message, arguments));

@@ -37,6 +37,8 @@ class CheckList {
   [[nodiscard]] const CheckCounts& counts(const CheckInfo& check) const { return counts_[check.index]; }
   // The first violations.
   [[nodiscard]] const std::vector<Finding>& findings() const { return findings_; }
+  // Moves the check's first finding to the front.
+  void lead_with(const CheckInfo& check);
   void on_first_finding(std::function<void()> callback) { on_first_ = std::move(callback); }
 
  private:

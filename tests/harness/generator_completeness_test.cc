@@ -43,7 +43,8 @@ constexpr auto exemptions = std::to_array<Exemption>({
     {"schema/*, steady/*, run/date, fault/episode, fault/waiting_rate, "
      "application/*, readiness/*, feed/*, outcome*, security.user/*, security/user, run/time*, deploy/*, scale/*, "
      "http requests/*, stub/*, http_error/*, fault/http_error, bad_input/*, fault/bad_input, security/token_lifetime, "
-     "fault/deploy, fault/scale, cluster/program*, cluster/release_version*, rolling_restart/program*, "
+     "fault/deploy, fault/scale, cluster/program*, cluster/release_version*, cluster/features*, "
+     "rolling_restart/program*, "
      "rolling_restart/finalize*, kafka_error/*, fault/kafka_error",
      "needs a real program"},
     {"cluster/instance*, cluster/cores, cluster/cpu_quota, */max_map_count, memory_hog/*, fault/memory_hog",

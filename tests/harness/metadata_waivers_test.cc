@@ -4,6 +4,7 @@
 
 #include "raft/metadata/metadata_topic.h"
 #include "sim/features/quorum/nodes/quorum_invariants.h"
+#include "sim/features/servers/audits/audit_scope.h"
 #include "sim/features/zookeeper/nodes/zookeeper_invariants.h"
 #include "sim/features/zookeeper/znode_reporter.h"
 #include "tests/harness/operator/incident.h"
@@ -54,6 +55,24 @@ TEST(OutsideWaiver, metadata_destroyed) {
   FaultedRun test{kraft, corrupt_controller(1) + corrupt_controller(2, "5500ms"), 6};
   test.features.quorum.durable().listed("orders", std::nullopt, test.cluster.now());
   EXPECT_THAT(test.findings(), HasSubstr("metadata_durable")) << "the first controller was repaired in time";
+}
+
+bool audits_permit_anomaly(std::string_view fault) {
+  FaultedRun test{kraft, fault_at("100ms", fault), 1};
+  const SegmentAppends appends;
+  const bool has_lost_track = AuditScope{test.cluster, test.model, test.run.checks, appends}.has_lost_track();
+  EXPECT_EQ(test.permits(*find_check("transaction_decisions_valid"), "anomaly", {}), has_lost_track);
+  return has_lost_track;
+}
+
+TEST(InsideWaiver, server_files_destroyed) {
+  EXPECT_TRUE(audits_permit_anomaly("wipe = { node = 'controller.standby', for = '100ms' }"));
+  EXPECT_TRUE(audits_permit_anomaly("bit_rot = { node = 'controller.1', file = 'metadata_log' }"));
+}
+
+TEST(OutsideWaiver, server_files_destroyed) {
+  EXPECT_FALSE(audits_permit_anomaly("wipe = { node = 'broker.1', for = '100ms' }"));
+  EXPECT_FALSE(audits_permit_anomaly("power_cut = { node = 'controller.standby', for = '100ms' }"));
 }
 
 // The only controller is wiped, and then this server starts with another cluster id.

@@ -1,6 +1,7 @@
 """Applications, request faults and `squall test` on server programs."""
 
 import json
+import pathlib
 import sys
 import unittest
 
@@ -68,6 +69,11 @@ class Quick(Case):
         impact = result["impact"]
         self.assertEqual((result["counts"]["faults_that_hit"], impact["records_acked"], impact["records_duplicated"]), (3, 20, 1))
         self.assertAlmostEqual(impact["outage_s"], 2, delta=0.1)
+
+    def test_a_topic_is_deleted_and_created_again(self):
+        result = self.run_on("squall-sim", scenario(PAYMENTS, '{ at = "0s", recreate_topic = { topic = "out", pause = "100ms" } }'), "--keep", self.folder)
+        (log,) = pathlib.Path(result["server_programs"]["directory"]).glob("broker-1/server.log")
+        self.assertRegex(log.read_text(), r"event=log-removed .*out-0")
 
     def test_unsupported_parts_are_rejected(self):
         for fault, options, message in (

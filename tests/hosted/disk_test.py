@@ -124,9 +124,18 @@ print("STORED", flush=True)
         _, log = self.run_and_read_log("squall-sim", FAILED_DIRECTORY, "--seed", SECOND_DISK_SEED)
         self.assertRegex(log, r"(?s)log-dir-failed dir=\S+/data2.*node-stopped.*node-started")
 
-    def test_silent_corruption_is_rejected(self):
-        done = self.squall("run", self.scenario(one_broker('at = "1s", bit_rot = {}')), "--target", "squall-sim", code=2)
-        self.assertIn("cannot inject bit_rot", done.stderr)
+    def test_damage_reaches_the_files_of_a_program(self):
+        restart = 'at = "1100ms", crash = { for = "100ms" }'
+        self.assertEqual(self.run_on("squall-sim", one_broker(restart))["impact"]["losses"], [])
+        rot = 'at = "1s", bit_rot = { file = "segment", field = "records" }'
+        self.assertEqual(len(lossy_partitions(self.run_on("squall-sim", one_broker(rot, restart)))), 1)
+        # Squall's broker keeps a partition offline until an operator accepts the loss of its only copy.
+        lost = self.run_on("squall-sim", one_broker('at = "1s", lose_file = { file = "partition" }', restart), code=1)
+        self.assertEqual(lost["findings"][0]["check"], "stays_available")
+
+    def test_a_misdirected_write_is_rejected(self):
+        done = self.squall("run", self.scenario(one_broker('at = "1s", misdirected_write = {}')), "--target", "squall-sim", code=2)
+        self.assertIn("cannot inject misdirected_write", done.stderr)
 
 
 class OnKafka(DiskTest):

@@ -22,6 +22,7 @@ class OnSquall(HostedTest):
                                  "--keep logs": "--keep needs", "--target squall-sim --against squall": "needs virtual time",
                                  "--target squall-sim --against x": "--against x: no such target",
                                  "--target squall-sim --focus tiered": "needs the simulator",
+                                 "--target squall-sim --focus upgrade": "by its version", "--focus upgrade": "needs a Kafka release",
                                  "--target squall-sim --save-corpus c": "need the simulator"}.items():
             self.assertIn(message, self.squall("fuzz", "--seeds", "1..1", *options.split(), code=2).stderr)
 

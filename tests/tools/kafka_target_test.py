@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Tests what `--target kafka:PATH` rejects before it starts a server: kafka_target_test.py SQUALL
 
-The jars are empty files and Java is a shell script. tests/kafka/target_test.py runs Apache Kafka itself.
+The jars are empty files and Java and Maven are shell scripts. tests/kafka/target_test.py runs Apache Kafka itself.
 """
 
 import pathlib
@@ -18,7 +18,7 @@ SETTINGS = """echo '<a id="brokerconfigs_node.id"></a> <a id="brokerconfigs_num.
 class KafkaTarget(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.environment = {"PATH": str(self.folder / "jdk/bin"), "TMPDIR": str(self.folder)}
+        self.environment = {"PATH": str(self.folder / "jdk/bin"), "TMPDIR": str(self.folder), "HOME": str(self.folder)}
 
     def add_kafka(self, version, directory="kafka/libs"):
         (self.folder / directory).mkdir(parents=True, exist_ok=True)
@@ -29,6 +29,11 @@ class KafkaTarget(unittest.TestCase):
         program = self.folder / "jdk/bin/java"
         program.parent.mkdir(parents=True, exist_ok=True)
         program.write_text(f"""#!/bin/sh\nif [ "$1" = -version ]; then echo 'openjdk version "{version}"' >&2; exit; fi\n{main}\n""")
+        program.chmod(0o755)
+
+    def add_maven(self, script):
+        program = self.folder / "jdk/bin/mvn"
+        program.write_text(f"#!/bin/sh\necho >> {self.folder}/downloads\n{script}\n")
         program.chmod(0o755)
 
     def rejects(self, *expected, text=WORKLOAD, path="kafka", options=()):
@@ -49,10 +54,39 @@ class KafkaTarget(unittest.TestCase):
 
     def test_an_unsupported_or_ambiguous_release(self):
         self.add_java()
-        self.add_kafka("3.4.1", "kafka")
-        self.rejects("has Kafka 3.4.1; use Kafka 3.5 to 4.x")
+        self.add_kafka("3.3.2", "kafka")
+        self.rejects("has Kafka 3.3.2; use Kafka 3.4 to 4.x")
         self.add_kafka("4.4.0", "kafka")
-        self.rejects("several Kafka releases (3.4.1, 4.4.0)")
+        self.rejects("several Kafka releases (3.3.2, 4.4.0)")
+
+    def test_a_version_without_maven_or_a_network(self):
+        self.add_java()
+        self.rejects("Kafka 4.4.0 is not cached", "install Maven", "give its path", path="4.4.0")
+        self.add_maven(": > kafka_2.13-4.4.0.jar; echo '[ERROR] Network is unreachable'; exit 1")
+        for _ in range(2):  # the part of a download is not cached
+            self.rejects("Maven could not download Kafka 4.4.0: Network is unreachable", "settings.xml", path="4.4.0")
+        self.rejects("Kafka 2.8.2 is not supported", path="2.8.2")
+        self.assertEqual((self.folder / "downloads").read_text(), "\n\n")
+
+    def test_a_version_is_downloaded_once(self):
+        self.add_java(main='echo "rejected: $*"; exit 1')
+        self.add_maven(": > kafka_2.13-4.4.0.jar")
+        for _ in range(2):
+            self.rejects("Java cannot run Kafka 4.4.0", path="4.4.0")
+        self.assertEqual((self.folder / "downloads").read_text(), "\n")
+        self.assertTrue((self.folder / ".cache/squall/kafka/4.4.0/kafka_2.13-4.4.0.jar").exists())
+
+    def test_a_directory_with_the_name_of_a_version_is_a_path(self):
+        self.add_java(main="exit 1")
+        self.add_kafka("4.0.0", "4.4.0")
+        self.rejects("Java cannot run Kafka 4.0.0", path="4.4.0")
+
+    def test_features_that_would_have_no_effect(self):
+        self.add_java()
+        self.add_kafka("3.5.1")
+        self.rejects("initial.epoch: Kafka 3.5.1 has no such setting", text="cluster.config.squall.transaction.initial.epoch = 9\n" + WORKLOAD)
+        self.rejects("Kafka 3.5.1 has no share groups",
+                     text=WORKLOAD + '[[workload]]\nconsume = "orders"\ngroup = "g"\nprotocol = "share"\n')
 
     def test_java_is_missing(self):
         self.add_kafka("4.4.0")

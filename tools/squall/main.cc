@@ -192,7 +192,8 @@ CLI::App* add_test_command(CLI::App& app, squall::tools::TestArguments& test) {
   command->add_option("--jobs,-j", test.jobs, "parallel runs (default: one per core; in real time 1)")
       ->check(CLI::Range(1, 4096));
   squall::tools::add_time_option(*command, test.time, test.date);
-  command->add_option("--target", test.target, "the servers: simulator (default), kafka-sim:PATH or squall-sim")
+  command
+      ->add_option("--target", test.target, "the servers: simulator (default), kafka-sim:VERSION, kafka-sim:PATH or squall-sim")
       ->check(squall::tools::check_target_text);
   add_test_subject_options(*command, test);
   command
@@ -286,8 +287,9 @@ void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {
   CLI::Option* show =
       command.add_option("--show", fuzz.show, "print the scenario of this seed, and run nothing")->check(check_seed);
   command
-      .add_option("--target", fuzz.sweep.target,
-                  "search server programs in virtual time: squall-sim or kafka-sim:PATH (default: simulator)")
+      .add_option(
+          "--target", fuzz.sweep.target,
+          "search server programs in virtual time: squall-sim, kafka-sim:VERSION or kafka-sim:PATH (default: simulator)")
       ->check(squall::tools::check_target_text);
   command.add_option("--keep", fuzz.sweep.keep,
                      "keep the servers' logs and data of all runs in this directory, not only those of failures");

@@ -19,7 +19,7 @@ inline void add_any_target_option(CLI::App& command, std::string& target) {
   command
       .add_option("--target", target,
                   "simulator (default); server programs in virtual time: squall-sim[:PATH] or kafka-sim:PATH; in real time: "
-                  "squall or kafka:PATH")
+                  "squall or kafka:PATH. A version such as 4.4.0 can replace Kafka's PATH")
       ->check(check_target_text);
 }
 

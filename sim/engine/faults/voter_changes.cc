@@ -61,13 +61,13 @@ class Operator {
       request.voter_directory_id = change_.former->directory;
       call(request);
     }
-    const NodeInsight* insight = cluster_.inspect(*change_.server);
-    if (!change_.adds || insight == nullptr || insight->self().directory.is_zero()) return;
+    const std::optional<VoterView> self = cluster_.as_voter(*change_.server);
+    if (!change_.adds || !self || self->directory.is_zero()) return;
     protocol::AddRaftVoterRequest request;
     request.cluster_id = std::nullopt;
     request.timeout_ms = static_cast<std::int32_t>(patience / std::chrono::milliseconds{1});
-    request.voter_id = insight->self().id.value();
-    request.voter_directory_id = insight->self().directory;
+    request.voter_id = self->id.value();
+    request.voter_directory_id = self->directory;
     auto& listener = request.listeners.emplace_back();
     listener.name = "CONTROLLER";
     const runtime::Endpoint endpoint = cluster_.target.endpoint(change_.server->node, ListenerKind::controller);
@@ -117,7 +117,7 @@ void FaultScheduler::lose_voter_disk(ServerNode& server, Duration lasts, Injecte
 
 void FaultScheduler::change_voters(const FaultSpec& spec, NodeIndex node, Random& random, Injected& into) {
   ServerNode* server = cluster_.server_at(node);
-  if (server == nullptr || !server->plan->is_controller || (cluster_.inspect(*server) == nullptr && !server->lost)) return;
+  if (server == nullptr || !server->plan->is_controller || (!cluster_.as_voter(*server) && !server->lost)) return;
   // One change at a time; and of two voters none can be spared.
   const std::vector<VoterView> voters = cluster_.view().voters();
   const bool adds = spec.kind == FaultKind::add_voter;
@@ -128,6 +128,7 @@ void FaultScheduler::change_voters(const FaultSpec& spec, NodeIndex node, Random
   // The leader's voters may not be committed yet. Without its disk, the others could be left with a set that needs it.
   const auto knows_other_voters = [&](const ServerNode& one) {
     const NodeInsight* const insight = cluster_.inspect(one);
+    if (cluster_.target.server_programs() != nullptr) return !cluster_.view().polled_quorum().voters_know_each_other;
     return insight != nullptr && cluster_.is_voter(one, voters) && insight->voters().size() < 3;
   };
   if (spec.kind == FaultKind::replace_voter && std::ranges::any_of(cluster_.servers, knows_other_voters)) return;

@@ -5,9 +5,9 @@
 #include <array>
 #include <map>
 
-#include "broker/storage/format_options.h"
 #include "core/base/assert.h"
 #include "core/protocol/messages/update_features.h"
+#include "sim/engine/metadata_levels.h"
 #include "sim/engine/operator/procedures.h"
 
 namespace squall::scenarios {
@@ -30,11 +30,11 @@ constexpr auto default_feature_levels = std::to_array<DefaultFeatureLevel>({
 });
 
 std::map<std::string_view, std::int16_t> feature_levels_of(const std::string& release) {
-  const auto version = broker::metadata_version_of_release(release);
+  const auto version = metadata_level_of(release);
   SQUALL_ASSERT(version.has_value(), "a release is checked before the run");
   std::map<std::string_view, std::int16_t> levels{{"metadata.version", *version}};
   for (const DefaultFeatureLevel& row : default_feature_levels) {
-    if (broker::metadata_version_of_release(row.since) <= version) levels[row.feature] = row.level;
+    if (metadata_level_of(row.since) <= version) levels[row.feature] = row.level;
   }
   return levels;
 }

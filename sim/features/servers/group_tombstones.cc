@@ -7,6 +7,7 @@
 #include "core/protocol/framing.h"
 #include "core/protocol/internal_topics.h"
 #include "sim/features/groups/history/group_checks.h"
+#include "sim/features/servers/audits/group_rules.h"
 #include "sim/features/transactions/history/transaction_checks.h"
 #include "sim/targets/server_programs.h"
 
@@ -22,7 +23,10 @@ void GroupTombstones::appended(const SegmentAppend& append) {
   }
   replica.batches[append.batch.base_offset()].assign(append.batch.bytes().begin(), append.batch.bytes().end());
   for (const auto& [id, effect] : apply(replica, append.batch)) {
-    if (append.by_leader) report(append, id, replica.groups[id], effect);
+    if (!append.by_leader) continue;
+    report(append, id, replica.groups[id], effect);
+    if (effect.change.membership)
+      check_stored_group(scope_, id, replica.groups[id], effect.change.group_tombstone ? std::nullopt : effect.epoch_before);
   }
 }
 
@@ -40,7 +44,9 @@ std::map<std::string, GroupTombstones::Effect> GroupTombstones::apply(Replica& r
     const auto key = protocol::decode_group_key(key_bytes);
     if (!key) return;
     LoggedGroup& group = replica.groups[group_id_of(*key)];
-    Effect& effect = effects[group_id_of(*key)];
+    const auto [entry, is_first] = effects.try_emplace(group_id_of(*key));
+    Effect& effect = entry->second;
+    if (is_first) effect.epoch_before = group.epoch;
     group.end_offset = record.offset.value() + 1;
     const auto* const offset = std::get_if<protocol::OffsetCommitKey>(&*key);
     if (!record.value) {

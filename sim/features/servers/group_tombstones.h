@@ -12,6 +12,7 @@
 
 #include "sim/engine/cluster.h"
 #include "sim/features/groups/nodes/logged_group.h"
+#include "sim/features/servers/audits/audit_scope.h"
 #include "sim/features/servers/segment_appends.h"
 
 namespace squall::scenarios {
@@ -21,8 +22,8 @@ class TransactionChecks;
 
 class GroupTombstones {
  public:
-  GroupTombstones(Cluster& cluster, GroupChecks& groups, TransactionChecks& transactions)
-      : cluster_{cluster}, groups_{groups}, transactions_{transactions} {}
+  GroupTombstones(const AuditScope& scope, GroupChecks& groups, TransactionChecks& transactions)
+      : scope_{scope}, cluster_{scope.cluster}, groups_{groups}, transactions_{transactions} {}
 
   void appended(const SegmentAppend& append);
 
@@ -36,6 +37,7 @@ class GroupTombstones {
     LogChange change;
     std::optional<std::int32_t> upgraded_generation;  // of a classic group that had members at its tombstone
     bool deletes_subscribed_offset = false;
+    std::optional<std::int32_t> epoch_before;
   };
 
   static std::map<std::string, Effect> apply(Replica& replica, const protocol::RecordBatchView& batch);
@@ -43,6 +45,7 @@ class GroupTombstones {
   bool report_offsets(const SegmentAppend& append, const std::string& id, const Effect& effect);
   void report(const SegmentAppend& append, const std::string& id, const LoggedGroup& group, const Effect& effect);
 
+  AuditScope scope_;
   Cluster& cluster_;
   GroupChecks& groups_;
   TransactionChecks& transactions_;

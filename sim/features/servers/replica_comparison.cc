@@ -13,6 +13,8 @@
 #include "sim/features/compaction/nodes/compaction_rules.h"
 #include "sim/features/quorum/nodes/quorum_checks.h"
 #include "sim/features/replication/nodes/replication_invariants.h"
+#include "sim/features/servers/stored_segments.h"
+#include "sim/features/tiered/nodes/tiered_invariants.h"
 #include "sim/model/invariant_scope.h"
 
 namespace squall::scenarios {
@@ -158,6 +160,22 @@ Offset ReplicaComparison::required_start(const Committed& partition, const Serve
   const Offset start =
       is_known ? Offset{permitted_log_start(cluster_, model_, partition.topic, partition.index, first_segment.value())}
                : first_segment;
+  if (const Offset retained = std::max(start, partition.start);
+      cluster_.plan.store && !partition.topic.starts_with("__") && retained < first_segment) {
+    if (cluster_.plan.may_be_compacted(partition.topic)) {
+      omit(fmt::format("offsets {} to {} of {}/{} on {}", retained, first_segment - 1, partition.topic, partition.index,
+                       server.name),
+           "compacted or moved to the store");
+      return first_segment;
+    }
+    const Offset stored = stored_end(cluster_, partition.topic, partition.index, retained);
+    Check{equal_.list(), tiered_deletes_safe_check}.expect(
+        stored >= first_segment, "local_deletion",
+        {.topic = partition.topic, .partition = partition.index, .server = server.plan->id},
+        "the local log of {}/{} on {} starts at {}, but the store lacks offset {}", partition.topic, partition.index,
+        server.name, first_segment, stored);
+    return first_segment;
+  }
   if (start <= partition.start) return partition.start;
   omit(
       fmt::format("offsets {} to {} of {}/{} on {}", partition.start, start - 1, partition.topic, partition.index, server.name),

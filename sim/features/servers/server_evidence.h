@@ -3,10 +3,13 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/base/time.h"
+#include "sim/features/servers/logged_exception.h"
 
 namespace squall::scenarios {
 
@@ -23,17 +26,27 @@ struct ComparedReplicas {
   std::vector<Omission> omissions;
 };
 
-// An exit that the harness did not request, a thread that ended with an uncaught exception, or an offline log directory.
+// An exit that the harness did not request, a thread that ended with an uncaught exception, an offline log directory, or an
+// unexpected exception in the log.
 struct ServerFailure {
   Instant at;
   std::string node;
   std::string what;
   std::string explanation;  // empty if no fault explains it
+  std::string_view code{};  // of its finding
+  LoggedException exception{};
+  std::string_view known_bug{};
+  std::uint64_t count = 1;  // of an exception: those with the same signature and explanation
 };
 
 struct ServerEvidence {
   std::optional<ComparedReplicas> replicas;  // empty if the run ended earlier
   std::vector<ServerFailure> failures;
+  std::vector<ServerFailure> exceptions;
+  std::optional<ServerFailure> leading;  // the failure or exception of the run's first finding
+  std::vector<ComparedReplicas::Omission> unaudited;
+  std::optional<std::uint64_t> stored_segments;  // seen in the directory of tiered storage
+  std::set<std::uint64_t> observations;          // hashes of the log statements, exceptions and error codes
   std::uint64_t log_lines = 0;
   std::uint64_t warnings = 0;
   std::uint64_t errors = 0;

@@ -4,7 +4,10 @@
 #include <utility>
 
 #include "broker/config/config.h"
+#include "core/base/crc32c.h"
 #include "sim/engine/run_driver.h"
+#include "sim/features/servers/known_exceptions.h"
+#include "sim/scenario/language/fault_episodes.h"
 #include "sim/targets/fault_injector.h"
 #include "sim/targets/server_programs.h"
 
@@ -14,6 +17,20 @@ namespace {
 const CheckInfo servers_keep_running_check{
     "servers_keep_running", CheckKind::liveness, Listed::if_used,
     "A server program exits by itself, or loses a thread or a log directory, only after a fault that explains it."};
+const CheckInfo no_unexpected_exception_check{
+    "no_unexpected_exception", CheckKind::liveness, Listed::if_used,
+    "A server program logs an uncaught or unexpected exception only after a fault that explains it."};
+
+// Null if there is none. One that is not a known bug comes first, and then one from the episode that began at `since`.
+const ServerFailure* first_unexplained(const std::vector<ServerFailure>& failures, Instant since = {}) {
+  const ServerFailure* known = nullptr;
+  for (const ServerFailure& one : failures) {
+    if (!one.explanation.empty()) continue;
+    if (one.known_bug.empty()) return &one;
+    if (known == nullptr || (known->at < since && one.at >= since)) known = &one;
+  }
+  return known;
+}
 
 // Half of the timeout, because the server's clock may run fast.
 Duration registration_time_min(const ServerNode& server) {
@@ -24,11 +41,14 @@ Duration registration_time_min(const ServerNode& server) {
 
 }  // namespace
 
-ServerFailures::ServerFailures(const Cluster& cluster, const QuietPeriods& faults, const MetadataAtlas& atlas,
-                               CheckList& checks)
-    : cluster_{cluster}, faults_{faults}, atlas_{atlas}, check_{checks, servers_keep_running_check} {}
+ServerFailures::ServerFailures(Cluster& cluster, const ClusterModel& model, CheckList& checks, ServerEvidence& evidence)
+    : cluster_{cluster},
+      model_{model},
+      evidence_{evidence},
+      running_{checks, servers_keep_running_check},
+      exceptions_{checks, no_unexpected_exception_check} {}
 
-const ServerFailures::Process& ServerFailures::process_of(NodeIndex node) {
+ServerFailures::Process& ServerFailures::process_of(NodeIndex node) {
   Process& process = processes_[node];
   const std::uint32_t incarnation = cluster_.target.incarnation(node);
   if (process.incarnation != incarnation) process = {incarnation, cluster_.now(), cluster_.faults_ended};
@@ -49,16 +69,23 @@ bool ServerFailures::is_explained_by_disk(NodeIndex node, const Process& process
   return !process.follows_heal || may_be_full;
 }
 
-std::string_view ServerFailures::explanation(NodeIndex node, bool is_failed_start) {
-  const Process& process = process_of(node);
+std::string_view ServerFailures::explanation_by_damage(NodeIndex node) {
+  const Atlas& atlas = model_.atlas;
   sample();
-  if (is_explained_by_disk(node, process)) return "its disk had a fault";
   // One wiped voter can elect a leader that lacks committed metadata, which any server may notice.
   const bool may_have_new_leader = had_election_after_wipe_ || cluster_.view().active_controller() == no_node;
-  const bool concerns_quorum = cluster_.ensemble.empty() || atlas_.controller_wiped() || atlas_.controller_corrupted();
+  const bool concerns_quorum = cluster_.ensemble.empty() || atlas.controller_wiped() || atlas.controller_corrupted();
   const bool may_lack_metadata =
-      (concerns_quorum && may_have_new_leader) || atlas_.metadata_destroyed() || ensemble_.explains_failure_of(node);
+      (concerns_quorum && may_have_new_leader) || atlas.metadata_destroyed() || ensemble_.explains_failure_of(node);
   if (faults_.had_data_destroyed() && may_lack_metadata) return "a fault destroyed stored data or metadata";
+  const ServerNode* const server = cluster_.server_at(node);
+  return server != nullptr && atlas.damaged_servers().contains(server->plan->id) ? "a fault corrupted its files" : "";
+}
+
+std::string_view ServerFailures::explanation(NodeIndex node, bool is_failed_start) {
+  const Process& process = process_of(node);
+  if (is_explained_by_disk(node, process)) return "its disk had a fault";
+  if (const std::string_view damage = explanation_by_damage(node); !damage.empty()) return damage;
   const auto server = std::ranges::find(cluster_.servers, node, &ServerNode::node);
   // An operator step that waits for the server also counts as a disturbance, so the heal bounds it.
   const bool is_disturbed =
@@ -69,9 +96,16 @@ std::string_view ServerFailures::explanation(NodeIndex node, bool is_failed_star
   return may_give_up ? "it started during or soon after a fault" : "";
 }
 
-void ServerFailures::add(NodeIndex node, std::string_view code, std::string what, std::string_view explained_by) {
-  failures_.push_back({cluster_.now(), cluster_.node_names[node], std::move(what), std::string{explained_by}});
-  codes_.push_back(code);
+ServerFailure ServerFailures::failure(NodeIndex node, std::string_view code, std::string what, std::string_view explained_by,
+                                      LoggedException exception) const {
+  const KnownException* const known = find_known_exception(exception);
+  return {.at = cluster_.now(),
+          .node = cluster_.node_names[node],
+          .what = std::move(what),
+          .explanation = std::string{explained_by},
+          .code = code,
+          .exception = std::move(exception),
+          .known_bug = known == nullptr ? "" : known->bug};
 }
 
 void ServerFailures::zookeeper_damaged(NodeIndex node, bool is_corrupt) {
@@ -84,39 +118,149 @@ void ServerFailures::sample() {
   const NodeId leader = cluster_.view().active_controller();
   if (!faults_.had_data_destroyed()) {
     leader_before_wipe_ = leader;
-  } else if (leader != no_node && (leader != leader_before_wipe_ || atlas_.wipes(leader) > 0)) {
+  } else if (leader != no_node && (leader != leader_before_wipe_ || model_.atlas.wipes(leader) > 0)) {
     had_election_after_wipe_ = true;
   }
 }
 
 void ServerFailures::logged(NodeIndex node, const ServerLogLine& line) {
-  process_of(node);
-  if (line.level != ServerLogLine::Level::none) open_traces_.erase(node);
-  if (line.reports_dead_thread()) {
-    open_traces_[node] = {failures_.size(), FoldedLogLine{line}};
-    const bool is_stopping = cluster_.target.fault_injector()->is_stopping(node);
-    add(node, "thread_died", "", is_stopping ? "it was shutting down" : explanation(node, false));
+  using enum ServerLogLine::Level;
+  Entry& entry = entries_[node];
+  if (line.level != none) {
+    close_entry(node, entry);
+    entry.first_line = line.text;
+    entry.level = line.level;
+    entry.ends_thread = line.reports_dead_thread();
   }
-  const auto trace = open_traces_.find(node);
-  if (trace == open_traces_.end()) return;
-  trace->second.line.add_continuation(line);
-  failures_[trace->second.failure].what = "lost a thread: " + trace->second.line.text();
+  process_of(node);
+  // More logging must not change the verdict.
+  if (entry.level < info) return;
+  entry.exception.add(line);
+  if (!entry.is_open && (entry.ends_thread || !entry.exception.empty())) open_entry(node, entry);
+  if (entry.is_open && line.level == none) entry.text.add_continuation(line);
+}
+
+void ServerFailures::open_entry(NodeIndex node, Entry& entry) {
+  constexpr std::string_view stopping = "it was shutting down";
+  entry.is_open = true;
+  entry.at = cluster_.now();
+  entry.text = FoldedLogLine{ServerLogLine::parse(entry.first_line)};
+  const bool is_stopping = cluster_.target.fault_injector()->is_stopping(node);
+  Explanations& found = entry.explanations;
+  found.of_any = is_stopping ? stopping : explanation_by_damage(node);
+  found.of_thread = is_stopping ? stopping : explanation(node, false);
+  found.of_storage = found.of_thread;
+  // A follower also logs the storage errors of its leader.
+  if (found.of_storage.empty() && !model_.atlas.damaged_servers().empty())
+    found.of_storage = "a fault corrupted a server's files";
+  const bool is_recovering = lost_power_.contains(node) && cluster_.target.server_programs()->is_starting(node);
+  if (found.of_storage.empty() && is_recovering) found.of_storage = "it was recovering from a power cut";
+}
+
+void ServerFailures::close_entry(NodeIndex node, Entry& entry) {
+  if (!std::exchange(entry.is_open, false)) return;
+  Process& process = processes_[node];
+  const LoggedException& exception = entry.exception;
+  if (!exception.empty()) evidence_.observations.insert(crc32c(as_bytes(exception.signature())));
+  // The kind depends on the last lines of a trace.
+  const bool was_killed = !cluster_.target.has_process(node) || cluster_.target.incarnation(node) != process.incarnation;
+  const bool was_cut_short = was_killed && !exception.is_complete;
+  const bool is_fatal = ServerLogLine::parse(entry.first_line).is_fatal();
+  if (is_fatal && !process.has_fatal_error) process.exit_cause = exception;
+  process.has_fatal_error = process.has_fatal_error || is_fatal;
+  if (entry.ends_thread) {
+    evidence_.failures.push_back(
+        failure(node, "thread_died", "lost a thread: " + entry.text.text(), entry.explanations.of_thread, exception));
+    evidence_.failures.back().at = entry.at;
+  } else if (!was_cut_short && (is_fatal || !process.has_fatal_error)) {
+    add_exception(node, entry);
+  }
+  entry.exception = {};
+  entry.level = ServerLogLine::Level::none;
+}
+
+void ServerFailures::add_exception(NodeIndex node, const Entry& entry) {
+  const ExceptionKind kind = entry.exception.kind();
+  const bool is_uncaught = entry.first_line.contains("Uncaught exception");
+  if (kind == ExceptionKind::routine && !is_uncaught) return;
+  const std::string_view explained_by =
+      kind == ExceptionKind::storage ? entry.explanations.of_storage : entry.explanations.of_any;
+  ServerFailure added =
+      failure(node, is_uncaught ? "uncaught" : "unexpected", "logged " + entry.text.text(), explained_by, entry.exception);
+  added.at = entry.at;
+  // An operator restarts the server, so that the next episode can find other bugs.
+  const KnownException* const known = find_known_exception(entry.exception);
+  ServerNode* const server = cluster_.server_at(node);
+  if (known != nullptr && known->needs_restart && server != nullptr && has_episodes(cluster_.plan.faults))
+    server->dir_failed = true;
+  const auto same =
+      std::ranges::find_if(evidence_.exceptions, [&, signature = entry.exception.signature()](const ServerFailure& one) {
+        return one.node == added.node && one.explanation == explained_by && one.known_bug == added.known_bug &&
+               one.at >= episode_ended_at_ && one.exception.signature() == signature;
+      });
+  if (same != evidence_.exceptions.end()) {
+    ++same->count;
+  } else {
+    evidence_.exceptions.push_back(std::move(added));
+  }
 }
 
 void ServerFailures::log_directory_failed(NodeIndex node, const ServerLogLine& line) {
-  add(node, "log_directory_failed", "took a log directory offline: " + FoldedLogLine{line}.text(), explanation(node, false));
+  evidence_.failures.push_back(failure(node, "log_directory_failed",
+                                       "took a log directory offline: " + FoldedLogLine{line}.text(), explanation(node, false),
+                                       {}));
 }
 
 void ServerFailures::exited(NodeIndex node, const std::string& reason, bool was_ready) {
-  open_traces_.erase(node);
-  add(node, was_ready ? "exited" : "start_failed", reason, explanation(node, !was_ready));
+  constexpr int exits_of_crash_loop = 3;
+  close_entry(node, entries_[node]);
+  const std::string_view explained_by = explanation(node, !was_ready);
+  const LoggedException& cause = process_of(node).exit_cause;
+  const ServerFailure& exit =
+      evidence_.failures.emplace_back(failure(node, was_ready ? "exited" : "start_failed", reason, explained_by, cause));
+  // The exit stands for its exception, but its explanation may not cover that.
+  std::erase_if(evidence_.exceptions, [&, signature = cause.signature()](const ServerFailure& one) {
+    return one.node == exit.node && one.at >= processes_[node].started && one.exception.signature() == signature &&
+           (explained_by.empty() || !one.explanation.empty());
+  });
+  if (explained_by.empty() && ++unexplained_exits_[node] == exits_of_crash_loop) check();
 }
 
-void ServerFailures::check() const {
-  const auto first = std::ranges::find(failures_, std::string{}, &ServerFailure::explanation);
-  if (first == failures_.end()) return check_.pass("", {}, cluster_.servers.size() + cluster_.ensemble.size());
-  check_.at(first->at).fail(codes_[static_cast<std::size_t>(first - failures_.begin())], {.node = first->node},
-                            fmt::format("no fault explains why {} {}", first->node, first->what));
+std::optional<std::string> ServerFailures::end_episode() {
+  for (auto& [node, entry] : entries_) {
+    if (entry.exception.is_complete) close_entry(node, entry);
+  }
+  if (const ServerFailure* const one = first_unexplained(evidence_.failures)) return one->node + " " + one->what;
+  if (const ServerFailure* const one = first_unexplained(evidence_.exceptions); one != nullptr && one->known_bug.empty())
+    return one->node + " " + one->what;
+  disk_errors_.clear();
+  episode_ended_at_ = cluster_.now();
+  return std::nullopt;
+}
+
+void ServerFailures::check() {
+  if (std::exchange(has_checked_, true)) return;
+  for (auto& [node, entry] : entries_) close_entry(node, entry);
+  CheckList& list = running_.list();
+  // A violation of safety is worse than its cause.
+  const std::string_view earlier = list.findings().empty() ? "" : list.findings().front().check;
+  const bool may_lead = earlier.empty() || earlier == "responses_valid" || find_check(earlier)->kind == CheckKind::liveness;
+  for (const auto& [check, all] : {std::pair{&running_, &evidence_.failures}, {&exceptions_, &evidence_.exceptions}}) {
+    const ServerFailure* const first = first_unexplained(*all, episode_ended_at_);
+    if (first == nullptr) {
+      check->pass("", {}, cluster_.servers.size() + cluster_.ensemble.size());
+      continue;
+    }
+    check->at(first->at).fail(first->code, {.node = first->node, .item = first->exception.signature()},
+                              fmt::format("no fault explains why {} {}", first->node, first->what));
+    // A known bug hides neither a new one, nor a violation in a later episode.
+    const bool is_new = first->known_bug.empty();
+    const bool leads = evidence_.leading ? is_new && !evidence_.leading->known_bug.empty()
+                                         : may_lead && (is_new || earlier.empty() || first->at >= episode_ended_at_);
+    if (!leads) continue;
+    list.lead_with(check->info());
+    evidence_.leading = *first;
+  }
 }
 
 }  // namespace squall::scenarios

@@ -1,9 +1,17 @@
 #include "sim/features/servers/servers_feature.h"
 
+#include <fmt/format.h>
+
+#include <set>
 #include <utility>
 
 #include "sim/engine/cluster_run.h"
 #include "sim/features/applications/result/applications_result.h"
+#include "sim/features/servers/audits/metadata_audit.h"
+#include "sim/features/servers/audits/partition_audit.h"
+#include "sim/features/servers/audits/response_audit.h"
+#include "sim/features/servers/audits/share_state_audit.h"
+#include "sim/features/servers/audits/transaction_audit.h"
 #include "sim/features/servers/group_tombstones.h"
 #include "sim/features/servers/isr_recovery.h"
 #include "sim/features/servers/late_markers.h"
@@ -20,13 +28,14 @@ struct ServersFeature::Parts final : ServerProgramObserver {
   Parts(ClusterRun& its_run, Journal& journal, GroupChecks& groups, TransactionChecks& transactions)
       : run{its_run},
         lines{its_run.cluster, journal},
-        tombstones{its_run.cluster, groups, transactions},
+        tombstones{scope, groups, transactions},
         markers{its_run.cluster, transactions} {}
 
   void logged(NodeIndex node, const ServerLogLine& line) override {
     ++evidence.log_lines;
     if (line.level == ServerLogLine::Level::warning) ++evidence.warnings;
     if (line.level == ServerLogLine::Level::error) ++evidence.errors;
+    if (line.level >= ServerLogLine::Level::info) evidence.observations.insert(line.statement());
     if (on_output) on_output({.at = run.cluster.now(), .node = run.cluster.node_names[node], .text = std::string{line.text}});
     const bool is_trigger = run.faults.program_activity({.node = node, .source = TriggerSource::log, .name = line.text});
     lines.add(node, line, is_trigger);
@@ -49,12 +58,19 @@ struct ServersFeature::Parts final : ServerProgramObserver {
   }
   void writes(NodeIndex node, std::string_view path, ByteView bytes) override {
     run.model.written.add(path, bytes);
-    appends.parse(node, path, bytes, [this](const SegmentAppend& append) {
+    if (run.cluster.server_at(node) == nullptr) return;
+    metadata.writes(node, path, bytes);
+    appends.parse(node, path, bytes, run.cluster.now(), [this](const SegmentAppend& append) {
       tombstones.appended(append);
       markers.appended(append);
+      metadata.appended(append);
+      partitions.appended(append);
+      decisions.appended(append);
+      responses.appended(append);
     });
   }
   void got_disk_error(NodeIndex node) override { failures.got_disk_error(node); }
+  void lost_power(NodeIndex node) override { failures.lost_power(node); }
   void failed_to_sync(NodeIndex node, std::string_view path) override {
     if (const ServerNode* const server = run.cluster.server_at(node)) run.model.atlas.lost_writes_to(server->plan->id, path);
   }
@@ -62,19 +78,47 @@ struct ServersFeature::Parts final : ServerProgramObserver {
     evidence.replicas = comparison.run();
     if (!comparison.missed().empty()) run.hooks.add_unmet_requirement(comparison.missed());
   }
+  void finish_audits() {
+    check_share_state_pruned(scope, run.driver);
+    if (auto why = decisions.replay())
+      evidence.unaudited.push_back({"the states and markers of transactions", *std::move(why)});
+    if (metadata.is_incomplete())
+      evidence.unaudited.push_back({"the later metadata records", "their writes were not all seen or understood"});
+  }
+  // Retention may delete a segment before the end of the run.
+  void sample_store() {
+    if (run.cluster.now() < next_store_sample) return;
+    next_store_sample = run.cluster.now() + std::chrono::seconds{1};
+    for (std::string& path : run.cluster.target.server_programs()->list_stored_segments())
+      stored_segments.insert(std::move(path));
+    evidence.stored_segments = stored_segments.size();
+  }
+  void require_uploads() {
+    const std::int64_t wanted = run.cluster.scenario.expect.uploads_min;
+    if (std::cmp_less(stored_segments.size(), wanted) && !run.cluster.plan.outside_clients)
+      run.hooks.add_unmet_requirement(
+          fmt::format("only {} of at least {} segments were uploaded", stored_segments.size(), wanted));
+  }
 
   ClusterRun& run;
   LogTimeline lines;
+  ServerEvidence evidence;
   SegmentAppends appends;
+  AuditScope scope{run.cluster, run.model, run.checks, appends};
   GroupTombstones tombstones;
   LateMarkers markers;
-  ServerFailures failures{run.cluster, run.model.quiet, run.model.atlas, run.checks};
+  MetadataAudit metadata{scope};
+  PartitionAudit partitions{scope};
+  TransactionAudit decisions{scope};
+  ResponseAudit responses{scope, evidence.observations};
+  ServerFailures failures{run.cluster, run.model, run.checks, evidence};
   IsrRecovery recovery{run.cluster, run.driver, run.checks};
   ReplicaComparison comparison{run.cluster, run.model, run.driver, run.checks};
   // Clients are active between episodes, so only the final comparison may fail the run.
   CheckList interim_checks;
   ReplicaComparison interim_comparison{run.cluster, run.model, run.driver, interim_checks};
-  ServerEvidence evidence;
+  std::set<std::string> stored_segments;
+  Instant next_store_sample{};
   std::function<void(const OutputLine&)> on_output;
 };
 
@@ -94,6 +138,14 @@ ServersFeature::ServersFeature(ClusterRun& run, ImpactMeter& impact, GroupChecks
   run.hooks.on(RunStage::stop, [this] { parts_->lines.cluster_stopping(); });
   run.hooks.on(RunStage::finish, [this] { parts_->failures.check(); });
   if (!run.cluster.plan.has_brokers()) return;
+  run.hooks.on(RunStage::start, [this, &run] { run.cluster.target.observe_exchanges(&parts_->responses); });
+  run.hooks.on(RunStage::stop, [&run] { run.cluster.target.observe_exchanges(nullptr); });
+  run.hooks.on_sample([this] { parts_->metadata.sample(); });
+  run.hooks.on(RunStage::compare, [this] { parts_->finish_audits(); });
+  if (run.cluster.plan.store) {
+    run.hooks.on_sample([this] { parts_->sample_store(); });
+    run.hooks.on(RunStage::compare, [this] { parts_->require_uploads(); });
+  }
   run.hooks.on(RunStage::healed, [this] { parts_->recovery.healed(); });
   run.hooks.on_sample([this] { parts_->recovery.sample(); });
   run.hooks.on(RunStage::recover, [this] { parts_->recovery.await(); });
@@ -116,16 +168,13 @@ std::optional<std::string> ServersFeature::end_episode() {
     return found.front().what;
   }
   if (const std::string& missed = parts_->interim_comparison.missed(); !missed.empty()) return missed;
-  for (const ServerFailure& failure : parts_->failures.all()) {
-    if (failure.explanation.empty()) return failure.node + " " + failure.what;
-  }
-  parts_->failures.forget_disk_errors();
-  return std::nullopt;
+  return parts_->failures.end_episode();
 }
 
 ServerEvidence ServersFeature::finish(std::vector<TimelineEntry>& timeline) {
-  parts_->lines.finish(timeline, !parts_->run.checks.findings().empty());
-  parts_->evidence.failures = parts_->failures.all();
+  const bool has_failed = !parts_->run.checks.findings().empty();
+  if (has_failed) parts_->failures.check();  // a violation has ended the run before its last stage
+  parts_->lines.finish(timeline, has_failed);
   return parts_->evidence;
 }
 

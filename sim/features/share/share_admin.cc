@@ -11,6 +11,7 @@
 #include "core/protocol/messages/share_fetch.h"
 #include "core/protocol/messages/update_features.h"
 #include "sim/engine/run_driver.h"
+#include "sim/features/share/keys/share_keys.h"
 
 namespace squall::scenarios::share {
 namespace {
@@ -78,12 +79,14 @@ bool ShareAdmin::is_known_everywhere(const std::string& key, const std::string& 
 }
 
 ShareAdmin::Outcome ShareAdmin::configure(Instant deadline) {
-  constexpr std::int16_t version_of_kafka_4_2 = 2;
   const auto connection = brokers_.any_connection(deadline);
   if (!connection) return std::unexpected(connection.error().to_string());
-  if ((*connection)->versions().choose<protocol::ShareFetchRequest>() < version_of_kafka_4_2)
-    return std::unexpected("the brokers have no share groups; use Kafka 4.2 or later, or Squall's broker");
   const WorkloadPlan& workload = group_.workload();
+  const auto& spec = workload.parts.get<ShareSpec>();
+  const auto version = (*connection)->versions().choose<protocol::ShareFetchRequest>();
+  if (version < 1) return std::unexpected("the brokers have no share groups; use Kafka 4.1 or later, or Squall's broker");
+  if (version < 2 && (spec.renew == Value::word("true") || spec.acquire == Value::word("record_limit")))
+    return std::unexpected("the brokers support neither renew nor record_limit; use Kafka 4.2 or later, or Squall's broker");
   std::vector<client::ConfigChange> changes{
       {.name = "share.auto.offset.reset", .value = workload.from_earliest ? "earliest" : "latest"},
       {.name = "share.isolation.level", .value = workload.client.reads_committed ? "read_committed" : "read_uncommitted"}};

@@ -45,6 +45,9 @@ void report_committed(const TransactionClients& run, std::span<const client::Con
 void read_committed_forever(const TransactionClients& run, const ClientNode& node, runtime::World& world);
 
 void run_transactions(const TransactionClients& run, ClientNode& client, runtime::World& world);
+// Raises the epoch of the first transactional id to `squall.transaction.initial.epoch`, on servers that lack that setting.
+// Returns false at the deadline, with the error in `why`.
+[[nodiscard]] bool use_up_epochs(const TransactionClients& run, runtime::World& world, Instant deadline, std::string& why);
 // Waits until the pipeline has committed all its input. The time starts again whenever it advances.
 void drain_pipeline(const TransactionClients& run, runtime::World& world, const TransactionPlan& pipeline, Instant deadline);
 // Waits until no transaction is open, and reads every committed record and offset.

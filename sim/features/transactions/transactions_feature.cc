@@ -10,6 +10,7 @@
 #include "sim/engine/cluster_run.h"
 #include "sim/features/records/read_pace.h"
 #include "sim/model/invariant_scope.h"
+#include "sim/scenario/plan/program_settings.h"
 #include "sim/targets/node_inspector.h"
 #include "sim/targets/server_programs.h"
 
@@ -65,6 +66,16 @@ ClockSource clocks_of(const Cluster& cluster) {
   };
 }
 
+void TransactionsFeature::prepare_epochs() {
+  if (!cluster_.has_apache_kafka || cluster_.servers.front().config->integer(initial_epoch_setting) == 0) return;
+  constexpr Duration limit = std::chrono::minutes{30};
+  const auto why = std::make_shared<std::string>("raising a producer's epoch took too long");
+  run_.driver.run_control_task("using up epochs", limit, [this, why](runtime::World& world, Instant deadline) {
+    if (use_up_epochs(clients_, world, deadline, *why)) why->clear();
+  });
+  if (!why->empty()) run_.hooks.add_unmet_requirement(*why);
+}
+
 TransactionsFeature::TransactionsFeature(ClusterRun& run, ImpactMeter& impact, HistoryChecks& records)
     : run_{run},
       cluster_{run.cluster},
@@ -74,6 +85,7 @@ TransactionsFeature::TransactionsFeature(ClusterRun& run, ImpactMeter& impact, H
   if (!cluster_.plan.has_transactions()) return;
   run.hooks.add_workload([](const WorkloadPlan& one) { return one.kind == WorkloadKind::transactions; },
                          [this](ClientNode& client, runtime::World& world) { run_transactions(clients_, client, world); });
+  run.hooks.on(RunStage::preload, [this] { prepare_epochs(); });
   run.hooks.on(RunStage::clients_recover, [this] { await_commits(); }, Turn::late);
   run.hooks.on(RunStage::drain, [this] { drain_pipelines(); }, Turn::late);
   run.hooks.on(RunStage::final_read, [this] { final_read(); });

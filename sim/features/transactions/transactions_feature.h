@@ -22,6 +22,7 @@ class TransactionsFeature {
   void track_partitions();
   void track_output(const WorkloadPlan& workload, PartitionId id);
   void note_arrivals(const runtime::ProductEvent& event);
+  void prepare_epochs();
   void await_commits();
   void drain_pipelines();
   void final_read();

@@ -8,7 +8,9 @@
 #include "core/runtime/deadline.h"
 #include "core/runtime/events.h"
 #include "sim/engine/supervisor.h"
+#include "sim/features/zookeeper/migration_znodes.h"
 #include "sim/scenario/plan/server_config.h"
+#include "sim/targets/server_programs.h"
 
 namespace squall::scenarios {
 namespace {
@@ -47,7 +49,46 @@ void MigrationOperator::event(const runtime::ProductEvent& event) {
   if (event.text("phase") == "mirrored") mirrored_ = true;
 }
 
+void MigrationOperator::set_zookeeper_decides(bool decides) {
+  cluster_.znodes_decide = decides;
+  if (has_programs()) cluster_.target.server_programs()->set_zookeeper_decides(decides);
+}
+
+// The controllers are formatted with the id that the brokers have chosen.
+bool MigrationOperator::has_cluster_id() {
+  if (!has_programs()) return true;
+  const std::string id = read_migration_znodes(clients_).cluster_id;
+  if (!id.empty()) cluster_.cluster_id = id;
+  return !id.empty();
+}
+
+void MigrationOperator::watch_znodes() {
+  while (!mirrored_ && !turned_back_) {
+    runtime::sleep_for(cluster_.control_world(), 3 * between_looks);
+    const MigrationZnodes znodes = read_migration_znodes(clients_);
+    if (!znodes.is_claimed || turned_back_) continue;
+    set_zookeeper_decides(false);
+    has_elected_ = true;
+    mirrored_ = znodes.is_copied;
+  }
+}
+
+// A broker of Kafka that has not heard of the new controller asks the stopped quorum for its controlled shutdown.
+void MigrationOperator::await_zookeeper_controller() {
+  constexpr Duration propagation = std::chrono::seconds{2};
+  static_cast<void>(wait_until([this] { return !read_znodes(clients_, cluster_.control_world(), {"/controller"}).empty(); }));
+  runtime::sleep_for(cluster_.control_world(), propagation);
+}
+
+std::optional<std::string> MigrationOperator::missing_change() {
+  if (!has_programs())
+    return !cluster_.znodes_decide && undrained_ != nullptr ? std::optional{"their last changes"} : std::nullopt;
+  return read_migration_znodes(clients_).is_copied ? find_change_missing_in_zookeeper(clients_) : std::nullopt;
+}
+
 bool MigrationOperator::move() {
+  if (!wait_until([this] { return has_cluster_id(); })) return false;
+  if (has_programs()) cluster_.control_world().spawn("migration watch", [this] { watch_znodes(); });
   begin("the controllers start");
   for (ServerNode& server : cluster_.servers) {
     if (server.plan->is_controller) start_server(cluster_, server);
@@ -68,13 +109,14 @@ void MigrationOperator::go_back() {
     if (has_joined) static_cast<void>(restart_in(server, MetadataMode::migrating));
   }
   stop_controllers();
-  while (!cluster_.znodes_decide && undrained_ != nullptr) {
+  while (missing_change()) {
     resume_mirroring();
     stop_controllers();
   }
   begin("/controller and /migration are deleted", EntryCode::zookeeper_takes_over);
   remove_znodes(clients_, cluster_.control_world(), {"/controller", "/migration"});
-  cluster_.znodes_decide = true;
+  set_zookeeper_decides(true);
+  if (has_programs()) await_zookeeper_controller();
   static_cast<void>(restart_all_in(MetadataMode::znodes, false));
 }
 
@@ -86,7 +128,12 @@ void MigrationOperator::resume_mirroring() {
     server.absent = false;
     start_again(cluster_, server.node);
   }
-  static_cast<void>(wait_until([this] { return mirrored_; }));
+  static_cast<void>(wait_until([this] {
+    if (!has_programs()) return mirrored_;
+    const std::optional<std::string> missing = missing_change();
+    if (missing) step_ = "a wait for the controllers to write " + *missing + " to ZooKeeper";
+    return !missing;
+  }));
 }
 
 void MigrationOperator::stop_controllers() {

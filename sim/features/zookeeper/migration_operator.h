@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "sim/engine/cluster.h"
@@ -39,6 +40,13 @@ class MigrationOperator {
   [[nodiscard]] bool is_in_sync(const ServerNode& server) const;
   void stop_controllers();
   void resume_mirroring();
+  [[nodiscard]] bool has_programs() const { return cluster_.target.server_programs() != nullptr; }
+  void set_zookeeper_decides(bool decides);
+  // These may wait.
+  [[nodiscard]] std::optional<std::string> missing_change();
+  [[nodiscard]] bool has_cluster_id();
+  void watch_znodes();
+  void await_zookeeper_controller();
 
   const ZnodeClients& clients_;
   Cluster& cluster_ = clients_.cluster;

@@ -92,6 +92,30 @@ void remove_znodes(const ZnodeClients& clients, runtime::World& world, const std
   });
 }
 
+std::map<std::string, std::string> read_znodes(const ZnodeClients& clients, runtime::World& world,
+                                               const std::vector<std::string>& paths) {
+  std::map<std::string, std::string> found;
+  (void)with_session(clients, world, end_of_time, [&](zookeeper::Session& session, ZnodeReporter&) {
+    found.clear();
+    return std::ranges::all_of(paths, [&](const std::string& path) {
+      const auto read = session.call(zookeeper::GetDataRequest{.path = path});
+      if (read) found[path] = as_text(read->response.data.value_or(ByteBuffer{}));
+      return read || read.error().code == zookeeper::ErrorCode::no_node;
+    });
+  });
+  return found;
+}
+
+std::vector<std::string> list_znodes(const ZnodeClients& clients, runtime::World& world, const std::string& path) {
+  std::vector<std::string> names;
+  (void)with_session(clients, world, end_of_time, [&](zookeeper::Session& session, ZnodeReporter&) {
+    const auto listed = session.call(zookeeper::GetChildrenRequest{.path = path});
+    if (listed) names.assign(listed->response.children.begin(), listed->response.children.end());
+    return listed || listed.error().code == zookeeper::ErrorCode::no_node;
+  });
+  return names;
+}
+
 void probe_ensemble(const ZnodeClients& clients, runtime::World& world, Instant deadline) {
   const bool took = with_session(clients, world, deadline, [](zookeeper::Session& session, ZnodeReporter&) {
     return session.call(zookeeper::SetDataRequest{.path = "/"}).has_value();

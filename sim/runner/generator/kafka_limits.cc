@@ -13,18 +13,32 @@ namespace {
 constexpr auto restarting_actions = std::to_array<std::string_view>(
     {"crash", "restart", "power_cut", "wipe", "disk_eio", "disk_fail_sync", "disk_full", "disk_capacity"});
 
+// A boundary value is written in quotes.
+std::int64_t number_in(const Table::Entry& entry) {
+  return std::stoll(entry.scalar.substr(entry.scalar.starts_with('"') ? 1 : 0));
+}
+
 void clamp_setting(Table& config, std::string_view key, std::int64_t low, std::int64_t high = INT64_MAX) {
   if (const Table::Entry* const entry = config.find(key))
-    config.number(key, std::clamp<std::int64_t>(std::stoll(entry->scalar), low, high));
+    config.number(key, std::clamp<std::int64_t>(number_in(*entry), low, high));
 }
 
 // Kafka's segments have at least 1 MiB, so they roll by age instead.
 void roll_by_age(Table& config, const std::string& prefix) {
   const Table::Entry* const size = config.find(prefix + "segment.bytes");
   if (size == nullptr) return;
-  const auto age_ms = std::clamp<std::int64_t>(std::stoll(size->scalar), 1500, 8000);
-  if (!config.has(prefix + "segment.ms")) config.number(prefix + "segment.ms", age_ms);
+  const auto age_ms = std::clamp<std::int64_t>(number_in(*size), 1500, 8000);
+  const std::string age = prefix == "log." ? "log.roll.ms" : prefix + "segment.ms";
+  if (!config.has(age)) config.number(age, age_ms);
   config.erase(prefix + "segment.bytes").erase("preallocate");
+}
+
+// Kafka allocates what these settings permit.
+void fit_log_settings(Table& config) {
+  roll_by_age(config, "");
+  roll_by_age(config, "log.");
+  config.erase("preallocate").erase("log.preallocate").erase("queued.max.requests");
+  for (const char* key : {"segment.index.bytes", "log.index.size.max.bytes"}) clamp_setting(config, key, 0, 1 << 20);
 }
 
 std::int64_t servers_selected(const Draft& draft, const std::string& selector) {
@@ -47,14 +61,21 @@ void fit_settings_to_kafka(Draft& draft) {
   draft.tables.erase("cluster.broker_config");  // it puts the metadata directory inside a log directory
   roll_by_age(config, "metadata.log.");
   for (auto& [name, table] : draft.tables) roll_by_age(table, "metadata.log.");
-  for (Topic& topic : draft.topics) roll_by_age(topic.config, "");
+  fit_log_settings(config);
+  for (Topic& topic : draft.topics) fit_log_settings(topic.config);
+  // Releases differ in which broker settings can change while they run.
+  std::erase_if(draft.faults, [](Table& fault) {
+    return fault.find("name")->scalar.starts_with("\"settings-") && !fault.find("alter_config")->tables.front().has("topic");
+  });
   for (Table& fault : draft.faults) {
     if (Table::Entry* const step = fault.find("alter_config"))
-      roll_by_age(step->tables.front().find("config")->tables.front(), "");
+      fit_log_settings(step->tables.front().find("config")->tables.front());
   }
   config.erase("offsets.topic.segment.bytes").erase("transaction.state.log.segment.bytes");
-  config.erase("queued.max.request.bytes");                // it must hold the largest request
-  config.erase("initial.broker.registration.timeout.ms");  // a broker exits after it
+  config.erase("share.coordinator.state.topic.segment.bytes");
+  config.erase("group.share.initialize.retry.interval.ms");  // it must exceed the commit timeout
+  config.erase("queued.max.request.bytes");                  // it must hold the largest request
+  config.erase("initial.broker.registration.timeout.ms");    // a broker exits after it
   config.erase("log.cleaner.io.buffer.load.factor");
   config.erase("log.cleaner.dedupe.buffer.size");  // the sampled sizes are below the minimum of 1 MiB per thread
   clamp_setting(config, "log.cleaner.io.buffer.size", 1024);

@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "sim/runner/generator/log_triggers.h"
 #include "sim/runner/generator/shared_parts.h"
 #include "sim/scenario/language/value.h"
 #include "sim/search/generator/faults.h"
@@ -43,9 +44,7 @@ void fit_kafka_to_episodes(Draft& draft, const Choices& choices) {
   config.number("kafka_only.group.coordinator.threads", choices.between("coordinator threads", 1, 2));
   config.word("kafka_only.metric.reporters", "");
   if (!postpones_known_bugs(choices)) return;
-  // A full index stops a follower, and an assignment waits for the wall clock.
-  config.number("log.index.size.max.bytes", 65'536);
-  for (Topic& topic : draft.topics) topic.config.erase("segment.index.bytes");
+  // An assignment waits for the wall clock.
   if (draft.cluster.has("clock_skew")) config.number("kafka_only.group.consumer.assignment.interval.ms", 0);
 }
 
@@ -137,9 +136,13 @@ Draft sample_episode(const Draft& base, std::int64_t number, std::int64_t restar
     draft.faults.insert(draft.faults.begin(), sample_crash_point(draft, choices.in("crash point")));
   add_faults(draft, choices);
   if (restarts > 0) draft.faults.push_back(sample_timed_stop(draft, choices.in("stop")));  // the sampled kinds may have none
+  // Only Kafka has a limit on restarts, and these log lines.
+  if (restarts < INT64_MAX && choices.percent("hits a start", restarts > 0 ? 50 : 15))
+    draft.faults.push_back(sample_start_fault(draft, choices.in("start")));
   std::erase_if(draft.faults, [&](const Table& fault) {
-    return fault.has("add_broker") || fault.has("remove_broker") || mentions(fault, "throttled.") ||
-           (fault.has("rolling_restart") && restarts < draft.brokers) || weakens_other_episodes(draft, fault);
+    return fault.has("add_broker") || fault.has("remove_broker") || fault.has("replace_voter") ||
+           mentions(fault, "throttled.") || (fault.has("rolling_restart") && restarts < draft.brokers) ||
+           weakens_other_episodes(draft, fault);
   });
   return draft;
 }

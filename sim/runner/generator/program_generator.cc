@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/runner/generator/log_triggers.h"
 #include "sim/runner/generator/program_episodes.h"
 #include "sim/runner/generator/shared_parts.h"
 #include "sim/search/generator/faults.h"
@@ -12,8 +13,11 @@ namespace {
 
 // The others need Squall's promises, a larger cluster, or a view into the servers.
 constexpr auto features_of_programs = std::to_array<std::string_view>(
-    {"quorum", "ensemble", "brokers", "topics", "replication", "producers", "consumers", "groups", "admin", "compaction",
-     "transactions", "stale replica", "patterns", "stale epochs", "held messages", "dense load", "client options"});
+    {"quorum",        "ensemble",   "migration",  "brokers",        "topics",        "replication", "producers", "consumers",
+     "groups",        "admin",      "compaction", "transactions",   "stale replica", "tiered",      "patterns",  "stale epochs",
+     "held messages", "dense load", "security",   "client options", "settings",      "share"});
+// A scenario has at most one of these, and only if it is required.
+constexpr auto exclusive_features = std::to_array<std::string_view>({"security", "tiered", "share", "upgrade"});
 
 // A scenario that every target accepts. One more key or fault then shows whether the target accepts that.
 Draft probe_draft() {
@@ -40,8 +44,10 @@ std::string probe_with_cluster(Table cluster) {
 }
 
 void sample_program_nodes(Draft& draft, const Choices& choices) {
-  if (draft.mode == Mode::zookeeper_mode) {
-    draft.cluster.number("brokers", draft.brokers = 3).number("ensemble", draft.ensemble = 1);
+  if (draft.mode != Mode::kraft) {
+    draft.cluster.number("brokers", draft.brokers = draft.mode == Mode::migration ? 2 : 3)
+        .number("ensemble", draft.ensemble = 1);
+    if (draft.mode == Mode::migration) draft.cluster.number("controllers", draft.controllers = 1);
     return;
   }
   const bool on_metadata = draft.focus == Focus::metadata;
@@ -56,17 +62,20 @@ void sample_program_nodes(Draft& draft, const Choices& choices) {
 void add_program_topology(Draft& draft, bool has_zookeeper, bool has_episodes, const Choices& choices) {
   using std::chrono::seconds;
   const std::string_view required = draft.required;
-  const bool is_free = required == "all" || required == "zookeeper";
+  const bool is_free = required == "all" || required == "zookeeper" || std::ranges::count(exclusive_features, required) > 0;
   const auto weight = [&](std::string_view name, std::int64_t usual) { return is_free || required == name ? usual : 0; };
   draft.focus = choices.weighted<Focus>("focus", {{Focus::replication, weight("replication", 6)},
                                                   {Focus::metadata, weight("quorum", 3)},
                                                   {Focus::groups, weight("groups", 5)},
                                                   {Focus::transactions, weight("transactions", 5)},
-                                                  {Focus::compaction, weight("compaction", 3)}});
-  if (required == "zookeeper" || (has_zookeeper && required != "quorum" && choices.percent("ZooKeeper", 20)))
-    draft.mode = Mode::zookeeper_mode;
+                                                  {Focus::compaction, required == "tiered" ? 0 : weight("compaction", 3)}});
+  const bool needs_kraft = required == "quorum" || std::ranges::count(exclusive_features, required) > 0;
+  if (required == "zookeeper" || (has_zookeeper && !needs_kraft && choices.percent("ZooKeeper", 20)))
+    draft.mode = !has_episodes && choices.percent("migration", 70) ? Mode::migration : Mode::zookeeper_mode;
   sample_program_nodes(draft, choices);
-  if (choices.percent("disks", 15)) draft.cluster.number("disks", draft.disks = 2);
+  // Older releases have neither feature on several disks.
+  if (required != "tiered" && draft.mode != Mode::migration && choices.percent("disks", 30))
+    draft.cluster.number("disks", draft.disks = 2);
   if (choices.percent("racks", 15)) draft.cluster.number("racks", draft.racks = 2);
   if (choices.percent("skew", 10)) draft.cluster.word("clock_skew", "uniform(-20s, 20s)");
   draft.unit = seconds{has_episodes ? 2 : choices.one_of("unit", {2, 2, 2, 3})};
@@ -85,6 +94,7 @@ void add_program_topology(Draft& draft, bool has_zookeeper, bool has_episodes, c
 
 // A search has few runs, so more of them get a step.
 void add_frequent_steps(Draft& draft, const Choices& choices) {
+  if (draft.required == "upgrade") return;  // its restarts cost enough
   const std::size_t before = draft.faults.size();
   for (std::uint64_t attempt = 0; attempt < 3 && draft.faults.size() == before; ++attempt)
     add_operator_steps(draft, choices.in("operator", attempt));
@@ -92,11 +102,62 @@ void add_frequent_steps(Draft& draft, const Choices& choices) {
 
 }  // namespace
 
-ProgramGenerator::ProgramGenerator(TargetCheck check, bool for_kafka)
+ProgramGenerator::ProgramGenerator(TargetCheck check, KafkaRelease kafka)
     : check_{std::move(check)},
-      for_kafka_{for_kafka},
+      kafka_{std::move(kafka)},
       has_zookeeper_{!rejection_of(probe_with_cluster(Table{}.number("ensemble", 1)))},
+      has_dynamic_voters_{!rejection_of(probe_with_cluster(Table{}.number("controllers", 1).word("voters", "dynamic")))},
       has_new_protocols_{!rejection_of(probe_with_cluster(Table{}.number("controllers", 1).number("transaction_version", 2)))} {
+}
+
+bool ProgramGenerator::can_download(std::string_view feature) {
+  const auto [entry, is_new] = accepted_.try_emplace("download for " + std::string{feature});
+  if (!is_new) return entry->second;
+  if (feature == "tiered") {
+    const Table document = probe_draft().document("probe").table("store", Table{}.number("page_size", 1));
+    return entry->second = !rejection_of(write_toml(document));
+  }
+  return entry->second = std::ranges::none_of(earlier_programs(kafka_), [this](const std::string& program) {
+           const Table programs = Table{}.word("brokers", program).word("controllers", program);
+           return rejection_of(probe_with_cluster(Table{}.number("controllers", 1).table("programs", programs))).has_value();
+         });
+}
+
+bool ProgramGenerator::supports(std::string_view feature) {
+  if (feature == "zookeeper") return has_zookeeper_;
+  if (feature == "tiered") return for_kafka_ && can_download(feature);
+  if (feature == "share") return !for_kafka_ || kafka_.name >= "4.1";
+  if (feature == "upgrade") return kafka_.has_upgrades() && can_download(feature);
+  return std::ranges::count(program_feature_names, feature) > 0;
+}
+
+bool ProgramGenerator::draws_unasked(std::string_view feature, const Recipe& recipe) {
+  if (feature == "tiered" && kafka_.program.empty()) return false;  // only a version permits downloads
+  return std::ranges::count(recipe.omitted, feature) == 0 && supports(feature);
+}
+
+std::string_view ProgramGenerator::sample_feature(const Recipe& recipe, const Choices& choices) {
+  if (recipe.required != "all") return recipe.required;
+  std::vector<Weighted<std::string_view>> features{{"all", 6}};
+  for (const std::string_view one : exclusive_features) {
+    if (draws_unasked(one, recipe)) features.push_back({one, 1});
+  }
+  return choices.weighted("feature", features);
+}
+
+std::string ProgramGenerator::add_cluster(Draft& draft, const Recipe& recipe, bool has_episodes, const Choices& choices) const {
+  add_program_topology(draft, has_zookeeper_, has_episodes, choices);
+  if (draft.required == "upgrade") return add_upgrade(draft, kafka_, choices.in("upgrade"));
+  if (draft.mode != Mode::kraft) return kafka_.name;
+  draft.dynamic_voters = has_dynamic_voters_ && draft.controllers >= 3 && choices.percent("dynamic voters", 45);
+  if (!for_kafka_ || std::ranges::count(recipe.omitted, "levels") > 0) return kafka_.name;
+  const bool is_plain = !draft.dynamic_voters && std::ranges::count(exclusive_features, draft.required) == 0;
+  if (is_plain && !has_episodes && choices.percent("old levels", 50))
+    return add_old_levels(draft, kafka_, choices.in("levels"));
+  // The default of this feature changed in 4.1.
+  if (kafka_.name >= "4.0" && choices.percent("other ELR level", 25))
+    draft.cluster.table("features", Table{}.number("eligible.leader.replicas.version", kafka_.name == "4.0" ? 1 : 0));
+  return kafka_.name;
 }
 
 std::optional<scenarios::LanguageError> ProgramGenerator::rejection_of(const std::string& text) const {
@@ -133,7 +194,8 @@ std::expected<void, std::string> ProgramGenerator::remove_rejected_parts(Table& 
     scenarios::KeyPath path = path_at(document, error->place);
     if (!path.empty() && path.front().key == "fault") {
       path.resize(1);
-    } else if (path.size() == 2 && path.front().key.ends_with("config")) {
+    } else if ((path.size() == 2 && path.front().key.ends_with("config")) ||
+               (path.size() == 3 && path.front().key == "topic")) {
       // One setting.
     } else if (error->key.starts_with("expect.") && document.find("expect")->tables.front().has(error->key.substr(7))) {
       path = {{"expect"}, {error->key.substr(7)}};
@@ -171,27 +233,27 @@ std::expected<void, std::string> ProgramGenerator::add_episodes(Draft& draft, st
 
 std::expected<GeneratedScenario, std::string> ProgramGenerator::generate(const Recipe& recipe, std::int64_t episodes) {
   const Choices choices{recipe};
-  const bool has_episodes = episodes > 0 && !choices.percent("fresh start", 20);
   const Recipe of_probes;  // their results must not depend on which seed comes first
   Draft draft;
-  draft.required = recipe.required;
+  draft.required = sample_feature(recipe, choices);
+  // An upgrade and a migration happen once, and only the end of a run shows whether a share group has finished.
+  const bool has_episodes = episodes > 0 && draft.required != "upgrade" && draft.required != "share" &&
+                            !choices.percent("fresh start", draft.required == "zookeeper" ? 60 : 30);
   draft.can_inspect_servers = false;
-  draft.has_new_protocols = has_new_protocols_;
   draft.actions.assign(common_actions().begin(), common_actions().end());
-  add_program_topology(draft, has_zookeeper_, has_episodes, choices.in("topology"));
+  const std::string first_release = add_cluster(draft, recipe, has_episodes, choices.in("topology"));
+  draft.has_new_protocols = has_new_protocols_ && (!for_kafka_ || first_release >= "4.0");
   for (const std::string_view feature : features_of_programs) {
-    if (std::ranges::count(recipe.omitted, feature) == 0) add_feature(feature, draft, choices);
+    const bool is_wanted = feature == draft.required || std::ranges::count(exclusive_features, feature) == 0;
+    if (is_wanted && std::ranges::count(recipe.omitted, feature) == 0) add_feature(feature, draft, choices);
   }
+  if (for_kafka_) add_log_transitions(draft);
   has_episodes ? fit_to_episodes(draft, for_kafka_, choices.in("episodes")) : add_frequent_steps(draft, choices);
   for (Table& workload : draft.workloads) {
     if (workload.has("transactions") && !has_episodes)
       workload.word("rate", draft.rate(12));  // cheap, compared with the starts
   }
-  // Older releases lack these. A target checks only the broker settings, which have the same names.
-  for (const char* key : {"compression.gzip.level", "compression.lz4.level", "compression.zstd.level"}) {
-    if (!rejection_of(probe_with_cluster(Table{}.number("controllers", 1).table("config", Table{}.number(key, 1))))) continue;
-    for (Topic& topic : draft.topics) topic.config.erase(key);
-  }
+  if (for_kafka_) fit_to_release(draft, first_release);
   if (for_kafka_) fit_workloads_to_kafka(draft);
   remove_rejected_actions(draft, Choices{of_probes});
   remove_rejected_transitions(draft);
@@ -201,6 +263,8 @@ std::expected<GeneratedScenario, std::string> ProgramGenerator::generate(const R
     // A new cluster creates its internal topics in the first moments.
     if (choices.percent("has a crash point", 50)) draft.faults.push_back(sample_crash_point(draft, choices.in("crash point")));
     add_faults(draft, choices);
+    if (for_kafka_ && choices.percent("hits a start", 50))
+      draft.faults.push_back(sample_start_fault(draft, choices.in("start")));
     if (for_kafka_) add_slow_loading(draft, choices.in("slow loading"));
   }
   if (for_kafka_) fit_settings_to_kafka(draft);

@@ -14,7 +14,7 @@ std::string parse_server_program(Section& section, std::string_view key) {
   if (!text) return {};
   const auto has_path = [&](std::string_view kind) { return text->starts_with(kind) && text->size() > kind.size(); };
   if (!text->contains('\0') && (*text == "squall" || has_path("squall:") || has_path("kafka:"))) return *text;
-  section.fail(key, R"(must be "kafka:PATH", "squall" or "squall:PATH")");
+  section.fail(key, R"(must be "kafka:PATH", "kafka:VERSION", "squall" or "squall:PATH")");
   return {};
 }
 

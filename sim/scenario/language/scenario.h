@@ -81,6 +81,8 @@ struct ClusterSpec {
   std::vector<ProgramChoice> programs;       // empty: all servers are simulated
   std::string release_version;  // the Kafka release whose feature levels `programs` are formatted with; empty: their own
   Place release_version_place;
+  ConfigEntries features;  // the levels that differ from those of `release_version`
+  KeyPlaces features_places;
   // Where each key of `config`, `broker_config` and `controller_config` stands.
   KeyPlaces config_places;
   KeyPlaces broker_config_places;

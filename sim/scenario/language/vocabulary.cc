@@ -153,7 +153,7 @@ void add_disk_faults(Faults& faults) {
   faults.add(FaultKind::disk_capacity, "disk_capacity", Harm::none, {on_disk, fails_disk, on_hosted_servers},
              "the disk is resized", {server(), value("bytes", bytes(), "", "new size")});
   faults.add(
-      FaultKind::bit_rot, "bit_rot", Harm::stored, {on_disk, fails_disk}, "stored bits flip",
+      FaultKind::bit_rot, "bit_rot", Harm::stored, {on_disk, fails_disk, on_hosted_servers}, "stored bits flip",
       {server(), value("flips", count(1, 1'000'000), "1", "number of flipped bits"),
        value("file", words({"any", "segment", "metadata_log", "metadata_snapshot"}), "any",
              "any, segment (of a partition), metadata_log or metadata_snapshot"),
@@ -246,7 +246,7 @@ void add_fine_grained_faults(Faults& faults) {
       "open and connect fail with EMFILE at the descriptor limit; accept fails before it is reached",
       {node(), value("spare", count(), "0", "descriptors allowed in addition to those that are open").fuzz(uniform, 0, 8),
        lasts("2s")});
-  faults.add(FaultKind::lose_file, "lose_file", Harm::stored, {on_disk, fails_disk},
+  faults.add(FaultKind::lose_file, "lose_file", Harm::stored, {on_disk, fails_disk, on_hosted_servers},
              "a random file is deleted; a process that has it open can still use it",
              {server(), value("file", words({"segment", "partition", "metadata_log", "metadata_snapshot"}), "segment",
                               "segment, partition (its whole directory), metadata_log (one segment) or metadata_snapshot")});

@@ -12,6 +12,9 @@
 
 namespace squall::scenarios {
 
+// Kafka lacks this setting, so the harness raises the epoch with requests instead.
+inline constexpr std::string_view initial_epoch_setting = "squall.transaction.initial.epoch";
+
 // Null if the server has no program.
 [[nodiscard]] inline const ProgramChoice* find_program_choice(std::span<const ProgramChoice> choices, std::string_view name,
                                                               std::string_view role) {

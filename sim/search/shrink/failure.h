@@ -26,9 +26,10 @@ struct Failure {
 };
 
 // Whether both broke the same rule of the same check. Each expected event is a rule of its own, and so is each
-// comparison with a model, in each direction.
+// comparison with a model, in each direction, and each stack of a server's exception.
 [[nodiscard]] inline bool same_failure(const Failure& one, const Failure& other) {
-  const bool item_is_rule = one.check == "expected_events" || one.check == "matches_model";
+  const bool item_is_rule = one.check == "expected_events" || one.check == "matches_model" ||
+                            one.check == "servers_keep_running" || one.check == "no_unexpected_exception";
   // The code of an application's exit says whether a fault came first.
   const auto is_exit = [](const Failure& failure) {
     return failure.code == "stays_down" || failure.code == "exit_without_fault";

@@ -18,6 +18,7 @@
 #include "core/runtime/linux/unique_fd.h"
 #include "sim/scenario/language/scenario.h"
 #include "sim/targets/hosted/hosted_target.h"
+#include "sim/targets/launch/kafka_download.h"
 #include "sim/targets/launch/run_directory.h"
 
 namespace squall::scenarios {
@@ -165,22 +166,14 @@ std::expected<void, std::string> create_archive(const JavaProgram& java, const A
   return {};
 }
 
-// Empty if the user has none.
-ArchivePath archive_cache() {
-  for (const auto& [variable, below] : {std::pair{"XDG_CACHE_HOME", "squall/classes"}, {"HOME", ".cache/squall/classes"}}) {
-    const char* const value = secure_getenv(variable);
-    if (value != nullptr && *value == '/') return ArchivePath{value} / below;
-  }
-  return {};
-}
-
 }  // namespace
 
 std::expected<std::vector<JavaProgram>, std::string> java_programs_with_archives(const ProgramSet& programs) {
   std::vector<JavaProgram> all = java_programs_of(programs);
   for (JavaProgram& java : all) {
-    if (archive_cache().empty()) return std::unexpected("Kafka's class archive needs a directory; set HOME or XDG_CACHE_HOME");
-    const ArchivePath directory = archive_cache() / archive_key(java);
+    if (user_cache_directory().empty())
+      return std::unexpected("Kafka's class archive needs a directory; set HOME or XDG_CACHE_HOME");
+    const ArchivePath directory = user_cache_directory() / "classes" / archive_key(java);
     std::error_code ignored;
     if (!std::filesystem::exists(directory, ignored)) {
       if (const auto created = create_archive(java, directory); !created) {

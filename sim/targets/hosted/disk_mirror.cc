@@ -112,6 +112,21 @@ void DiskMirror::remove_entry(const std::string& path) {
   static_cast<void>(names(path).remove(path));
 }
 
+// A call in progress may not have reached the real file yet.
+void DiskMirror::flip(const std::string& path, std::uint64_t at, std::uint8_t mask) const {
+  const runtime::UniqueFd file{open((root_ + path).c_str(), O_RDWR | O_CLOEXEC)};
+  std::uint8_t byte = 0;
+  if (!file || pread(file.get(), &byte, 1, static_cast<off_t>(at)) != 1) return;
+  byte ^= mask;
+  if (pwrite(file.get(), &byte, 1, static_cast<off_t>(at)) != 1) throw std::system_error{errno, std::generic_category(), path};
+}
+
+void DiskMirror::remove_if_lost(const std::string& path) const {
+  if (names(path).find(path) != nullptr) return;
+  const std::string directory = path.substr(0, path.rfind('/'));
+  std::filesystem::remove_all(root_ + (names(path).find(directory) == nullptr ? directory : path));
+}
+
 void DiskMirror::export_all() const {
   std::filesystem::remove_all(root_ + top_);
   for (const auto& disk : machine_.disks()) {

@@ -23,6 +23,10 @@ class DiskMirror {
   void import_all();
   // Replaces the real files.
   void export_all() const;
+  // Both change only the real file.
+  void flip(const std::string& path, std::uint64_t at, std::uint8_t mask) const;
+  // Removes the file, or its directory, if the disks no longer have it.
+  void remove_if_lost(const std::string& path) const;
   // Imports the file if only the real one exists, because the harness has written it. Null if there is none.
   sim::InodeRef find_or_import(const std::string& path);
   // The pages of the real file that differ from `image`. Its holes are not read.

@@ -19,6 +19,13 @@ FaultId HostedFaults::kill(const FaultSpec& spec, NodeIndex node, Random& random
 }
 
 std::optional<AppliedFault> HostedFaults::inject_on_node(const FaultSpec& spec, NodeIndex node, Random& random) {
+  if ((spec.kind == FaultKind::bit_rot || spec.kind == FaultKind::lose_file) && servers_.contains(node)) {
+    std::optional<AppliedFault> fault;
+    servers_.at(node).disks().damage([&] { fault = simulated_.inject_on_node(spec, node, random); });
+    // The checks follow located damage through the repairs that a server reports, and programs report none.
+    if (fault) fault->damage.clear();
+    return fault;
+  }
   if (!is_thread_fault(spec.kind) || !servers_.contains(node)) return simulated_.inject_on_node(spec, node, random);
   const std::string name{simulation_.node(node).name()};
   const FaultId id = simulation_.inject(fault_info(spec.kind).name, name);

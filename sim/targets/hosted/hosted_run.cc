@@ -35,6 +35,18 @@
 namespace squall::scenarios {
 namespace {
 
+bool has_only_apache_kafka(const ProgramSet& programs) {
+  return std::ranges::all_of(programs.entries(), [](const ProgramSet::Entry& one) { return one.launcher->is_apache_kafka(); });
+}
+
+std::optional<LanguageError> find_unsupported_store(const Scenario& scenario, const ProgramSet& programs) {
+  if (!scenario.store || (has_only_apache_kafka(programs) && !scenario.security)) return std::nullopt;
+  return LanguageError{scenario.file, scenario.store->place, "store",
+                       scenario.security
+                           ? "on server programs, tiered storage does not work with [security]; remove one of them"
+                           : "among server programs, only Apache Kafka gets a store; use kafka-sim or the simulator"};
+}
+
 std::expected<ProgramSet, LanguageError> checked_programs(const Scenario& scenario, std::uint64_t seed) {
   if (scenario.component) {
     return std::unexpected(LanguageError{scenario.file, scenario.component->name.place, "component",
@@ -46,6 +58,7 @@ std::expected<ProgramSet, LanguageError> checked_programs(const Scenario& scenar
   const RunOptions options;
   HostedTarget idle{options, *programs, {}};
   if (auto missing = find_missing_capability(scenario, plan, idle)) return std::unexpected(std::move(*missing));
+  if (auto unsupported = find_unsupported_store(scenario, *programs)) return std::unexpected(std::move(*unsupported));
   if (auto unsupported = find_unsupported_for_clients(scenario, plan, programs->has_apache_kafka()))
     return std::unexpected(std::move(*unsupported));
   if (auto unsupported = find_unsupported_by_programs(*programs, scenario, plan))
@@ -153,8 +166,11 @@ std::expected<RunResult, LanguageError> run_hosted(const Scenario& scenario, con
   for (std::string& key : scenario.cluster.limits.given_keys())
     details->ignored_settings.push_back(key == "cluster.instance" || key == "cluster.memory" ? "the memory limit of " + key
                                                                                              : std::move(key));
-  const auto is_kafka = [](const ProgramSet::Entry& one) { return one.launcher->is_apache_kafka(); };
-  if (std::ranges::all_of(programs->entries(), is_kafka)) std::erase(details->ignored_settings, "cluster.heap");
+  if (has_only_apache_kafka(*programs)) std::erase(details->ignored_settings, "cluster.heap");
+  if (scenario.store) {
+    details->ignored_settings.insert(details->ignored_settings.end(),
+                                     {"the keys of [store] (a local directory replaces S3)", "expect.remote_reads_min"});
+  }
   add_dropped_properties(scenario, *details);
   add_unused_kafka_settings(scenario.cluster, *programs, *details);
   const auto log_levels = ServerLogLevels::parse(hosted.server_log, identity.has_apache_kafka);

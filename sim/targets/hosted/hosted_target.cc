@@ -9,6 +9,7 @@
 #include "sim/scenario/plan/ensemble_config.h"
 #include "sim/scenario/plan/node_config.h"
 #include "sim/scenario/plan/security.h"
+#include "sim/scenario/plan/zookeeper_mode.h"
 #include "sim/targets/hosted/server_tls.h"
 #include "sim/targets/sim/replica_files.h"
 
@@ -40,6 +41,8 @@ void HostedTarget::attach(TargetSetup setup) {
   SimulatorTarget::attach(std::move(setup));
   layout_ = ClusterLayout::of(harness_->plan, host_->run_directory());
   layout_.release_version = programs_.release_version();
+  for (const auto& [feature, level] : harness_->scenario.cluster.features) layout_.features[feature] = level.to_string();
+  polled_.set_zookeeper_decides(in_zookeeper_mode(harness_->plan));
   for (NodeLayout& node : layout_.nodes) {
     node.host = node.name;
     node.client_port = node.server != nullptr ? broker_port : zookeeper_port;

@@ -69,6 +69,11 @@ class HostedTarget final : public SimulatorTarget, private ServerPrograms, priva
   [[nodiscard]] std::optional<std::string> read_file(NodeIndex server, const std::string& path) const override {
     return read_server_file(*host_, servers_.at(server).layout(), path);
   }
+  [[nodiscard]] std::vector<std::string> list_stored_segments() const override { return list_store_files(*host_, layout_); }
+  [[nodiscard]] std::optional<std::string> read_stored_segment(const std::string& path) const override {
+    return read_store_file(*host_, layout_, path);
+  }
+  void set_zookeeper_decides(bool decides) override { polled_.set_zookeeper_decides(decides); }
   [[nodiscard]] std::vector<StoredBatch> batches_on_disk(NodeIndex server, const std::string& path) override;
   [[nodiscard]] bool has_pending_request(NodeIndex server, protocol::ApiKey api, Instant time) override {
     return SimulatorTarget::inspector()->has_pending_request(server, api, time);

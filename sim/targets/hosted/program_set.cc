@@ -6,8 +6,8 @@
 #include <cstdlib>
 #include <utility>
 
-#include "broker/storage/format_options.h"
 #include "core/base/assert.h"
+#include "sim/engine/metadata_levels.h"
 #include "sim/features/applications/programs/hosted_program.h"
 #include "sim/features/applications/programs/time_choice.h"
 #include "sim/scenario/language/program_keys.h"
@@ -44,7 +44,7 @@ std::vector<PossibleServer> possible_servers(const Scenario& scenario) {
 // A release that is newer than this build can run all levels that this build knows.
 std::int16_t newest_metadata_version(const Launcher& launcher) {
   const std::string release = launcher.newest_release();
-  return broker::metadata_version_of_release(release).value_or(release < "4" ? 0 : INT16_MAX);
+  return metadata_level_of(release).value_or(release < "4" ? 0 : INT16_MAX);
 }
 
 constexpr std::string_view unknown_kafka_release =
@@ -75,7 +75,7 @@ std::expected<ProgramSet, LanguageError> ProgramSet::find(const Scenario& scenar
   for (const FaultSpec& fault : scenario.faults) {
     const auto place = [&](std::string_view key) { return find_place(fault.step.places, key, fault.place); };
     const std::string table = fmt::format("fault \"{}\".", fault.name);
-    if (const std::string release = finalized_release(fault); !release.empty() && !broker::metadata_version_of_release(release))
+    if (const std::string release = finalized_release(fault); !release.empty() && !metadata_level_of(release))
       return std::unexpected(
           LanguageError{scenario.file, place("finalize"), table + "finalize", std::string{unknown_kafka_release}});
     if (fault.step.program.empty()) continue;
@@ -122,8 +122,17 @@ std::optional<LanguageError> ProgramSet::choose_release(const Scenario& scenario
     if (oldest->newest_release() != newest->newest_release()) release_version_ = oldest->newest_release();
     return std::nullopt;
   }
-  const auto level = broker::metadata_version_of_release(release_version_);
-  if (level && *level <= newest_metadata_version(*oldest)) return std::nullopt;
+  const auto level = metadata_level_of(release_version_);
+  if (level && level < metadata_level_of("3.3-IV3") && newest->newest_release() >= "4") {
+    return LanguageError{
+        scenario.file, scenario.cluster.release_version_place, "cluster.release_version",
+        fmt::format(R"({} cannot run this level; use "3.3-IV3" or later, or start with Kafka 3.x)", newest->label())};
+  }
+  // With this setting, Kafka also formats the levels of its next release.
+  const bool has_unstable_levels = std::ranges::any_of(scenario.cluster.config, [](const auto& one) {
+    return one.first == "unstable.feature.versions.enable" && one.second.to_string() == "true";
+  });
+  if (level && (*level <= newest_metadata_version(*oldest) || has_unstable_levels)) return std::nullopt;
   return LanguageError{scenario.file, scenario.cluster.release_version_place, "cluster.release_version",
                        level ? fmt::format("{} cannot run these feature levels; use \"{}\" or an earlier release",
                                            oldest->label(), oldest->newest_release())

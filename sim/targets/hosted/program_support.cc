@@ -77,6 +77,9 @@ struct ProgramTenure {
         plan.faults[index].step.config.clear();
     }
     if (node.server == nullptr || !node.server->is_broker) plan.workloads.clear();
+    // An upgrade may bring a topic setting.
+    if (std::ranges::any_of(plan.faults, [](const FaultSpec& step) { return !step.step.program.empty(); }) && is_first)
+      std::erase_if(plan.faults, [](const FaultSpec& step) { return step.kind == FaultKind::alter_config; });
     // A workload that starts late may use a feature that the upgrade brings.
     const auto finalizes = [](const FaultSpec& step) { return !finalized_release(step).empty(); };
     if (is_first && std::ranges::any_of(plan.faults, finalizes))

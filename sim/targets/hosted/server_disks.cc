@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <span>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -106,6 +107,7 @@ void ServerDisks::write_back_mapped_files(sim::Disk& disk) {
 
 sim::FaultId ServerDisks::power_cut(const sim::PowerCut& fates, Random& random) {
   if (!machine_.powered()) return 0;
+  observer_.lost_power(machine_.index());
   truncations_.clear();
   std::vector<std::pair<sim::InodeRef, DiskMirror::Pages>> unsynced;
   for (const auto& disk : machine_.disks()) {
@@ -126,6 +128,22 @@ sim::FaultId ServerDisks::power_cut(const sim::PowerCut& fates, Random& random) 
   }
   copy_files([this] { mirror_.export_all(); });
   return fault;
+}
+
+void ServerDisks::damage(const std::function<void()>& fault) {
+  std::vector<std::string> files;
+  std::map<const sim::Disk*, std::size_t> earlier_flips;
+  for (const auto& disk : machine_.disks()) {
+    earlier_flips[disk.get()] = disk->flips().size();
+    disk->names().for_each_file([&](const std::string& path, const sim::Inode& /*inode*/) { files.push_back(path); });
+  }
+  fault();
+  copy_files([&] {
+    for (const auto& [disk, earlier] : earlier_flips) {
+      for (const sim::Disk::Flip& flip : std::span{disk->flips()}.subspan(earlier)) mirror_.flip(flip.path, flip.at, flip.mask);
+    }
+    for (const std::string& path : files) mirror_.remove_if_lost(path);
+  });
 }
 
 std::map<std::string, WallTime> ServerDisks::file_times() const {

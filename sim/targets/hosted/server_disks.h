@@ -29,6 +29,8 @@ class ServerDisks final : public supervisor::Storage {
   void load();
   // Cuts the machine's power, and leaves only what survives in the real files.
   sim::FaultId power_cut(const sim::PowerCut& fates, Random& random);
+  // `fault` flips bits or removes files on the simulated disks. The real files then get the same changes.
+  void damage(const std::function<void()>& fault);
 
   [[nodiscard]] const std::string& directory() const override { return directory_; }
   [[nodiscard]] bool models_reads() const override { return models_reads_; }

@@ -36,8 +36,7 @@ void ServerLog::end_line() {
     error_.add_continuation(line);
   } else if (is_in_error_) {
     error_ = FoldedLogLine{line};
-    is_error_fatal_ = line.text.starts_with("FATAL ") || line.text.contains("Fatal error during") ||
-                      line.text.contains("Encountered fatal fault");
+    is_error_fatal_ = line.is_fatal();
   }
   if (!line.text.empty() && !line.text.starts_with('\t')) last_ = FoldedLogLine{line};
   observer_.logged(node_, line);

@@ -2,227 +2,25 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <charconv>
-#include <chrono>
-#include <cstdlib>
-#include <cstring>
 #include <expected>
 #include <filesystem>
-#include <set>
-#include <sstream>
-#include <system_error>
-#include <thread>
 #include <tuple>
 #include <utility>
 #include <vector>
 
 #include "broker/config/config_keys.h"
 #include "broker/config/kafka_behavior.h"
-#include "sim/programs/real/child_process.h"
 #include "sim/scenario/language/kafka_only_settings.h"
 #include "sim/scenario/language/scenario.h"
-#include "sim/scenario/plan/zookeeper_mode.h"
+#include "sim/scenario/plan/program_settings.h"
+#include "sim/targets/launch/kafka_download.h"
+#include "sim/targets/launch/kafka_installation.h"
 
 namespace squall::scenarios {
 namespace {
-
-struct KafkaInstallation {
-  std::string version;  // such as "4.4.0"
-  int major = 0;
-  int minor = 0;
-  // `java`, its options and the class path. System properties and a main class may follow.
-  CommandLine java;
-  // The documented keys of server.properties in this release.
-  std::set<std::string, std::less<>> settings;
-};
-
-constexpr std::chrono::seconds java_probe_limit{120};
-constexpr int java_not_executable = 127;
-
-std::string variable_or(const char* name, std::string_view otherwise) {
-  const char* value = std::getenv(name);
-  return std::string{value == nullptr || *value == '\0' ? otherwise : value};
-}
-
-// Removes the digits and the character after them. 0 if there are none.
-int take_version_part(std::string_view& text) {
-  int number = 0;
-  const char* end = std::from_chars(text.begin(), text.end(), number).ptr;
-  text.remove_prefix(std::min(text.size(), static_cast<std::size_t>(end - text.begin()) + 1));
-  return number;
-}
-
-struct JavaOutput {
-  int code = -1;  // -1: it was killed
-  std::string text;
-};
-
-// Captures both standard output and standard error.
-JavaOutput run_java(CommandLine command) {
-  const runtime::UniqueFd file{memfd_create("java", MFD_CLOEXEC)};
-  if (!file) return {.text = std::strerror(errno)};
-  auto child = supervisor::ChildProcess::start({.command = std::move(command), .output_descriptor = file.get()});
-  if (!child) return {java_not_executable, child.error()};
-  const auto deadline = std::chrono::steady_clock::now() + java_probe_limit;
-  while (!child->exit_status() && std::chrono::steady_clock::now() < deadline)
-    std::this_thread::sleep_for(std::chrono::milliseconds{5});  // allowed: it waits for a real process, before any run
-  const std::optional<supervisor::ExitStatus> status = child->exit_status();
-  if (!status) return {.text = fmt::format("it did not exit within {} s", java_probe_limit.count())};
-  std::string text(static_cast<std::size_t>(std::max<off_t>(lseek(file.get(), 0, SEEK_END), 0)), '\0');
-  if (pread(file.get(), text.data(), text.size(), 0) < 0) return {.text = std::strerror(errno)};
-  return {status->signal == 0 ? status->code : -1, std::move(text)};
-}
-
-// The first lines, without stack frames and the messages of logging libraries.
-std::string java_error_text(const JavaOutput& output) {
-  constexpr std::size_t lines_max = 3;
-  std::vector<std::string> lines;
-  std::istringstream stream{output.text};
-  for (std::string line; lines.size() < lines_max && std::getline(stream, line);) {
-    const bool is_noise = line.starts_with('\t') || line.starts_with("SLF4J") || line.starts_with("log4j");
-    if (!line.empty() && !is_noise) lines.push_back(line);
-  }
-  return lines.empty() ? fmt::format("exit code {}", output.code) : fmt::format("{}", fmt::join(lines, "; "));
-}
-
-// Absolute paths. Of several logging backends the first one wins, and slf4j-simple starts fastest.
-std::expected<std::vector<std::filesystem::path>, std::string> list_kafka_jars(const std::string& path) {
-  std::error_code error;
-  std::filesystem::path directory = std::filesystem::canonical(path, error);
-  if (std::error_code ignored; !error && std::filesystem::is_directory(directory / "libs", ignored)) directory /= "libs";
-  std::vector<std::filesystem::path> jars;
-  if (!error) {
-    for (std::filesystem::directory_iterator at{directory, error}; !error && at != decltype(at){}; at.increment(error)) {
-      if (at->path().extension() == ".jar") jars.push_back(at->path());
-    }
-  }
-  if (error) {
-    return std::unexpected(fmt::format("cannot read \"{}\": {}; give an unpacked Kafka distribution or a directory of its jars",
-                                       path, error.message()));
-  }
-  if (directory.native().contains(':')) {
-    return std::unexpected(
-        fmt::format("Java cannot load jars from \"{}\", because it has a colon; move them", directory.native()));
-  }
-  std::ranges::sort(jars, {}, [](const std::filesystem::path& jar) {
-    return std::pair{!jar.filename().native().starts_with("slf4j-simple"), jar.native()};
-  });
-  return jars;
-}
-
-// From the name of the broker's jar, such as kafka_2.13-4.4.0.jar.
-std::expected<std::string, std::string> kafka_version_of(const std::vector<std::filesystem::path>& jars,
-                                                         const std::string& path) {
-  std::set<std::string> versions;
-  for (const std::filesystem::path& jar : jars) {
-    const std::string name = jar.stem();
-    const std::size_t dash = name.find('-');
-    const auto has_suffix = [&](std::string_view suffix) { return name.ends_with(suffix); };
-    if (!name.starts_with("kafka_") || dash == std::string::npos) continue;
-    if (std::ranges::none_of(std::array{"-sources", "-javadoc", "-scaladoc", "-test"}, has_suffix)) {
-      versions.insert(name.substr(dash + 1));
-    }
-  }
-  if (versions.size() == 1) return *versions.begin();
-  if (versions.empty()) {
-    return std::unexpected(
-        fmt::format("neither \"{}\" nor its libs directory has a kafka_*.jar; give an unpacked binary distribution or a "
-                    "directory of its jars",
-                    path));
-  }
-  return std::unexpected(
-      fmt::format("\"{}\" has the jars of several Kafka releases ({}); keep only one", path, fmt::join(versions, ", ")));
-}
-
-std::expected<std::string, std::string> find_java(const KafkaInstallation& kafka) {
-  const int needed = kafka.major >= 4 ? 17 : 8;
-  const std::string home = variable_or("JAVA_HOME", "");
-  // Servers run in directories of their own.
-  std::error_code ignored;
-  std::string program = home.empty() ? "java" : (std::filesystem::absolute(home, ignored) / "bin/java").native();
-  const JavaOutput output = run_java({program, "-version"});
-  const std::string remedy = fmt::format("install Java {} or later, and put it in PATH or set JAVA_HOME", needed);
-  if (output.code == java_not_executable) {
-    return std::unexpected(home.empty() ? "there is no java in PATH; " + remedy
-                                        : fmt::format("cannot run {} (from JAVA_HOME); {}", program, remedy));
-  }
-  constexpr std::string_view label = "version \"";
-  const std::size_t at = output.text.find(label);
-  if (output.code != 0 || at == std::string::npos) {
-    return std::unexpected(fmt::format("`{} -version` failed: {}; {}", program, java_error_text(output), remedy));
-  }
-  std::string_view rest = std::string_view{output.text}.substr(at + label.size());
-  int release = take_version_part(rest);
-  if (release == 1) release = take_version_part(rest);  // Java 8 is "1.8.0"
-  if (release >= needed) return supervisor::find_executable(program).value_or(program);
-  return std::unexpected(fmt::format("Kafka {} cannot run on Java {} ({}); {}", kafka.version, release, program, remedy));
-}
-
-// The defaults suit short runs of several servers on one machine.
-CommandLine java_command_line(std::string program, const std::vector<std::filesystem::path>& jars) {
-  CommandLine command{std::move(program), "-XX:-UsePerfData", "-XX:+ExitOnOutOfMemoryError", "-Djava.net.preferIPv4Stack=true"};
-  std::istringstream options{fmt::format("{} {} {}", variable_or("KAFKA_HEAP_OPTS", "-Xms64m -Xmx512m"),
-                                         variable_or("KAFKA_JVM_PERFORMANCE_OPTS", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"),
-                                         variable_or("KAFKA_OPTS", ""))};
-  for (std::string option; options >> option;) command.push_back(option);
-  std::string class_path;
-  for (const std::filesystem::path& jar : jars) class_path += (class_path.empty() ? "" : ":") + jar.native();
-  command.insert(command.end(), {"-cp", class_path});
-  return command;
-}
-
-// KafkaConfig's main method prints the HTML of the configuration reference.
-std::expected<void, std::string> read_kafka_settings(KafkaInstallation& kafka) {
-  CommandLine command = kafka.java;
-  command.emplace_back("kafka.server.KafkaConfig");
-  const JavaOutput output = run_java(std::move(command));
-  constexpr std::string_view anchor = "id=\"brokerconfigs_";
-  for (std::size_t at = output.text.find(anchor); at != std::string::npos; at = output.text.find(anchor, at)) {
-    at += anchor.size();
-    kafka.settings.insert(output.text.substr(at, output.text.find('"', at) - at));
-  }
-  if (output.code == 0 && !kafka.settings.empty()) return {};
-  return std::unexpected(
-      fmt::format("Java cannot run Kafka {}: {}; check that no jar is missing, and check KAFKA_OPTS, KAFKA_HEAP_OPTS and "
-                  "KAFKA_JVM_PERFORMANCE_OPTS",
-                  kafka.version, java_error_text(output)));
-}
-
-// Finds the jars of Apache Kafka and a Java runtime that can run them.
-// `path` is a distribution of Kafka 3.5 to 4.x, or a directory with its jars. Reads JAVA_HOME, PATH, KAFKA_HEAP_OPTS,
-// KAFKA_JVM_PERFORMANCE_OPTS and KAFKA_OPTS as Kafka's scripts do. Runs Java twice, which blocks the thread for about a second.
-// The error names the problem and the remedy.
-std::expected<KafkaInstallation, std::string> find_kafka_installation(const std::string& path) {
-  const auto jars = list_kafka_jars(path);
-  if (!jars) return std::unexpected(jars.error());
-  const auto version = kafka_version_of(*jars, path);
-  if (!version) return std::unexpected(version.error());
-  KafkaInstallation kafka;
-  kafka.version = *version;
-  std::string_view rest = kafka.version;
-  kafka.major = take_version_part(rest);
-  kafka.minor = take_version_part(rest);
-  if (kafka.major != 4 && (kafka.major != 3 || kafka.minor < 5)) {
-    return std::unexpected(fmt::format("\"{}\" has Kafka {}; use Kafka 3.5 to 4.x", path, kafka.version));
-  }
-  auto program = find_java(kafka);
-  if (!program) return std::unexpected(program.error());
-  kafka.java = java_command_line(std::move(*program), *jars);
-  if (const auto read = read_kafka_settings(kafka); !read) return std::unexpected(read.error());
-  return kafka;
-}
-
-// Kafka leaves its internal settings out of its configuration reference.
-bool has_kafka_setting(const KafkaInstallation& kafka, std::string_view key) {
-  if (key == "unclean.leader.election.interval.ms") return kafka.major >= 4 || kafka.minor >= 9;
-  return key == "producer.id.expiration.check.interval.ms" || kafka.settings.contains(key);
-}
 
 // The jars decide which backend logs: Log4j 2 in a 4.x distribution, reload4j in 3.9, or slf4j-simple. All write to the
 // console.
@@ -248,6 +46,28 @@ constexpr std::array<std::string_view, 7> kafka_system_properties{
     "-Djava.io.tmpdir=.",  // compression libraries unpack native code, which a killed process leaves behind
 };
 
+constexpr std::string_view storage_plugin_file = "tiered-storage.jar";
+
+// The plug-in of Kafka's own tests stores segments in a directory that all brokers share.
+void use_local_tiered_storage(const NodeStart& start, NodeProperties& properties) {
+  std::erase_if(properties, [](const auto& one) { return one.first.starts_with("rsm.config."); });
+  properties["remote.log.storage.manager.class.name"] = "org.apache.kafka.server.log.remote.storage.LocalTieredStorage";
+  properties["remote.log.storage.manager.impl.prefix"] = "rsm.config.";
+  properties["remote.log.metadata.manager.impl.prefix"] = "rlmm.config.";
+  properties["remote.log.metadata.manager.listener.name"] = "PLAINTEXT";
+  properties["rsm.config.dir"] = start.cluster.store_directory;
+  // Otherwise no local segment is deleted in the first 30 s.
+  properties.try_emplace("log.initial.task.delay.ms", "1000");
+}
+
+bool has_share_groups(const Plan& plan) {
+  return std::ranges::any_of(plan.workloads, [](const WorkloadPlan& one) { return one.other_group.has_value(); });
+}
+
+bool has_transactions(const Scenario& scenario) {
+  return std::ranges::count(scenario.workloads, WorkloadKind::transactions, &WorkloadSpec::kind) > 0;
+}
+
 // Sets what Kafka needs and Squall has a default for. The scenario's own values win.
 NodeProperties kafka_properties(const NodeStart& start) {
   NodeProperties properties = start.properties;
@@ -256,12 +76,14 @@ NodeProperties kafka_properties(const NodeStart& start) {
                          std::to_string(std::min<std::int64_t>(start.plan.broker_count(), 3)));
   // The default of 128 MiB is allocated at the start.
   if (start.plan.heap == 0) properties.try_emplace("log.cleaner.dedupe.buffer.size", "8388608");
-  if (in_zookeeper_mode(start.plan)) {
+  if (start.plan.store && start.node.server->is_broker) use_local_tiered_storage(start, properties);
+  // The default is the session timeout, which may be shorter than ZooKeeper's start.
+  if (properties.contains("zookeeper.connect")) properties.try_emplace("zookeeper.connection.timeout.ms", "120000");
+  if (!properties.contains("process.roles")) {
     properties["broker.id"] = properties["node.id"];
     properties.erase("node.id");
-    // The default is the session timeout, which may be shorter than ZooKeeper's start.
-    properties.try_emplace("zookeeper.connection.timeout.ms", "120000");
-    return properties;
+    if (!properties.contains("zookeeper.metadata.migration.enable")) return properties;
+    properties.try_emplace("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT");
   }
   properties.try_emplace("controller.listener.names", "CONTROLLER");
   const std::string controller = fmt::format("{}:{}", start.node.host, start.node.quorum_port);
@@ -299,7 +121,7 @@ class KafkaLauncher final : public Launcher {
 
   [[nodiscard]] std::string label() const override { return "kafka-" + kafka_.version; }
   [[nodiscard]] bool is_apache_kafka() const override { return true; }
-  [[nodiscard]] bool is_kafka_with(std::string_view setting) const override { return has_kafka_setting(kafka_, setting); }
+  [[nodiscard]] bool is_kafka_with(std::string_view setting) const override { return kafka_.has_setting(setting); }
   [[nodiscard]] std::string newest_release() const override { return kafka_.version.substr(0, kafka_.version.find('.', 2)); }
   [[nodiscard]] CommandLine java_command() const override { return kafka_.java; }
 
@@ -313,7 +135,16 @@ class KafkaLauncher final : public Launcher {
           std::tuple{"cluster.controller_config", &cluster.controller_config, &cluster.controller_config_places}}) {
       if (auto missing = find_missing_setting(scenario, table, *entries, *places)) return missing;
     }
+    for (const TopicSpec& topic : scenario.topics) {
+      const std::string table = fmt::format("topic \"{}\".config", topic.name);
+      if (auto missing = find_missing_topic_setting(scenario, table, topic.config, topic.config_places)) return missing;
+    }
     for (const FaultSpec& fault : plan.faults) {
+      if (fault.kind == FaultKind::alter_config && !fault.step.topic.empty()) {
+        const std::string table = fmt::format("fault \"{}\".config", fault.name);
+        if (auto missing = find_missing_topic_setting(scenario, table, fault.step.config, fault.step.config_places))
+          return missing;
+      }
       if (fault.kind != FaultKind::rolling_restart) continue;  // Kafka itself rejects an unknown dynamic setting
       const std::string table = fmt::format("fault \"{}\".config", fault.name);
       if (auto missing = find_missing_setting(scenario, table, fault.step.config, fault.step.config_places)) return missing;
@@ -322,8 +153,13 @@ class KafkaLauncher final : public Launcher {
   }
 
   [[nodiscard]] LaunchSteps launch_server(const NodeStart& start) const override {
-    const NodeProperties properties = kafka_properties(start);
+    NodeProperties properties = kafka_properties(start);
+    const bool needs_plugin = start.plan.store && start.node.server->is_broker && !kafka_.has_storage_plugin;
+    if (needs_plugin) properties["remote.log.storage.manager.class.path"] = storage_plugin_file;
     LaunchSteps steps = launch("kafka.Kafka", "server.properties", properties);
+    // `find_unsupported` has downloaded it.
+    if (needs_plugin)
+      steps.files.push_back({std::string{storage_plugin_file}, download_storage_plugin(kafka_.version).value_or("")});
     if (start.plan.heap > 0) set_java_heap(steps.server, start.plan.heap);
     if (!start.needs_format) return steps;
     if (!start.node.server->is_controller) {
@@ -334,6 +170,9 @@ class KafkaLauncher final : public Launcher {
     // Kafka 3.9 has only level 0 of transaction.version, and rejects the name.
     const CommandLine options = storage_format_options(start, kafka_.major >= 4);
     format.insert(format.end(), options.begin(), options.end());
+    // Share groups are a preview in 4.1.
+    if (newest_release() == "4.1" && has_share_groups(start.plan) && !start.cluster.features.contains("share.version"))
+      format.insert(format.end(), {"--feature", "share.version=1"});
     steps.setup.push_back(std::move(format));
     return steps;
   }
@@ -366,6 +205,14 @@ class KafkaLauncher final : public Launcher {
       return LanguageError{
           scenario.file, {}, std::move(key), fmt::format("Kafka {} has no {}; {}", kafka_.version, feature, remedy)};
     };
+    if (plan.dynamic_voters && !kafka_.is_at_least(3, 9))
+      return lacks("cluster.voters", "dynamic quorum", "use Kafka 3.9 or later");
+    if (has_share_groups(plan) && !kafka_.is_at_least(4, 1)) return lacks("workload", "share groups", "use Kafka 4.1 or later");
+    if (plan.store && !kafka_.is_at_least(3, 6)) return lacks("store", "tiered storage", "use Kafka 3.6 or later");
+    if (plan.store && !kafka_.has_storage_plugin) {
+      if (const auto plugin = download_storage_plugin(kafka_.version); !plugin)
+        return LanguageError{scenario.file, plan.store->place, "store", plugin.error()};
+    }
     if (kafka_.major >= 4) {
       if (plan.ensemble == 0) return std::nullopt;
       return lacks("cluster", "ZooKeeper mode", "use Kafka 3.9, or a cluster with controllers");
@@ -404,12 +251,33 @@ class KafkaLauncher final : public Launcher {
     return std::nullopt;
   }
 
+  // A topic setting is as old as its broker default.
+  [[nodiscard]] bool has_topic_setting(std::string_view key) const {
+    if (key == "remote.log.copy.disable" || key == "remote.log.delete.on.disable") return kafka_.is_at_least(3, 9);
+    const broker::TopicConfigKey* const row = broker::find_topic_config_key(key);
+    return row == nullptr || row->synonyms.front().broker_key.empty() || kafka_.has_setting(row->synonyms.front().broker_key);
+  }
+
+  [[nodiscard]] std::optional<LanguageError> find_missing_topic_setting(const Scenario& scenario, std::string_view table,
+                                                                        const ConfigEntries& entries,
+                                                                        const KeyPlaces& places) const {
+    for (const auto& [key, value] : entries) {
+      if (has_topic_setting(key)) continue;
+      return LanguageError{
+          scenario.file, find_place(places, key, {}), fmt::format("{}.{}", table, key),
+          fmt::format("Kafka {} has no such topic setting; remove it, or use a later release", kafka_.version)};
+    }
+    return std::nullopt;
+  }
+
   // Kafka would ignore such a setting silently.
   [[nodiscard]] std::optional<LanguageError> find_missing_setting(const Scenario& scenario, std::string_view table,
                                                                   const ConfigEntries& entries, const KeyPlaces& places) const {
     for (const auto& [key, value] : entries) {
-      if (has_kafka_setting(kafka_, key) || key.starts_with(kafka_only_prefix)) continue;
-      if (broker::selects_kafka_behavior(key, value.to_string())) continue;
+      if (kafka_.has_setting(key) || key.starts_with(kafka_only_prefix)) continue;
+      // The transactional workloads raise their epochs with requests, before they start.
+      if (key == initial_epoch_setting && table == "cluster.config" && has_transactions(scenario)) continue;
+      if (broker::selects_kafka_behavior(key, value.to_string()) || key.starts_with("rlmm.config.")) continue;
       const std::string_view near =
           nearest_word(key, std::vector<std::string_view>{kafka_.settings.begin(), kafka_.settings.end()});
       const std::string remedy = near.empty() ? "remove it, or use another target" : fmt::format("did you mean \"{}\"?", near);
@@ -426,7 +294,9 @@ class KafkaLauncher final : public Launcher {
 }  // namespace
 
 FoundLauncher find_kafka_launcher(const std::string& path) {
-  auto kafka = find_kafka_installation(path);
+  const auto directory = is_kafka_version(path) ? download_kafka(path) : path;
+  if (!directory) return std::unexpected(directory.error());
+  auto kafka = find_kafka_installation(*directory);
   if (!kafka) return std::unexpected(std::move(kafka.error()));
   return std::make_shared<const KafkaLauncher>(std::move(*kafka));
 }

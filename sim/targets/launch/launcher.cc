@@ -8,6 +8,7 @@
 #include <map>
 
 #include "core/base/uuid.h"
+#include "sim/targets/launch/kafka_download.h"
 #include "sim/targets/launch/kafka_launcher.h"
 
 namespace squall::scenarios {
@@ -45,7 +46,7 @@ FoundLauncher find_launcher(const std::string& program) {
   const std::string path = program.contains(':') ? program.substr(program.find(':') + 1) : "";
   if (program.starts_with("kafka:")) return known[program] = find_kafka_launcher(path);
   if (program == "squall" || program.starts_with("squall:")) return known[program] = find_squall_launcher(path);
-  return std::unexpected("no such program; use kafka:PATH, squall or squall:PATH");
+  return std::unexpected("no such program; use kafka:VERSION, kafka:PATH, squall or squall:PATH");
 }
 
 std::string absolute_program(const std::string& program, const std::string& directory) {
@@ -55,6 +56,8 @@ std::string absolute_program(const std::string& program, const std::string& dire
   // A shell does not expand a tilde after the colon.
   if (const char* home = std::getenv("HOME"); home != nullptr && path.starts_with("~/")) path.replace(0, 1, home);
   std::error_code ignored;
+  const bool names_release = program.starts_with("kafka:") && is_kafka_version(path);
+  if (names_release && !std::filesystem::exists(std::filesystem::path{directory} / path, ignored)) return program;
   return program.substr(0, colon + 1) + std::filesystem::absolute(std::filesystem::path{directory} / path, ignored).string();
 }
 
@@ -68,6 +71,8 @@ CommandLine storage_format_options(const NodeStart& start, bool has_transaction_
   CommandLine options{"--cluster-id", start.cluster_id};
   if (!start.cluster.release_version.empty())
     options.insert(options.end(), {"--release-version", start.cluster.release_version});
+  for (const auto& [feature, level] : start.cluster.features)
+    options.insert(options.end(), {"--feature", fmt::format("{}={}", feature, level)});
   if (start.plan.transaction_version && has_transaction_version) {
     options.insert(options.end(), {"--feature", fmt::format("transaction.version={}", *start.plan.transaction_version)});
   }

@@ -68,9 +68,10 @@ class Launcher {
 // Each kind of launcher has a function that checks the installation. Its error says what is missing, and the remedy.
 using FoundLauncher = std::expected<std::shared_ptr<const Launcher>, std::string>;
 
-// `program` is "kafka:PATH", "squall" or "squall:PATH". A process checks each installation once.
+// `program` is "kafka:VERSION", "kafka:PATH", "squall" or "squall:PATH". A process checks each installation once.
 [[nodiscard]] FoundLauncher find_launcher(const std::string& program);
-// Makes the path in `program` absolute. An empty `directory` is the working directory.
+// Makes the path in `program` absolute. An empty `directory` is the working directory. A version stays as it is, unless a
+// file has that name.
 [[nodiscard]] std::string absolute_program(const std::string& program, const std::string& directory = {});
 // An empty path means `squall-broker` in the directory of the running program.
 [[nodiscard]] FoundLauncher find_squall_launcher(const std::string& path);

@@ -46,6 +46,7 @@ ClusterLayout ClusterLayout::of(const Plan& plan, const std::string& directory) 
     node.zookeeper_id = id;
   }
   for (NodeLayout& node : layout.nodes) node.directory = directory + "/" + node.name;
+  layout.store_directory = directory + "/store";
   return layout;
 }
 

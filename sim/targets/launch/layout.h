@@ -41,6 +41,8 @@ struct NodeLayout {
 struct ClusterLayout {
   std::vector<NodeLayout> nodes;  // `Plan::servers`, at their `NodeIndex`; then the ZooKeeper servers
   std::string release_version{};  // that new directories are formatted with; empty: the default of the software
+  NodeProperties features{};      // the levels that differ from those of that release
+  std::string store_directory{};  // of tiered storage; all servers share it
 
   // The nodes have no addresses yet.
   [[nodiscard]] static ClusterLayout of(const Plan& plan, const std::string& directory);

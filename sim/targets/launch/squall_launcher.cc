@@ -31,8 +31,8 @@ class SquallLauncher final : public Launcher {
                       .setup = {},
                       .server = {program_, "--config", config}};
     // A single node formats itself.
-    if (start.needs_format &&
-        (start.plan.is_cluster() || start.plan.transaction_version || !start.cluster.release_version.empty())) {
+    if (start.needs_format && (start.plan.is_cluster() || start.plan.transaction_version ||
+                               !start.cluster.release_version.empty() || !start.cluster.features.empty())) {
       CommandLine& format = steps.setup.emplace_back(CommandLine{program_, "format", "--config", config});
       for (std::string& option : storage_format_options(start, true)) format.push_back(std::move(option));
     }

@@ -79,6 +79,10 @@ void MergedMetadata::add(NodeId broker, const protocol::MetadataResponse& respon
   if (report.controller != previous.controller && report.controller != no_node) controller_ = report.controller;
   previous = std::move(report);
   if (image_ != nullptr && next.topics.is_same_version(image_->topics) && next.brokers == image_->brokers) return;
+  next.topics_by_id = {};
+  for (const auto& [name, topic] : next.topics) {
+    if (topic->id != Uuid{}) next.topics_by_id.set(topic->id, topic);
+  }
   next.end_offset = next.end_offset + 1;
   image_ = std::make_shared<const raft::MetadataImage>(std::move(next));
 }

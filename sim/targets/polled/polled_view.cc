@@ -145,6 +145,16 @@ bool PolledView::request_quorum(Node& node, client::Connection& connection) {
   if (quorum.error_code != 0 || NodeId{quorum.leader_id} != node.id) return true;
   node.leads_quorum_in = LeaderEpoch{quorum.leader_epoch};
   quorum_epoch_ = std::max(quorum_epoch_, node.leads_quorum_in);
+  if (node.leads_quorum_in < quorum_epoch_) return true;
+  quorum_ = {.leader = node.id, .epoch = quorum_epoch_, .high_watermark = Offset{quorum.high_watermark}};
+  const std::vector<VoterView> before = std::exchange(voters_, {});
+  for (const auto& voter : quorum.current_voters) voters_.push_back({NodeId{voter.replica_id}, voter.replica_directory_id});
+  std::ranges::sort(voters_, {}, &VoterView::id);
+  if (quorum.current_voters.empty()) return true;
+  const auto [least, most] = std::ranges::minmax(
+      quorum.current_voters | std::views::transform([](const auto& voter) { return Offset{voter.log_end_offset}; }));
+  if (!std::ranges::equal(before, voters_, {}, &VoterView::id, &VoterView::id)) voters_changed_below_ = most;
+  quorum_.voters_know_each_other = least >= voters_changed_below_;
   return true;
 }
 
@@ -204,7 +214,7 @@ bool PolledView::is_ready(NodeIndex node) const {
 }
 
 NodeId PolledView::active_controller() const {
-  if (!has_quorum_) {
+  if (!has_quorum_ || zookeeper_decides_) {
     // The brokers name a crashed controller until its session expires, even if its process has started again.
     const NodeId named = metadata_->controller();
     const auto serves = [named](const auto& one) { return one.second.id == named && one.second.ready; };
@@ -214,6 +224,10 @@ NodeId PolledView::active_controller() const {
     if (node.leads_quorum_in != no_epoch && node.leads_quorum_in == quorum_epoch_) return node.id;
   }
   return no_node;
+}
+
+std::vector<VoterView> PolledView::voters() const {
+  return active_controller() == quorum_.leader ? voters_ : std::vector<VoterView>{};
 }
 
 Offset PolledView::metadata_end() const { return metadata_->image() == nullptr ? no_offset : metadata_->image()->end_offset; }

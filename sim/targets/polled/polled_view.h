@@ -40,6 +40,8 @@ class PolledView final : public ClusterView {
   using Credentials = std::function<std::shared_ptr<client::Security>(runtime::World&)>;
   // For a secured cluster, before the first node is watched.
   void log_in_with(Credentials credentials) { credentials_ = std::move(credentials); }
+  // During a migration, the quorum has a leader before it is the controller.
+  void set_zookeeper_decides(bool decides) { zookeeper_decides_ = decides; }
   // Starts to poll a node, whether or not it runs. Network faults must not block these addresses.
   void watch_server(NodeIndex node, NodeId id, std::optional<runtime::Endpoint> broker,
                     std::optional<runtime::Endpoint> controller);
@@ -58,6 +60,8 @@ class PolledView final : public ClusterView {
   [[nodiscard]] bool is_ready(NodeIndex node) const;
 
   [[nodiscard]] NodeId active_controller() const override;
+  [[nodiscard]] std::vector<VoterView> voters() const override;
+  [[nodiscard]] QuorumView polled_quorum() const override { return quorum_; }
   [[nodiscard]] Offset metadata_end() const override;
   [[nodiscard]] std::optional<PartitionView> partition(std::string_view topic, std::int32_t index) const override;
   [[nodiscard]] std::shared_ptr<const raft::MetadataImage> polled_image() const override;
@@ -97,6 +101,10 @@ class PolledView final : public ClusterView {
   std::map<NodeIndex, Node> nodes_;
   std::optional<std::int64_t> min_isr_;
   bool has_quorum_ = false;
+  bool zookeeper_decides_ = false;
+  QuorumView quorum_;
+  std::vector<VoterView> voters_;  // as reported with `quorum_`
+  Offset voters_changed_below_{0};
   LeaderEpoch quorum_epoch_ = no_epoch;  // the highest in which a leader has responded
   std::size_t partitions_ = 0;           // in the last Metadata response
   std::multimap<NodeIndex, runtime::Task<void>> tasks_;

@@ -15,6 +15,7 @@
 #include "sim/scenario/plan/server_config.h"
 #include "sim/targets/hosted/hosted_run.h"
 #include "sim/targets/hosted/program_identity.h"
+#include "sim/targets/launch/kafka_download.h"
 #include "sim/targets/launch/run_directory.h"
 #include "sim/targets/process/process_endpoints.h"
 #include "sim/targets/process/process_target.h"
@@ -169,14 +170,18 @@ std::expected<TargetChoice, std::string> parse_target(std::string_view text, con
   const bool is_hosted = kind == "kafka-sim" || kind == "squall-sim";
   if (!is_hosted && kind != "kafka" && kind != "squall") {
     return std::unexpected(
-        fmt::format("--target {}: no such target; use simulator, squall, kafka:PATH, squall-sim or kafka-sim:PATH", text));
+        fmt::format("--target {}: no such target; use simulator, squall, kafka:PATH, squall-sim or kafka-sim:PATH; a version "
+                    "can replace PATH",
+                    text));
   }
   if (text == "kafka-sim" || text == "kafka-sim:") {
     return std::unexpected(
-        fmt::format("--target {}: the path is missing; use kafka-sim:PATH with an unpacked Kafka distribution", text));
+        fmt::format("--target {}: the release is missing; use kafka-sim:PATH with an unpacked Kafka distribution, or a version "
+                    "such as kafka-sim:4.4.0",
+                    text));
   }
   std::string program = fmt::format("{}{}", kind.substr(0, kind.find('-')), text.substr(kind.size()));
-  if (is_hosted) program = absolute_program(program);
+  if (is_hosted || is_kafka_version(text.substr(text.find(':') + 1))) program = absolute_program(program);
   const FoundLauncher launcher = find_launcher(program);
   if (!launcher) return std::unexpected(fmt::format("--target {}: {}", text, launcher.error()));
   if (is_hosted)

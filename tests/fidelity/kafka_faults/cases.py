@@ -93,6 +93,12 @@ SERIES = {
         Case("disk_fail_sync", NODE),
         Case("disk_capacity", f'{NODE}, bytes = "4KiB"', ((6, 'disk_capacity = { node = "all.brokers", bytes = "100GiB" }'),)),
     ],
+    # The restart makes the server read the files.
+    "files": [
+        Case("lose_file", f'{NODE}, file = "partition"', ((0.5, f'crash = {{ {NODE}, for = "6s" }}'),), seconds=16, layouts=("brokers",)),
+        Case("bit_rot", f'{NODE}, file = "segment", field = "records"', ((0.5, f'crash = {{ {NODE}, for = "6s" }}'),), seconds=16,
+             layouts=("brokers",)),
+    ],
     "operator": [
         Case("alter_config", "config = { min.insync.replicas = 3 }",
              ((1, f'pause = {{ {NODE}, {LONG} }}'), (14, "alter_config = { config = { min.insync.replicas = 2 } }"))),
@@ -112,7 +118,7 @@ SERIES = {
 RANDOM_KINDS = {"loss", "bandwidth", "flapping", "connection_delay", "swizzle"}
 REPEATED_KINDS = {"brokers": RANDOM_KINDS, "quorum": RANDOM_KINDS | {"pause", "partition"}}
 
-AGREEING_MIN = 132  # of 149
+AGREEING_MIN = 136  # of 153
 
 # The only cases that may disagree, under the known difference that their reports must name.
 EXPLAINED = {

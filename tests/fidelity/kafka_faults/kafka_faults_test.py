@@ -138,7 +138,7 @@ def uncovered_kinds(squall):
     listed = json.loads(subprocess.run([squall, "list", "faults", "--json"], capture_output=True, check=True).stdout)["faults"]
     used = "".join(scenario(series, "brokers", cases) for series, cases in SERIES.items())
     others = {one["name"] for one in listed if f"\n{one['name']} = {{" not in used} - APPLICATION_STEPS
-    # The target rejects a [store], a [link] and dynamic voters. Kafka does not reload the certificates of [security].
+    # These need a [store], a [link] or dynamic voters, which the layouts lack. Kafka does not reload the certificates of [security].
     # tests/harness/faults/kubernetes_test.py runs the faults that need [kubernetes] on Kafka.
     rejection = r"this target cannot|\[kubernetes\]|\[store\]|\[link\]|dynamic|\[security\]"
     text = scenario("any", "brokers", []) + '[[fault]]\nat = "1s"\n'

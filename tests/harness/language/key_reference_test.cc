@@ -232,6 +232,7 @@ std::map<std::string_view, PrinterSample> printer_samples() {
       {"cluster.program", {"", "'squall'"}},
       {"cluster.programs", {"", "{ broker-1 = 'squall' }"}},
       {"cluster.release_version", {"", "'3.9'"}},
+      {"cluster.features", {"", "{ 'group.version' = 0 }"}},
       {"application.env", {"", "{ A = 'b' }"}},
       {"application.steady", {"", "[{ activity = 'writes', name = 't' }]"}},
       {"application.state_topics", {"", "['t']"}},

@@ -29,8 +29,9 @@ namespace squall::tools {
 namespace {
 
 // Release 0.3.0 had continuations, so their name is still accepted.
-constexpr auto fuzz_mechanisms = std::to_array<std::string_view>(
-    {"components", "corpus", "continuations", "mutations", "feature-time", "held-messages", "restart-comparison", "episodes"});
+constexpr auto fuzz_mechanisms =
+    std::to_array<std::string_view>({"components", "corpus", "continuations", "mutations", "feature-time", "held-messages",
+                                     "restart-comparison", "episodes", "upgrade"});
 constexpr std::uintmax_t corpus_bytes_max = 16U << 20U;
 constexpr std::uint64_t last_fuzz_seed = INT64_MAX;  // a scenario file cannot name a greater one
 
@@ -156,7 +157,8 @@ int show_program_scenario(ProgramScenarios& programs, std::uint64_t seed) {
   return exit_held;
 }
 
-int fuzz_programs(const SweepArguments& sweep, SweepSettings& settings, ShardSeeds seeds, ProgramScenarios& programs) {
+int fuzz_programs(const FuzzArguments& arguments, SweepSettings& settings, ShardSeeds seeds, ProgramScenarios& programs) {
+  const SweepArguments& sweep = arguments.sweep;
   // The groups have no cluster, so one generated scenario stands for all.
   const auto sample = ProgramSearch{programs, {{1, 1}, {}}, settings}.next({});
   if (!sample) return complain(printable(sample.error()), sweep.json, exit_harness);
@@ -168,7 +170,8 @@ int fuzz_programs(const SweepArguments& sweep, SweepSettings& settings, ShardSee
     std::erase_if(group.scenario.swarm->kinds, [](scenarios::FaultKind kind) { return !reaches_hosted_servers(kind); });
     group.scenario = programs.target().applied_to(std::move(group.scenario));
   }
-  ProgramSearch search{programs, seeds, settings};
+  ProgramSearch search{programs, seeds, settings,
+                       arguments.focus == "all" && uses_feedback(arguments, settings, "feature-time")};
   return run_sweep(sweep, settings, search);
 }
 
@@ -180,7 +183,10 @@ int fuzz_command(const FuzzArguments& arguments) {
   const auto names = generator::required_feature_names();
   const std::string_view required = arguments.focus;
   const auto focused = components_in_focus(arguments.focus);
-  if (focused.empty() && std::ranges::count(names, required) == 0) {
+  const bool has_target = !sweep.target.empty() && sweep.target != "simulator";
+  if (required == "upgrade" && !has_target)
+    return reject("--focus upgrade needs a Kafka release, such as --target kafka-sim:4.4.0");
+  if (focused.empty() && std::ranges::count(names, required) == 0 && required != "upgrade") {
     return reject(fmt::format("--focus: \"{}\" is not one of {}, components, or component:NAME (see `squall list components`)",
                               required, fmt::join(names, ", ")));
   }
@@ -191,7 +197,7 @@ int fuzz_command(const FuzzArguments& arguments) {
       return reject(fmt::format("--without: \"{}\" is not one of {}", name, fmt::join(fuzz_mechanisms, ", ")));
   }
   std::optional<ProgramScenarios> programs;
-  if ((!sweep.target.empty() && sweep.target != "simulator") || !sweep.against.empty() || !sweep.keep.empty()) {
+  if (has_target || !sweep.against.empty() || !sweep.keep.empty()) {
     auto created = ProgramScenarios::create(arguments, {.required = required, .omitted = omitted_features(arguments.without)});
     if (!created) return reject(created.error());
     programs.emplace(*std::move(created));
@@ -226,7 +232,7 @@ int fuzz_command(const FuzzArguments& arguments) {
     settings->description += ", focus " + arguments.focus;
   }
   for (const std::string& name : arguments.without) settings->identity += " without " + name;
-  if (programs) return fuzz_programs(sweep, *settings, {*seeds, settings->shard}, *programs);
+  if (programs) return fuzz_programs(arguments, *settings, {*seeds, settings->shard}, *programs);
   return run_fuzz(arguments, *settings, {*seeds, settings->shard}, focused);
 }
 

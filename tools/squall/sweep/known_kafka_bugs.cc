@@ -1,7 +1,9 @@
 #include "tools/squall/sweep/known_kafka_bugs.h"
 
+#include <algorithm>
 #include <array>
 #include <ranges>
+#include <vector>
 
 #include "sim/runner/cluster_episodes.h"
 
@@ -18,18 +20,26 @@ constexpr auto known_kafka_bugs = std::to_array<KnownKafkaBug>({
     {"log recovery deletes intact segments", "Found invalid offset during recovery",
      "acknowledged_survive reads_stable offsets_dense stays_available metadata_durable replicas_equal log_matching"},
     {"a partition without a leader gets no marker", "Couldn't find leader endpoint",
-     "reads_committed transactions_atomic no_hanging_transaction transactions_progress exactly_once table_aborts_hidden"},
+     "reads_committed transactions_atomic no_hanging_transaction transactions_progress exactly_once table_aborts_hidden "
+     "transaction_decisions_valid"},
     {"a cleared ELR leaves a partition offline", "Removed ELRs", "recovers stays_available steps_finish"},
-    {"a full index stops a follower", "Attempt to append to a full", "recovers stays_available steps_finish"},
     {"retention deletes a new segment after a power cut", "largestRecordTimestamp=0)",
      "acknowledged_survive reads_stable replicas_equal"},
 });
 
 }  // namespace
 
-std::string_view resembled_kafka_bug(std::string_view check, JsonView timeline) {
-  if (check.empty()) return {};
-  for (const JsonView entry : timeline.elements() | std::views::reverse) {
+std::string_view resembled_kafka_bug(JsonView report) {
+  const std::vector<JsonView> findings = report["findings"].elements();
+  const JsonView evidence = report["server_evidence"];
+  const auto is_new = [](JsonView failure) { return !failure["explanation"].string() && !failure["known_bug"].string(); };
+  // A failed run has a gate only for an anomaly between episodes.
+  if (findings.empty() || !report["gates"].elements().empty() || std::ranges::any_of(evidence["failures"].elements(), is_new) ||
+      std::ranges::any_of(evidence["exceptions"].elements(), is_new))
+    return {};
+  if (const auto bug = evidence["first_finding"]["known_bug"].string()) return *bug;
+  const std::string_view check = findings.front()["check"].string().value_or("?");
+  for (const JsonView entry : report["timeline"].elements() | std::views::reverse) {
     const std::string_view text = entry["text"].string().value_or("");
     if (text == scenarios::episode_checked_text) break;
     for (const KnownKafkaBug& bug : known_kafka_bugs) {

@@ -7,8 +7,9 @@
 
 namespace squall::tools {
 
-// Names a bug that can fail `check`, and whose log line is on the timeline after the last checked episode.
-// Empty if there is none. A match is only a hint, because the line need not be the failure's cause.
-[[nodiscard]] std::string_view resembled_kafka_bug(std::string_view check, JsonView timeline);
+// Names the known bug of a failed run's report. Empty if there is none, or if a server has also failed in a new way.
+// A bug with an exception is matched by its stack. Any other is matched by the failed check, and by a log line after the last
+// checked episode. That is only a hint, because the line need not be the failure's cause. The result points into `report`.
+[[nodiscard]] std::string_view resembled_kafka_bug(JsonView report);
 
 }  // namespace squall::tools

@@ -24,6 +24,7 @@
 #include "core/runtime/linux/installation.h"
 #include "reports/database/database.h"
 #include "reports/sweep/sweep_report.h"
+#include "sim/runner/hosted_result.h"
 #include "sim/runner/runner.h"
 #include "sim/scenario/language/vocabulary.h"
 #include "sim/scenario/plan/real_run_id.h"
@@ -281,6 +282,9 @@ class Sweep {
     run.on_state = [&coverage](const scenarios::ReachedState& state) { coverage.state(state); };
     run.on_end = [&](scenarios::RunResult& result) {
       coverage.ended(result.events);
+      if (result.hosted) {
+        for (const std::uint64_t seen : result.hosted->evidence.observations) coverage.state({.number = seen});
+      }
       if (!differential_) trimmer_.trim(result);
     };
     if (explorer_) run.on_reached = explore({listed.name, job.seed, listed.digest});

@@ -84,7 +84,7 @@ void SweepResults::take_line(const scenarios::Scenario& scenario, const reports:
   programs_.faults_checked += reports::integer_of(servers, "faults_checked");
   programs_.episodes_checked += reports::integer_of(servers, "episodes_checked");
   if (skips_inconclusive_ && servers.exists()) {  // only a search passes over known bugs
-    const std::string_view bug = resembled_kafka_bug(reports::text_of(finding, "check"), head["timeline"]);
+    const std::string_view bug = resembled_kafka_bug(head);
     if (!bug.empty()) programs_.known_bugs[key.id] = bug;
   }
   if (has_programs && error_.empty()) (void)works(database_.remove(key));

@@ -86,4 +86,46 @@ ErrorCause cause_of(ApiKey api, KafkaError code, SenderKind sender) {
   return sender == SenderKind::harness && changes_metadata(api) ? ErrorCause::request : ErrorCause::server_defect;
 }
 
+bool is_coordinator_outcome(ApiKey api, KafkaError code, bool has_transactional_id) {
+  using enum protocol::ErrorCode;
+  const bool is_moving = is_among(code, {coordinator_not_available, not_coordinator, coordinator_load_in_progress});
+  const bool is_of_member =
+      is_moving || is_among(code, {unknown_member_id, illegal_generation, rebalance_in_progress, fenced_instance_id});
+  const bool is_of_producer = is_moving || is_among(code, {invalid_producer_epoch, producer_fenced, invalid_producer_id_mapping,
+                                                           invalid_txn_state, transaction_abortable, concurrent_transactions});
+  const bool is_of_commit = is_of_member || is_among(code, {unknown_topic_or_partition, unknown_topic_id, request_timed_out,
+                                                            offset_metadata_too_large, invalid_commit_offset_size,
+                                                            group_id_not_found, stale_member_epoch});
+  switch (api) {
+    case ApiKey::find_coordinator: return is_moving;
+    case ApiKey::join_group:
+      return is_of_member || is_among(code, {member_id_required, inconsistent_group_protocol, group_max_size_reached,
+                                             invalid_session_timeout, unreleased_instance_id});
+    case ApiKey::sync_group: return is_of_member || code == inconsistent_group_protocol;
+    case ApiKey::heartbeat:
+    case ApiKey::leave_group: return is_of_member;
+    case ApiKey::consumer_group_heartbeat:
+      return is_moving ||
+             is_among(code, {unknown_member_id, fenced_member_epoch, fenced_instance_id, unreleased_instance_id,
+                             group_max_size_reached, group_id_not_found, unsupported_assignor, unsupported_version});
+    case ApiKey::offset_commit: return is_of_commit;
+    case ApiKey::offset_fetch: return is_of_commit || code == unstable_offset_commit;
+    case ApiKey::txn_offset_commit: return is_of_commit || is_of_producer;
+    case ApiKey::add_partitions_to_txn:
+      return is_of_producer || is_among(code, {unknown_topic_or_partition, operation_not_attempted});
+    case ApiKey::add_offsets_to_txn:
+    case ApiKey::end_txn: return is_of_producer;
+    case ApiKey::write_txn_markers: return code == invalid_producer_epoch;
+    case ApiKey::init_producer_id: return has_transactional_id && is_of_producer;
+    case ApiKey::produce: return has_transactional_id && (is_of_producer || code == network_exception);
+    default: return false;
+  }
+}
+
+bool is_denial(KafkaError code) {
+  using enum protocol::ErrorCode;
+  return is_among(code, {topic_authorization_failed, group_authorization_failed, cluster_authorization_failed,
+                         transactional_id_authorization_failed, throttling_quota_exceeded});
+}
+
 }  // namespace squall::scenarios

@@ -23,5 +23,10 @@ enum class SenderKind : std::uint8_t {
 };
 
 [[nodiscard]] ErrorCause cause_of(protocol::ApiKey api, protocol::ErrorCode code, SenderKind sender);
+// Whether the protocol has this error for a request of a group member or a transactional producer, or for its verification.
+// It depends on the coordinator's state whether the error is due.
+[[nodiscard]] bool is_coordinator_outcome(protocol::ApiKey api, protocol::ErrorCode code, bool has_transactional_id);
+// A failed authorization, or an exceeded quota.
+[[nodiscard]] bool is_denial(protocol::ErrorCode code);
 
 }  // namespace squall::scenarios

@@ -28,7 +28,7 @@ RequestHead read_request_head(const Exchange& exchange) {
   if (exchange.api != ApiKey::fetch) return head;
   constexpr std::int16_t first_without_replica_id = 15;
   if (exchange.version < first_without_replica_id) (void)reader.integer<std::int32_t>();
-  (void)reader.integer<std::int32_t>();  // max_wait_ms
+  head.max_wait_ms = reader.integer<std::int32_t>();
   const auto min_bytes = reader.integer<std::int32_t>();
   (void)reader.integer<std::int32_t>();  // max_bytes
   const auto isolation_level = reader.integer<std::int8_t>();

@@ -18,6 +18,7 @@ struct RequestHead {
   ByteView body{};                      // the captured part
   std::string_view transactional_id{};  // of Produce and InitProducerId; only the start of a very long one
   bool waits_for_more = false;          // a Fetch needs more than one byte, or the last stable offset
+  std::int32_t max_wait_ms = 0;         // of a Fetch
 };
 
 [[nodiscard]] RequestHead read_request_head(const Exchange& exchange);

@@ -19,13 +19,14 @@ ParameterInfo direct_request() {
 
 void add_voter_faults(Faults& faults) {
   faults.list_after(FaultKind::message_hold);
-  faults.add(FaultKind::add_voter, "add_voter", Harm::none, {instantaneous, voter_change, needs_no_injector},
+  faults.add(FaultKind::add_voter, "add_voter", Harm::none, {instantaneous, voter_change, needs_no_injector, on_hosted_servers},
              "an operator adds a controller to the voters", {server("any.controller", "target controller"), direct_request()});
-  faults.add(FaultKind::remove_voter, "remove_voter", Harm::none, {instantaneous, voter_change, needs_no_injector},
+  faults.add(FaultKind::remove_voter, "remove_voter", Harm::none,
+             {instantaneous, voter_change, needs_no_injector, on_hosted_servers},
              "an operator removes a voter, which may be the leader", {standby(), direct_request()});
-  faults.add(FaultKind::replace_voter, "replace_voter", Harm::stored, {instantaneous, fails_disk, voter_change},
-             "a controller is wiped and reformatted; an operator removes the old voter and adds the new one",
-             {standby(), down("1s")});
+  faults.add(
+      FaultKind::replace_voter, "replace_voter", Harm::stored, {instantaneous, fails_disk, voter_change, on_hosted_servers},
+      "a controller is wiped and reformatted; an operator removes the old voter and adds the new one", {standby(), down("1s")});
 }
 
 }  // namespace

@@ -92,7 +92,8 @@ void add_security(Draft& draft, const Choices& choices) {
     draft.config.millis("connections.max.reauth.ms", session);
   }
   draft.sample(security_settings, choices, draft.config);
-  const bool signs_tokens = protocol != "SSL" && mechanism == "OAUTHBEARER" && choices.percent("signed tokens", 65);
+  const bool signs_tokens =
+      draft.can_inspect_servers && protocol != "SSL" && mechanism == "OAUTHBEARER" && choices.percent("signed tokens", 65);
   signs_tokens ? verify_tokens(draft, choices) : assign_users(draft, choices.in("users"));
   if (is_focus && draft.calm && choices.percent("connection limit", 30)) draft.config.number("max.connections.per.ip", 32);
   for (const std::string topic : {"offsets.topic", "transaction.state.log"}) {
@@ -103,7 +104,7 @@ void add_security(Draft& draft, const Choices& choices) {
   client.word("admin", draft.topics.front().name).words("operations", {"test-access"}).word("name", "access client");
   client.word("rate", draft.rate(is_focus && draft.calm ? 10 : 2)).time("stop", draft.duration);
   client.time("request_timeout", draft.timer(choices, "request timeout", 100, 500));
-  draft.workloads.push_back(std::move(client));
+  if (draft.can_inspect_servers) draft.workloads.push_back(std::move(client));
 
   if (!is_focus && !draft.only_stops) return;
   const auto episodes = std::to_array<Episode>({

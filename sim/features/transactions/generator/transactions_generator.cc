@@ -24,7 +24,8 @@ void sample_transaction_coordinator(Draft& draft, const Choices& choices) {
     config.millis("transactional.id.expiration.ms", draft.timer(choices, "id expiry", 200, 800));
     config.millis("transaction.remove.expired.transaction.cleanup.interval.ms", draft.timer(choices, "expiry check", 20, 200));
   }
-  if (choices.percent("epochs run out", 25))
+  // Kafka needs a request for each earlier epoch.
+  if (choices.percent("epochs run out", draft.can_inspect_servers ? 25 : 4))
     config.number("squall.transaction.initial.epoch", 32'766 - choices.scaled("epochs", 0, 12));
   if (choices.percent("small slices", 30)) config.number("squall.coordinator.slice.size", choices.one_of("slice", {1, 1, 2}));
   if (choices.percent("compressed offsets", 25))

@@ -45,6 +45,8 @@ class TransactionMonitor {
   void read_state(const LeaderLog& leader, Offset log_start = Offset{0});
   // A null `value` is a tombstone.
   void state_committed(const std::string& id, const protocol::TransactionLogValue* value, std::int32_t log = 0);
+  // Kafka ignores a state whose replication has timed out, although it stays in the log. The next state need not follow it.
+  void write_may_have_failed(const std::string& id);
   // A leader has appended a transactional batch or a marker.
   std::optional<UndecidedEnd> batch_appended(NodeId leader, const Partition& partition, ByteView bytes, Instant now);
   // The same for a damaged leader, whose commits are not followed. Every marker that ends a transaction is then returned.
@@ -66,6 +68,7 @@ class TransactionMonitor {
     std::set<Partition> partitions;
     std::int32_t log = 0;
     Instant stored{};
+    bool may_be_ignored = false;
   };
   struct UncommittedMarker {
     NodeId leader;

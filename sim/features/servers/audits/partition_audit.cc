@@ -1,0 +1,31 @@
+#include "sim/features/servers/audits/partition_audit.h"
+
+#include "raft/metadata/metadata_topic.h"
+#include "sim/features/replication/nodes/replication_invariants.h"
+#include "sim/features/servers/segment_files.h"
+
+namespace squall::scenarios {
+
+void PartitionAudit::appended(const SegmentAppend& append) {
+  Subject subject = log_subject(append.log);
+  const ServerNode* const server = scope_.cluster.server_at(append.server);
+  if (server == nullptr || append.log == raft::metadata_log_name || !scope_.is_permanent(subject.topic) ||
+      scope_.has_lost_track())
+    return;
+  const WrittenBatch& batch = *append.written;
+  if (append.by_leader) return one_leader_.partition_leader(append.log, "", batch.epoch, server->plan->id);
+  if (append.follows == nullptr || batch.previous == nullptr) return;
+  subject.server = server->plan->id;
+  const Check check{scope_.checks, logs_never_diverge_check};
+  if (append.follows->epoch == batch.previous->epoch) return check.pass("append", subject);
+  // The follower may have dropped that batch, and started its log again here.
+  const auto files = SegmentFiles::read(scope_.cluster, *server, append.log);
+  if (!files || files->batches().empty() || files->start() >= batch.base) return;
+  check.fail(
+      "append", subject,
+      fmt::format(
+          "{} appends offset {} of {}/{} after a batch of leader epoch {}, but in the leader's log it follows one of epoch {}",
+          server->name, batch.base, subject.topic, subject.partition, append.follows->epoch, batch.previous->epoch));
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,45 @@
+// Checks the responses of server programs: their form, their error codes, their waits, and the votes that they grant.
+// It sees no encrypted response, and none above a few kilobytes.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "sim/features/api/service/response_reader.h"
+#include "sim/features/servers/audits/audit_scope.h"
+#include "sim/targets/exchange.h"
+#include "sim/verdict/check.h"
+
+namespace squall::scenarios {
+
+class ResponseAudit final : public ExchangeListener {
+ public:
+  // `observations` gets a hash of each API and error code.
+  ResponseAudit(const AuditScope& scope, std::set<std::uint64_t>& observations);
+
+  void appended(const SegmentAppend& append);
+
+  void answered(const Exchange& exchange) override;
+  void abandoned(const Exchange& /*exchange*/) override {}
+  [[nodiscard]] bool wants_large_response(const Exchange& /*exchange*/) const override { return false; }
+
+ private:
+  [[nodiscard]] bool is_permitted(const Exchange& exchange, const ResponsePart& error) const;
+  [[nodiscard]] bool was_aborted_meanwhile(const Exchange& exchange) const;
+  void check_fetch_wait(const Exchange& exchange, const ResponseSummary& summary, const Subject& subject);
+  void check_vote(const Exchange& exchange);
+
+  AuditScope scope_;
+  std::set<std::uint64_t>& observations_;
+  Check responses_;
+  ResponseReader reader_;
+  std::map<std::int64_t, std::string> transactional_ids_;             // by producer id
+  std::map<std::pair<NodeIndex, std::string>, Instant> markers_;      // the last one, by leader and transactional id
+  std::map<std::pair<NodeIndex, std::int32_t>, std::int32_t> votes_;  // the candidate, by voter and epoch
+  std::map<std::pair<NodeIndex, NodeIndex>, int> early_fetches_;      // in a row, by client and server
+};
+
+}  // namespace squall::scenarios

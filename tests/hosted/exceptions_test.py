@@ -45,6 +45,11 @@ class Logs(HostedTest):
             result = self.run_on(self.logging(trace("java.io.IOException: failed", method)), BASE, code=code)
             self.assertEqual(len(result["server_evidence"]["exceptions"]), code)
 
+    def test_a_missing_file_is_routine_only_where_kafka_expects_it(self):
+        for method, code in (("writeIfDirExists", 0), ("write", 1)):
+            logged = trace("java.nio.file.NoSuchFileException: t-0", f"kafka.CheckpointFile.{method}")
+            self.assertEqual(len(self.run_on(self.logging(logged), BASE, code=code)["server_evidence"]["exceptions"]), code)
+
     def test_a_power_cut_explains_only_storage_errors_of_the_next_start(self):
         corrupt = "org.apache.kafka.common.errors.CorruptRecordException: bad size"
         for fault, exception, explanation in (("power_cut", corrupt, "it was recovering from a power cut"), ("crash", corrupt, None),

@@ -76,6 +76,9 @@ ExceptionKind LoggedException::kind() const {
     if (has_any_part(type, routine_exception_types)) return ExceptionKind::routine;
     return std::ranges::any_of(wrappers, is_storage_wrapper) ? ExceptionKind::storage : ExceptionKind::defect;
   }
+  // Kafka writes this checkpoint in the background, and expects that the partition may have been removed meanwhile.
+  const bool is_missing_file = type.ends_with(".NoSuchFileException") || type.ends_with(".FileNotFoundException");
+  if (is_missing_file && passes_through("writeIfDirExists")) return ExceptionKind::routine;
   const auto caller = std::ranges::find_if_not(frames, is_runtime_frame);
   const auto uses_socket = [](const std::string& one) { return has_any_part(one, socket_frames); };
   const bool is_of_socket = std::any_of(frames.begin(), caller == frames.end() ? caller : caller + 1, uses_socket);

@@ -122,14 +122,14 @@ class Quick(EvidenceTest):
         self.assertEqual(violations(self.run_on(target, PAIR, code=1)), [("replicas_equal", "content_differs")])
 
     def test_in_sync_replica_without_committed_records_fails(self):
-        # The broker goes on writing to the file that it has open.
-        target = self.faulty_broker("broker-2", f"cp orders-0/{SEGMENT} ../../copy; mv ../../copy orders-0/{SEGMENT}")
+        # The follower goes on writing to the file that it has open.
+        target = self.faulty_broker("broker-1", f"cp orders-0/{SEGMENT} ../../copy; mv ../../copy orders-0/{SEGMENT}")
         self.assertEqual(violations(self.run_on(target, PAIR, code=1)), [("replicas_equal", "in_sync_short")])
 
     def test_exit_fails_and_quotes_the_error(self):
         log = r"ERROR Log - broken\njava.io.IOException: outer\n\tat a.B.c\nCaused by: a.BadException: inner\n\tat d.E.f\n\tat g.H.i\n"
         result = self.run_on(self.faulty_broker("broker-1", f"printf '{log}'; kill -9 $$"), SINGLE, code=1)
-        self.assertEqual(violations(result), [("servers_keep_running", "exited")])
+        self.assertEqual(violations(result), [("servers_keep_running", "exited"), ("no_unexpected_exception", "unexpected")])
         folded = "ERROR Log - broken | java.io.IOException: outer | caused by a.BadException: inner | at d.E.f"
         self.assertTrue(result["findings"][0]["what"].endswith(folded), result["findings"])
         self.assertIn(folded, [one["text"] for one in result["timeline"]])

@@ -25,7 +25,10 @@ class Features(HostedTest):
         return self.run_on(target, text, "--keep", self.folder)
 
     def test_every_supported_release_passes_without_faults(self):
-        text = LOAD + 'run = { duration = "3s" }\ncluster.config.metadata.log.max.record.bytes.between.snapshots = 200'
+        text = LOAD + """
+cluster = { brokers = 1, controllers = 1, config.metadata.log.max.record.bytes.between.snapshots = 200 }
+run = { duration = "3s" }
+"""
         for version in ("3.4.1", "3.5.2", "3.6.2", "3.7.1", "3.8.0", "3.9.1", "4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0"):
             with self.subTest(version):
                 result = self.passes(kafka_release(version), text)
@@ -53,8 +56,12 @@ expect = {{ migrated_after_heal = "< 90s" }}
             self.assertIn(last_step, [entry["text"] for entry in result["timeline"]])
 
     def test_local_segments_are_deleted_only_after_their_upload(self):
-        topic = 'name = "t", config = { remote.storage.enable = true, segment.bytes = 1048576, segment.ms = 1000, local.retention.bytes = 1 }'
-        result = self.passes(KAFKA, LOAD.replace('name = "t"', topic) + 'store = {}\nrun = { duration = "20s" }')
+        topic = 'name = "t", replication = 2, config = { remote.storage.enable = true, segment.bytes = 1048576, segment.ms = 1000, local.retention.bytes = 1 }'
+        result = self.passes(KAFKA, LOAD.replace('name = "t"', topic) + """
+cluster = { brokers = 2, controllers = 1, combined = true }
+store = {}
+run = { duration = "15s" }
+""")
         self.assertGreater(compared(result, "tiered_deletes_safe"), 0)
 
     def test_a_follower_copies_a_lost_partition_again(self):

@@ -115,7 +115,9 @@ SERIES = {
 }
 
 # Chance decides the outcome of these kinds, so Kafka runs them with three seeds.
-RANDOM_KINDS = {"loss", "bandwidth", "flapping", "connection_delay", "swizzle"}
+# On a slow disk, the order of single syncs changes an outage by more than the tolerance.
+RANDOM_KINDS = {"loss", "bandwidth", "flapping", "connection_delay", "swizzle", "disk_slow", "disk_limit", "disk_delay", "drop_cache",
+                "page_cache"}
 REPEATED_KINDS = {"brokers": RANDOM_KINDS, "quorum": RANDOM_KINDS | {"pause", "partition"}}
 
 AGREEING_MIN = 136  # of 153

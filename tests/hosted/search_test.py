@@ -91,6 +91,12 @@ class OnSquall(HostedTest):
         outcomes = json.loads(file.read_text())["outcomes"]
         self.assertEqual([one["errors"]["JoinGroup from clients"]["MEMBER_ID_REQUIRED"]["count"] for one in outcomes], [1, 1])
 
+    def test_a_known_difference_prints_the_command_for_kafka(self):
+        jump = 'fault = [{ at = "300ms", clock_jump = { node = "broker.1", by = "1m" } }]\nexpect = { faults_min = 0 }'
+        self.assertNotIn("check it on Kafka:", self.squall("run", self.scenario(SMALL)).stdout)
+        self.assertRegex(self.squall("run", self.scenario(SMALL + jump), "--seed", 7).stdout,
+                         r"\ncheck it on Kafka: \S+ run --seed 7 --target kafka-sim:4.4.0 \S*s.toml\n")
+
     def test_a_clock_jump_may_time_a_transaction_out(self):
         result = self.run_on("squall-sim", """
             title = "Clock jumps"
@@ -125,6 +131,16 @@ class OnKafka(HostedTest):
         for target in ("squall-sim", KAFKA):
             text = self.squall("fuzz", "--target", target, "--show", 800001004).stdout
             self.assertEqual("log.cleaner.dedupe.buffer.size" in text, target != KAFKA)
+
+    def test_an_upgrade_starts_on_an_earlier_release(self):
+        endings = set()
+        for seed in range(1, 13):
+            scenario = tomllib.loads(self.squall("fuzz", "--target", "kafka-sim:4.4.0", "--focus", "upgrade", "--show", seed).stdout)
+            steps = {one["name"]: one["rolling_restart"] for one in scenario["fault"] if "rolling_restart" in one}
+            self.assertIn(scenario["cluster"]["programs"]["brokers"], ("kafka:4.3.1", "kafka:4.2.1"))
+            self.assertEqual(steps["upgrade"]["program"], "kafka:4.4.0")
+            endings.add("downgrade" if "downgrade" in steps else steps["upgrade"].get("finalize", "mixed"))
+        self.assertEqual(endings, {"4.4", "downgrade", "mixed"})
 
     def test_scenarios_follow_the_release(self):
         self.assertIn("ZooKeeper mode", self.squall("fuzz", "--target", KAFKA, "--focus", "zookeeper", "--show", 1, code=2).stderr)

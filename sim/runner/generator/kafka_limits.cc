@@ -26,19 +26,59 @@ void clamp_setting(Table& config, std::string_view key, std::int64_t low, std::i
 // Kafka's segments have at least 1 MiB, so they roll by age instead.
 void roll_by_age(Table& config, const std::string& prefix) {
   const Table::Entry* const size = config.find(prefix + "segment.bytes");
-  if (size == nullptr) return;
+  if (size == nullptr || (config.has("preallocate") && number_in(*size) == 1 << 20)) return;
   const auto age_ms = std::clamp<std::int64_t>(number_in(*size), 1500, 8000);
   const std::string age = prefix == "log." ? "log.roll.ms" : prefix + "segment.ms";
   if (!config.has(age)) config.number(age, age_ms);
-  config.erase(prefix + "segment.bytes").erase("preallocate");
+  config.erase(prefix + "segment.bytes");
 }
 
 // Kafka allocates what these settings permit.
 void fit_log_settings(Table& config) {
   roll_by_age(config, "");
   roll_by_age(config, "log.");
-  config.erase("preallocate").erase("log.preallocate").erase("queued.max.requests");
+  config.erase("log.preallocate").erase("queued.max.requests");  // the internal topics have large segments
+  if (config.has("preallocate")) config.number("segment.bytes", 1 << 20);
   for (const char* key : {"segment.index.bytes", "log.index.size.max.bytes"}) clamp_setting(config, key, 0, 1 << 20);
+}
+
+// Every supported release can change these while it runs.
+constexpr auto dynamic_broker_settings = std::to_array<std::string_view>(
+    {"log.index.interval.bytes", "log.roll.ms", "log.roll.jitter.ms", "log.segment.delete.delay.ms", "log.retention.bytes",
+     "log.retention.ms", "message.max.bytes", "compression.type", "log.message.timestamp.type",
+     "log.cleaner.delete.retention.ms", "log.cleaner.max.compaction.lag.ms", "log.cleaner.min.cleanable.ratio",
+     "log.cleaner.backoff.ms", "log.cleaner.io.max.bytes.per.second", "max.connections", "max.connections.per.ip",
+     "max.connection.creation.rate"});
+// With Kafka's defaults. A change may at most double or halve a pool.
+constexpr auto thread_pools = std::to_array<std::pair<std::string_view, std::int64_t>>(
+    {{"num.io.threads", 8}, {"num.network.threads", 3}, {"num.replica.fetchers", 1}, {"log.cleaner.threads", 1}});
+
+Table fit_broker_changes(Table& config, const Table& sampled, bool has_restart) {
+  Table changes;
+  for (const Table::Entry& entry : sampled.entries()) {
+    if (std::ranges::count(dynamic_broker_settings, entry.key) > 0) changes.raw(entry.key, entry.scalar);
+    const auto* const pool = std::ranges::find(thread_pools, entry.key, [](const auto& one) { return one.first; });
+    if (pool == thread_pools.end() || has_restart) continue;  // a restart may set another size
+    const Table::Entry* const given = config.find(entry.key);
+    const std::int64_t size = given == nullptr ? pool->second : number_in(*given);
+    // Each of these sizes may follow the other.
+    changes.number(entry.key, number_in(entry) % 2 == 0 || size < 3 ? size + 1 : size - 1);
+  }
+  return changes;
+}
+
+// The step may start another release, and one setting that it lacks would cost the whole step.
+void fit_restart_settings(Table& step) {
+  const Table::Entry* const sampled = step.find("config");
+  if (sampled == nullptr) return;
+  Table kept;
+  for (const Table::Entry& entry : sampled->tables.front().entries()) {
+    const bool is_pool = std::ranges::count(thread_pools, entry.key, [](const auto& one) { return one.first; }) > 0;
+    if (is_pool || std::ranges::count(dynamic_broker_settings, entry.key) > 0) kept.raw(entry.key, entry.scalar);
+  }
+  const std::string& node = step.find("node")->scalar;
+  const bool reaches_all_brokers = node.contains("all.brokers") || node.contains("all.servers");
+  reaches_all_brokers ? step.table("config", kept) : step.erase("config");
 }
 
 std::int64_t servers_selected(const Draft& draft, const std::string& selector) {
@@ -53,7 +93,6 @@ std::int64_t servers_selected(const Draft& draft, const std::string& selector) {
 
 void fit_workloads_to_kafka(Draft& draft) {
   remove_workload(draft, "rare requests");  // it expects Squall's responses
-  for (Table& workload : draft.workloads) workload.erase("first_sequence");
 }
 
 void fit_settings_to_kafka(Draft& draft) {
@@ -63,13 +102,18 @@ void fit_settings_to_kafka(Draft& draft) {
   for (auto& [name, table] : draft.tables) roll_by_age(table, "metadata.log.");
   fit_log_settings(config);
   for (Topic& topic : draft.topics) fit_log_settings(topic.config);
-  // Releases differ in which broker settings can change while they run.
-  std::erase_if(draft.faults, [](Table& fault) {
-    return fault.find("name")->scalar.starts_with("\"settings-") && !fault.find("alter_config")->tables.front().has("topic");
+  const bool has_restart = std::ranges::any_of(draft.faults, [](const Table& one) { return one.has("rolling_restart"); });
+  std::erase_if(draft.faults, [&](Table& fault) {
+    if (!fault.find("name")->scalar.starts_with("\"settings-")) return false;
+    Table& step = fault.find("alter_config")->tables.front();
+    Table& changes = step.find("config")->tables.front();
+    if (!step.has("topic")) changes = fit_broker_changes(config, changes, has_restart);
+    return changes.empty();
   });
   for (Table& fault : draft.faults) {
     if (Table::Entry* const step = fault.find("alter_config"))
       fit_log_settings(step->tables.front().find("config")->tables.front());
+    if (Table::Entry* const step = fault.find("rolling_restart")) fit_restart_settings(step->tables.front());
   }
   config.erase("offsets.topic.segment.bytes").erase("transaction.state.log.segment.bytes");
   config.erase("share.coordinator.state.topic.segment.bytes");
@@ -78,6 +122,10 @@ void fit_settings_to_kafka(Draft& draft) {
   config.erase("initial.broker.registration.timeout.ms");    // a broker exits after it
   config.erase("log.cleaner.io.buffer.load.factor");
   config.erase("log.cleaner.dedupe.buffer.size");  // the sampled sizes are below the minimum of 1 MiB per thread
+  // Two known bugs: longer times overflow in nanoseconds, and no cluster starts.
+  clamp_setting(config, "connections.max.idle.ms", 0, std::int64_t{1} << 42U);
+  clamp_setting(config, "leader.imbalance.check.interval.seconds", 0, INT32_MAX);
+  clamp_setting(config, "num.recovery.threads.per.data.dir", 1, 64);  // each has a metric
   clamp_setting(config, "log.cleaner.io.buffer.size", 1024);
   clamp_setting(config, "controller.quorum.election.backoff.max.ms", 100);
   clamp_setting(config, "offsets.topic.replication.factor", 1, draft.brokers);

@@ -7,6 +7,8 @@
 namespace squall::generator {
 namespace {
 
+using scenarios::is_release_before;
+
 // A late patch of each release.
 constexpr auto earlier_kafka_versions =
     std::to_array<std::string_view>({"3.5.2", "3.6.2", "3.7.1", "3.8.1", "3.9.1", "4.0.2", "4.1.2", "4.2.1", "4.3.1"});
@@ -14,13 +16,14 @@ constexpr auto old_metadata_levels =
     std::to_array<std::string_view>({"3.3-IV0", "3.3-IV2", "3.3-IV3", "3.4-IV0", "3.5-IV2", "3.6-IV2", "3.7-IV4", "3.8-IV0",
                                      "3.9-IV0", "4.0-IV3", "4.1-IV1", "4.2-IV1"});
 
-std::string release_of(std::string_view version) { return std::string{version.substr(0, 3)}; }
+std::string release_of(std::string_view version) { return std::string{version.substr(0, version.find_first_of(".-", 2))}; }
 
 // `program` must be able to run it. Kafka 4 dropped the levels before 3.3-IV3.
 std::string_view sample_old_level(const std::string& newest, const std::string& program, const Choices& choices) {
   std::vector<std::string_view> levels;
   for (const std::string_view level : old_metadata_levels) {
-    if (release_of(level) < newest && (program < "4" || level >= "3.3-IV3")) levels.push_back(level);
+    if (is_release_before(release_of(level), newest) && (program.starts_with("3.") || !is_release_before(level, "3.3-IV3")))
+      levels.push_back(level);
   }
   return choices.one_of("level", levels);
 }
@@ -28,7 +31,7 @@ std::string_view sample_old_level(const std::string& newest, const std::string& 
 // Several log directories need the directory ids of 3.7.
 void format_with(Draft& draft, std::string_view level) {
   draft.cluster.word("release_version", level);
-  if (level >= "3.7") return;
+  if (!is_release_before(level, "3.7")) return;
   draft.disks = 1;
   draft.cluster.erase("disks");
 }
@@ -45,7 +48,8 @@ Table restart_step(const Draft& draft, std::string_view node, const Choices& cho
 std::vector<std::string> earlier_programs(const KafkaRelease& release) {
   std::vector<std::string> programs;
   for (const std::string_view version : std::views::reverse(earlier_kafka_versions)) {
-    if (release_of(version) < release.name && programs.size() < 2) programs.push_back("kafka:" + std::string{version});
+    if (is_release_before(release_of(version), release.name) && programs.size() < 2)
+      programs.push_back("kafka:" + std::string{version});
   }
   return programs;
 }
@@ -58,7 +62,7 @@ std::string add_upgrade(Draft& draft, const KafkaRelease& release, const Choices
   if (!draft.combined) programs.word("controllers", old_program);
   draft.cluster.table("programs", programs);
   std::string first = release_of(version);
-  if (first < "3.7") format_with(draft, first);
+  if (is_release_before(first, "3.7")) format_with(draft, first);
 
   Table step = Table{}.word("name", "upgrade");
   if (choices.percent("old level", 35)) {
@@ -100,8 +104,8 @@ std::string add_old_levels(Draft& draft, const KafkaRelease& release, const Choi
 
 void fit_to_release(Draft& draft, const std::string& first_release) {
   for (Table& workload : draft.workloads) {
-    if (first_release < "4.4") workload.erase("dead_letters");
-    if (first_release < "4.2") workload.erase("acquire").erase("renew");
+    if (is_release_before(first_release, "4.4")) workload.erase("dead_letters");
+    if (is_release_before(first_release, "4.2")) workload.erase("acquire").erase("renew");
   }
 }
 

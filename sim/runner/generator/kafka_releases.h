@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/scenario/language/release_order.h"
 #include "sim/search/generator/draft.h"
 
 namespace squall::generator {
@@ -12,7 +13,7 @@ struct KafkaRelease {
   std::string name;     // such as "4.4"; empty if the servers are not Kafka
   std::string program;  // as in `rolling_restart.program`; empty if the scenarios may name no other release
 
-  [[nodiscard]] bool has_upgrades() const { return !program.empty() && name > "3.5"; }
+  [[nodiscard]] bool has_upgrades() const { return !program.empty() && scenarios::is_release_before("3.5", name); }
 };
 
 // The programs that an upgrade may start from, newest first.

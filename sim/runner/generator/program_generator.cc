@@ -126,7 +126,7 @@ bool ProgramGenerator::can_download(std::string_view feature) {
 bool ProgramGenerator::supports(std::string_view feature) {
   if (feature == "zookeeper") return has_zookeeper_;
   if (feature == "tiered") return for_kafka_ && can_download(feature);
-  if (feature == "share") return !for_kafka_ || kafka_.name >= "4.1";
+  if (feature == "share") return !for_kafka_ || !scenarios::is_release_before(kafka_.name, "4.1");
   if (feature == "upgrade") return kafka_.has_upgrades() && can_download(feature);
   return std::ranges::count(program_feature_names, feature) > 0;
 }
@@ -155,7 +155,7 @@ std::string ProgramGenerator::add_cluster(Draft& draft, const Recipe& recipe, bo
   if (is_plain && !has_episodes && choices.percent("old levels", 50))
     return add_old_levels(draft, kafka_, choices.in("levels"));
   // The default of this feature changed in 4.1.
-  if (kafka_.name >= "4.0" && choices.percent("other ELR level", 25))
+  if (!scenarios::is_release_before(kafka_.name, "4.0") && choices.percent("other ELR level", 25))
     draft.cluster.table("features", Table{}.number("eligible.leader.replicas.version", kafka_.name == "4.0" ? 1 : 0));
   return kafka_.name;
 }
@@ -194,6 +194,9 @@ std::expected<void, std::string> ProgramGenerator::remove_rejected_parts(Table& 
     scenarios::KeyPath path = path_at(document, error->place);
     if (!path.empty() && path.front().key == "fault") {
       path.resize(1);
+      // The scenario would no longer be what its focus says.
+      if (document.find("fault")->tables.at(path.front().index).find("name")->scalar == "\"upgrade\"")
+        return std::unexpected(error->to_string());
     } else if ((path.size() == 2 && path.front().key.ends_with("config")) ||
                (path.size() == 3 && path.front().key == "topic")) {
       // One setting.
@@ -242,7 +245,7 @@ std::expected<GeneratedScenario, std::string> ProgramGenerator::generate(const R
   draft.can_inspect_servers = false;
   draft.actions.assign(common_actions().begin(), common_actions().end());
   const std::string first_release = add_cluster(draft, recipe, has_episodes, choices.in("topology"));
-  draft.has_new_protocols = has_new_protocols_ && (!for_kafka_ || first_release >= "4.0");
+  draft.has_new_protocols = has_new_protocols_ && (!for_kafka_ || !scenarios::is_release_before(first_release, "4.0"));
   for (const std::string_view feature : features_of_programs) {
     const bool is_wanted = feature == draft.required || std::ranges::count(exclusive_features, feature) == 0;
     if (is_wanted && std::ranges::count(recipe.omitted, feature) == 0) add_feature(feature, draft, choices);

@@ -147,6 +147,8 @@ const char* const gather_numbers_sql =
     // Only their text tells the failures of a process apart.
     "UNION ALL SELECT 'violation', (value ->> 'code') || COALESCE(' ' || (value ->> '$.subject.item'), ''), 1 "
     "FROM json_each(?1, '$.findings') WHERE key = 0 AND value ->> 'code' NOT IN ('', 'assertion', 'server_process') "
+    "UNION ALL SELECT 'violation', 'interim_anomaly', ?1 ->> 'interim_anomalies' "
+    "WHERE ?1 ->> 'verdict' = 'did-nothing' AND ?1 ->> 'interim_anomalies' > 0 "
     "UNION ALL SELECT 'point', key, value FROM json_each(?2)) WHERE value <> 0 OR ?3";
 const char* const insert_names_sql =
     "INSERT OR IGNORE INTO name (kind, text) SELECT kind, text FROM number "

@@ -190,8 +190,9 @@ std::string json_report(const Scenario& scenario, const RunResult& result, const
                             {"events", result.events},
                             {"crossings", result.crossings},
                             {"findings", Json::array(result.findings, explained_finding_json)},
-                            {"gates", Json::array(result.gates)},
-                            {"checks", Json::array(result.checks, check_json)}});
+                            {"gates", Json::array(result.gates)}});
+  if (result.interim_anomalies > 0) json.set("interim_anomalies", result.interim_anomalies);
+  json.set("checks", Json::array(result.checks, check_json));
   if (result.component) {
     json.erase("virtual_s");
     json.set("findings", Json::array(result.findings, [](const Finding& one) {

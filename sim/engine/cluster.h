@@ -96,6 +96,7 @@ struct ServerNode {
   bool serving = false;                                // started and not ended
   bool wanted = true;                                  // the supervisor starts it again when its process ends
   bool dir_failed = false;                             // a log directory is offline since its last start
+  bool has_stopped_part = false;                       // a known bug has stopped one of its threads or replicas since then
   bool metadata_damaged = false;                       // its last start was refused for that
   bool repairs_metadata = false;       // from the operator's decision until a start succeeds or is refused again
   bool leaving = false;                // a remove_broker step has begun: it gets no new replicas

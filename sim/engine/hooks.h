@@ -23,6 +23,7 @@ struct WorkloadPlan;
 
 // In the order of a run. A hook may advance the run through the `RunDriver`. None is called once the run is stopped.
 enum class RunStage : std::uint8_t {
+  set_up_failed,    // a violation now is reported instead of that error
   preload,          // the cluster is up, and the set-up tasks are done
   track,            // the model learns the partitions
   connect,          // to other clusters
@@ -88,6 +89,8 @@ class Hooks {
   void reject(LanguageError error) { error_ = std::move(error); }
   // Makes the run inconclusive.
   void add_unmet_requirement(std::string text) { unmet_requirements_.push_back(std::move(text)); }
+  // Likewise, for data that was wrong between two episodes. It may be right again at the end, but a search reports the run.
+  void add_interim_anomaly(const std::string& what) { interim_anomalies_.push_back("between two episodes, " + what); }
 
   // ---- for the engine ----
   void run(RunStage stage) const;
@@ -102,6 +105,7 @@ class Hooks {
   [[nodiscard]] bool is_disturbed() const;
   [[nodiscard]] const std::optional<LanguageError>& error() const { return error_; }
   [[nodiscard]] const std::vector<std::string>& unmet_requirements() const { return unmet_requirements_; }
+  [[nodiscard]] const std::vector<std::string>& interim_anomalies() const { return interim_anomalies_; }
 
  private:
   template <class Hook>
@@ -117,6 +121,7 @@ class Hooks {
   std::vector<std::function<bool()>> disturbances_;
   std::optional<LanguageError> error_;
   std::vector<std::string> unmet_requirements_;
+  std::vector<std::string> interim_anomalies_;
 };
 
 }  // namespace squall::scenarios

@@ -66,6 +66,7 @@ std::expected<void, LanguageError> set_up_cluster(ClusterRun& run, std::optional
   });
   if (const std::string exit = run.faults.last_load_crash(); !exit.empty())
     why = exit + "; raise that limit in [cluster], or reduce what the server holds";
+  if (!created) run.run_stage(RunStage::set_up_failed);
   if (!created && !run.stopped())
     run.hooks.reject({cluster.scenario.file, {}, cluster.scenario.cluster.name, "the cluster never came up: " + why});
   for (const RunStage stage : {RunStage::preload, RunStage::track, RunStage::connect, RunStage::launch}) run.run_stage(stage);

@@ -12,7 +12,8 @@ std::optional<std::string> find_unrecovered_server(const Cluster& cluster) {
   for (const ServerNode& server : cluster.servers) {
     if (server.absent) continue;
     const bool is_stopping = injector != nullptr && injector->is_stopping(server.node);
-    if (!server.serving || !cluster.is_up(server) || server.dir_failed || is_stopping) return server.name + " does not serve";
+    if (!server.serving || !cluster.is_up(server) || server.dir_failed || server.has_stopped_part || is_stopping)
+      return server.name + " does not serve";
   }
   for (const EnsembleNode& server : cluster.ensemble) {
     if (!cluster.status_of(server).serves) return server.name + " does not serve";

@@ -112,7 +112,7 @@ ServerLaunch Supervisor::launching(NodeIndex node) {
   permit_loss_by_failed_syncs(server);
   model_.atlas.launched(server.plan->id);
   server.runs_in = server.mode;
-  server.dir_failed = false;
+  server.dir_failed = server.has_stopped_part = false;
   server.certificate_expires.reset();  // it would refuse to start with an expired one
   return {server.config, cluster_.cluster_id, server.repairs_metadata};
 }

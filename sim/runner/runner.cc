@@ -28,7 +28,6 @@
 #include "sim/scenario/plan/freeze.h"
 #include "sim/targets/node_inspector.h"
 #include "sim/verdict/impact/meter.h"
-#include "sim/verdict/interim_anomaly.h"
 
 namespace squall::scenarios {
 namespace {
@@ -221,22 +220,18 @@ class ScenarioRun {
   }
 
   Verdict decide(RunResult& result) {
-    if (!result.findings.empty()) {
-      // The finding may be a known bug, after which the episodes went on.
-      std::ranges::copy_if(first_.run.hooks.unmet_requirements(), std::back_inserter(result.gates),
-                           [](const std::string& gate) { return gate.starts_with(interim_anomaly_prefix); });
-      return Verdict::failed;
-    }
-    if (state_.interrupted) return Verdict::interrupted;
+    if (result.findings.empty() && state_.interrupted) return Verdict::interrupted;
+    // A failed run has them too, because its finding may be a known bug, after which the episodes went on.
+    result.gates = first_.run.hooks.interim_anomalies();
+    result.interim_anomalies = result.gates.size();
+    if (!result.findings.empty()) return Verdict::failed;
     // A feature that stops the run gives the reason. The lack of activity only follows from it.
-    if (!state_.stopped || first_.run.hooks.unmet_requirements().empty())
-      result.gates = gates_closed_by(result, scenario_.expect, first_.run.cluster.plan);
+    if (!state_.stopped || (result.gates.empty() && first_.run.hooks.unmet_requirements().empty()))
+      std::ranges::move(gates_closed_by(result, scenario_.expect, first_.run.cluster.plan), std::back_inserter(result.gates));
     for (const AssembledCluster& one : clusters_)
       std::ranges::copy(one.run.hooks.unmet_requirements(), std::back_inserter(result.gates));
     std::ranges::move(unmet_waiver_requirements(scenario_.expect, result), std::back_inserter(result.gates));
     std::ranges::move(unmet_probe_requirements(scenario_.expect), std::back_inserter(result.gates));
-    // A search reads only the first one.
-    stable_sort_by(result.gates, [](const std::string& gate) { return !gate.starts_with(interim_anomaly_prefix); });
     return result.gates.empty() ? Verdict::held : Verdict::did_nothing;
   }
 

@@ -120,7 +120,8 @@ struct RunResult {
   std::uint64_t events = 0;     // steps of the simulation
   std::uint64_t crossings = 0;  // records of the trace
   std::vector<Finding> findings;
-  std::vector<std::string> gates;  // those that are closed
+  std::vector<std::string> gates;     // those that are closed
+  std::size_t interim_anomalies = 0;  // so many of the first gates are anomalies between episodes
   std::vector<CheckResult> checks;
   Tally tally;
   std::vector<FaultEntry> faults;  // the ledger, with what each struck

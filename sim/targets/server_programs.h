@@ -66,6 +66,8 @@ class ServerPrograms {
   [[nodiscard]] virtual bool has_pending_request(NodeIndex server, protocol::ApiKey api, Instant time) = 0;
   // As `NodeInspector::stored_batches`, from the server's simulated disks.
   [[nodiscard]] virtual std::vector<StoredBatch> batches_on_disk(NodeIndex server, const std::string& path) = 0;
+  // The base offset of the first batch of that log that waits for a sync.
+  [[nodiscard]] virtual std::optional<Offset> first_unsynced_offset(NodeIndex server, const std::string& path) = 0;
 
  protected:
   ~ServerPrograms() = default;

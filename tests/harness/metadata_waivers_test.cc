@@ -4,7 +4,7 @@
 
 #include "raft/metadata/metadata_topic.h"
 #include "sim/features/quorum/nodes/quorum_invariants.h"
-#include "sim/features/servers/audits/audit_scope.h"
+#include "sim/features/servers/audits/file_claims.h"
 #include "sim/features/zookeeper/nodes/zookeeper_invariants.h"
 #include "sim/features/zookeeper/znode_reporter.h"
 #include "tests/harness/operator/incident.h"
@@ -74,6 +74,17 @@ TEST(OutsideWaiver, server_files_destroyed) {
   EXPECT_FALSE(audits_permit_anomaly("wipe = { node = 'broker.1', for = '100ms' }"));
   EXPECT_FALSE(audits_permit_anomaly("power_cut = { node = 'controller.standby', for = '100ms' }"));
 }
+
+bool permits_unsynced_claim(std::size_t of_server) {
+  FaultedRun test{kraft, "", 1};
+  const SegmentAppends appends;
+  FileClaims{{test.cluster, test.model, test.run.checks, appends}}.failed_to_sync(test.cluster.servers[0]);
+  return test.permits(*find_check("durability_claims_true"), "unsynced",
+                      log_subject("orders-0", test.cluster.servers[of_server].plan->id));
+}
+
+TEST(InsideWaiver, failed_sync_forgotten) { EXPECT_TRUE(permits_unsynced_claim(0)); }
+TEST(OutsideWaiver, failed_sync_forgotten) { EXPECT_FALSE(permits_unsynced_claim(1)); }
 
 // The only controller is wiped, and then this server starts with another cluster id.
 CheckCounts changed_cluster_id(bool of_controller) {

@@ -34,6 +34,13 @@ class Logs(HostedTest):
         opening = self.squall("run", "s.toml", "--target", target, code=1).stdout.split("\n\n")[0]
         self.assertRegex(opening, "FAILED: no_unexpected_exception; java.lang.NullPointerException")
 
+    def test_an_exception_that_keeps_the_cluster_down_is_in_the_headline(self):
+        path = self.scenario(trace("java.lang.IllegalStateException: closed", "kafka.Processor.run"), "logged.txt")
+        opening = self.squall("run", self.scenario(BASE), "--target", self.wrapped(f"cat {path}; exec sleep 1000"), code=1).stdout
+        self.assertIn("FAILED: no_unexpected_exception; java.lang.IllegalStateException", opening)
+        silent = self.squall("run", "s.toml", "--target", self.wrapped("exec sleep 1000"), code=2)
+        self.assertIn("never came up", silent.stderr)
+
     def test_an_error_of_the_protocol_is_routine_unless_it_is_uncaught(self):
         error = "org.apache.kafka.common.errors.NotLeaderOrFollowerException: moved"
         self.assertEqual(self.run_on(self.logging(trace(error, "kafka.Log.append")), BASE)["server_evidence"]["exceptions"], [])

@@ -298,7 +298,7 @@ void FaultScheduler::restore_cluster() {
     server.wanted = true;
     if (!cluster_.target.has_process(server.node)) {
       cluster_.target.restart(server.node);
-    } else if (server.dir_failed) {
+    } else if (server.dir_failed || server.has_stopped_part) {
       cluster_.target.request_stop(server.node);  // as an operator would, once the disk is well; the supervisor starts it again
     }
   }

@@ -11,7 +11,6 @@
 #include "sim/features/records/read_pace.h"
 #include "sim/features/records/reader.h"
 #include "sim/features/records/record_clients.h"
-#include "sim/verdict/interim_anomaly.h"
 #include "sim/verdict/phase_names.h"
 
 namespace squall::scenarios {
@@ -55,8 +54,7 @@ std::string_view InterimRead::read(runtime::World& world, client::Consumer& cons
     if (world.now() + pause >= deadline) {
       // The audit at the end of the run judges only the transactions of other workloads.
       if (run_.cluster.plan.is_table(history.topic()))
-        run_.hooks.add_unmet_requirement(
-            fmt::format("{}a transaction in {} stayed open", interim_anomaly_prefix, history.name()));
+        run_.hooks.add_interim_anomaly(fmt::format("a transaction in {} stayed open", history.name()));
       return "has an open transaction";
     }
     world.sleep_until(world.now() + pause);
@@ -71,7 +69,7 @@ std::string_view InterimRead::read(runtime::World& world, client::Consumer& cons
     const std::int64_t start = offset_of(client::OffsetSpec::earliest(), read_uncommitted);
     if (start > permitted_log_start(run_.cluster, run_.model, history.topic(), history.partition(), start)) {
       // Retention may permit that start by the end of the run.
-      run_.hooks.add_unmet_requirement(fmt::format("{}{} had lost its first records", interim_anomaly_prefix, history.name()));
+      run_.hooks.add_interim_anomaly(fmt::format("{} had lost its first records", history.name()));
       return "has lost its first records";
     }
     // Old records are read again, because a later episode's waiver could cover their loss.

@@ -7,6 +7,7 @@
 #include "core/protocol/framing.h"
 #include "core/protocol/internal_topics.h"
 #include "sim/features/groups/history/group_checks.h"
+#include "sim/features/groups/nodes/coordinator_checks.h"
 #include "sim/features/servers/audits/group_rules.h"
 #include "sim/features/transactions/history/transaction_checks.h"
 #include "sim/targets/server_programs.h"
@@ -73,7 +74,16 @@ bool GroupTombstones::report_offsets(const SegmentAppend& append, const std::str
     const std::int64_t ends_ms =
         value.expire_timestamp >= 0 ? value.expire_timestamp : empty_since_ms.value_or(value.commit_timestamp) + retention_ms;
     const bool has_expired = append.batch.max_timestamp_ms() >= ends_ms && !effect.deletes_subscribed_offset;
-    if (has_expired || is_pending(protocol::ApiKey::offset_delete) || is_pending(protocol::ApiKey::delete_groups)) {
+    const bool may_go =
+        has_expired || is_pending(protocol::ApiKey::offset_delete) || is_pending(protocol::ApiKey::delete_groups);
+    // The deletion of a topic removes its offsets too.
+    if (scope_.is_permanent(key.first) && !scope_.has_lost_track()) {
+      Check{scope_.checks, group_offsets_retained_check}.expect(
+          may_go, "deleted_early", {.topic = key.first, .partition = key.second, .group = id},
+          "{} deletes the offset of group \"{}\" in {}/{}, which has not expired, and no request asks for that",
+          cluster_.node_names[append.server], id, key.first, key.second);
+    }
+    if (may_go) {
       groups_.commits.expired(id, groups_.history.partition_id(key.first, key.second), cluster_.now());
       transactions_.offsets_expired(id);
     } else {

@@ -1,6 +1,8 @@
 #include "sim/features/servers/replica_comparison.h"
 
 #include <algorithm>
+#include <array>
+#include <iterator>
 #include <span>
 #include <tuple>
 #include <utility>
@@ -10,7 +12,7 @@
 #include "core/protocol/messages/describe_quorum.h"
 #include "raft/metadata/metadata_topic.h"
 #include "sim/engine/retention_bound.h"
-#include "sim/features/compaction/nodes/compaction_rules.h"
+#include "sim/features/compaction/nodes/cleaner_observer.h"
 #include "sim/features/quorum/nodes/quorum_checks.h"
 #include "sim/features/replication/nodes/replication_invariants.h"
 #include "sim/features/servers/stored_segments.h"
@@ -49,9 +51,9 @@ std::vector<std::vector<ReplicaContent>> pairs_with_longest(std::vector<ReplicaC
 
 }  // namespace
 
-ReplicaComparison::ReplicaComparison(Cluster& cluster, const ClusterModel& model, RunDriver& driver, CheckList& checks)
-    : cluster_{cluster}, model_{model}, driver_{driver}, equal_{checks} {
-  cluster.setting_observers.emplace_back([this](std::string_view topic, std::string_view key) {
+ReplicaComparison::ReplicaComparison(const AuditScope& scope, RunDriver& driver, CheckList& checks)
+    : scope_{scope}, cluster_{scope.cluster}, model_{scope.model}, driver_{driver}, equal_{checks} {
+  cluster_.setting_observers.emplace_back([this](std::string_view topic, std::string_view key) {
     if (key.ends_with("cleanup.policy") || key.ends_with("delete.retention.ms")) reconfigured_.emplace(topic);
   });
 }
@@ -149,9 +151,10 @@ void ReplicaComparison::compare_partition(const Committed& partition) {
   if ((found.difference || std::ranges::any_of(copies, starts_late)) && may_be_compacted(partition.topic)) {
     if (cluster_.sending) return;  // a record after `partition.end` may already have replaced an earlier one
     ++result_.compacted_partitions;
-    found = compare_records(partition, copies);
+    found = compare_compacted(read_records(partition, copies), horizon_may_have_passed(partition.topic));
   }
   equal_.report(whole, found);
+  if (!found.difference) compare_with_writes(partition, copies);
 }
 
 // Each replica applies retention by itself, so it may start after its leader.
@@ -186,7 +189,7 @@ Offset ReplicaComparison::required_start(const Committed& partition, const Serve
 void ReplicaComparison::check_complete(const Committed& partition, const Copy& copy) const {
   const Subject replica{.topic = partition.topic, .partition = partition.index, .server = copy.server->plan->id};
   equal_.in_sync(replica, copy.server->name, copy.files.end(), partition.end);
-  if (may_be_compacted(partition.topic)) return;  // `compare_records` decides
+  if (may_be_compacted(partition.topic)) return;  // their records are compared
   equal_.expect(copy.files.start() <= copy.required_from, "in_sync_short", replica,
                 "{} is in sync in {}/{}, but its log starts at {} and the leader's at {}", copy.server->name, partition.topic,
                 partition.index, copy.files.start(), partition.start);
@@ -199,7 +202,8 @@ bool ReplicaComparison::may_be_compacted(const std::string& topic) const {
          cluster_.plan.topic_value(topic, "cleanup.policy", "log.cleanup.policy").value_or("").contains("compact");
 }
 
-ContentComparison ReplicaComparison::compare_records(const Committed& partition, const std::vector<Copy>& copies) const {
+std::vector<CompactedReplica> ReplicaComparison::read_records(const Committed& partition,
+                                                              const std::vector<Copy>& copies) const {
   const PartitionHistory* const history = model_.history.find(partition.topic, partition.index);
   const auto loses_data = [](FaultKind kind) { return fault_info(kind).harm != Harm::none; };
   const bool follows_loss = history != nullptr ? history->excused_until() != Instant{}
@@ -210,10 +214,37 @@ ContentComparison ReplicaComparison::compare_records(const Committed& partition,
     replicas.push_back({copy.server->name, copy.required_from, std::min(partition.end, copy.files.end()),
                         copy.files.batches_with_records(), follows_loss});
   }
-  const auto times = compaction_times(cluster_.plan, partition.topic);
-  const bool horizon_may_have_passed = !times || !reconfigured_.empty() || model_.quiet.had_fault(FaultKind::clock_jump) ||
-                                       times->delete_retention_ms < to_ms(Duration{std::chrono::days{1}});
-  return compare_compacted(replicas, horizon_may_have_passed);
+  return replicas;
+}
+
+bool ReplicaComparison::horizon_may_have_passed(const std::string& topic) const {
+  const auto times = compaction_times(cluster_.plan, topic);
+  return !times || !reconfigured_.empty() || model_.quiet.had_fault(FaultKind::clock_jump) ||
+         times->delete_retention_ms < to_ms(Duration{std::chrono::days{1}});
+}
+
+// The cleaners of all replicas may have made the same mistake.
+void ReplicaComparison::compare_with_writes(const Committed& partition, const std::vector<Copy>& copies) const {
+  const std::string name = fmt::format("{}-{}", partition.topic, partition.index);
+  const auto log = scope_.appends.logs().find(name);
+  if (cluster_.sending || log == scope_.appends.logs().end() || !log->second.keeps_bytes ||
+      !scope_.is_permanent(partition.topic) || scope_.has_lost_track())
+    return;
+  std::vector<CompactedReplica> replicas = read_records(partition, copies);
+  for (std::size_t index = 0; index < copies.size(); ++index) {
+    CompactedReplica written{"its leaders' writes", {}, replicas[index].high_watermark, {}};
+    for (const WrittenBatch* one = scope_.appends.last_below(copies[index].server->node, name, written.high_watermark);
+         one != nullptr; one = one->previous)
+      std::ranges::move(parse_logged_batches(one->bytes), std::back_inserter(written.batches));
+    if (written.batches.empty()) continue;
+    std::ranges::reverse(written.batches);
+    written.log_start = written.batches.front().base;
+    const std::array pair{std::move(written), std::move(replicas[index])};
+    const ContentComparison found = compare_compacted(pair, horizon_may_have_passed(partition.topic));
+    Check{equal_.list(), compaction_valid_check}.expect(!found.difference, "differs_from_writes",
+                                                        log_subject(name, copies[index].server->plan->id),
+                                                        [&] { return fmt::format("in {}, {}", name, *found.difference); });
+  }
 }
 
 // A quorum has no ISR. A follower may lag, and may still have the uncommitted tail of an earlier leader, but not for long.

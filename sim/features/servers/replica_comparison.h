@@ -1,4 +1,4 @@
-// The checks `replicas_equal` and `log_matching` for server programs, on their segment files.
+// The checks `replicas_equal`, `log_matching` and `compaction_valid` for server programs, on their segment files.
 //
 // The leaders report which offsets are committed. Only those are compared, because an uncommitted tail may differ.
 #pragma once
@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "sim/engine/run_driver.h"
+#include "sim/features/compaction/nodes/compaction_rules.h"
 #include "sim/features/replication/nodes/replicas_equal.h"
+#include "sim/features/servers/audits/audit_scope.h"
 #include "sim/features/servers/segment_files.h"
 #include "sim/features/servers/server_evidence.h"
 #include "sim/model/cluster_model.h"
@@ -18,7 +20,7 @@ namespace squall::scenarios {
 
 class ReplicaComparison {
  public:
-  ReplicaComparison(Cluster& cluster, const ClusterModel& model, RunDriver& driver, CheckList& checks);
+  ReplicaComparison(const AuditScope& scope, RunDriver& driver, CheckList& checks);
 
   // Call it while the servers run and no topic changes. Empty if the run stops before the comparison.
   [[nodiscard]] std::optional<ComparedReplicas> run();
@@ -44,11 +46,14 @@ class ReplicaComparison {
   [[nodiscard]] Offset required_start(const Committed& partition, const ServerNode& server, Offset first_segment);
   void check_complete(const Committed& partition, const Copy& copy) const;
   [[nodiscard]] bool may_be_compacted(const std::string& topic) const;
-  [[nodiscard]] ContentComparison compare_records(const Committed& partition, const std::vector<Copy>& copies) const;
+  [[nodiscard]] std::vector<CompactedReplica> read_records(const Committed& partition, const std::vector<Copy>& copies) const;
+  [[nodiscard]] bool horizon_may_have_passed(const std::string& topic) const;
+  void compare_with_writes(const Committed& partition, const std::vector<Copy>& copies) const;
   void compare_metadata_logs();
   void omit(std::string subject, std::string reason);
   void miss(const Subject& log, std::string subject, std::string reason);
 
+  AuditScope scope_;
   Cluster& cluster_;
   const ClusterModel& model_;
   RunDriver& driver_;

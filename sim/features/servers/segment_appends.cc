@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "core/log/files.h"
+#include "sim/verdict/subject.h"
 
 namespace squall::scenarios {
 namespace {
@@ -34,6 +35,7 @@ void SegmentAppends::record(SegmentAppend& append, Instant now) {
   const Offset base = append.batch.base_offset();
   const LeaderEpoch epoch = append.batch.partition_leader_epoch();
   Log& log = logs_[append.log];
+  if (log.batches.empty()) log.keeps_bytes = append.log.starts_with("__") || is_compacted_(log_subject(append.log).topic);
   auto& replica = log.replicas[append.server];
   const auto later = replica.lower_bound(base);
   append.replaces = later == replica.end() ? nullptr : later->second;
@@ -47,7 +49,7 @@ void SegmentAppends::record(SegmentAppend& append, Instant now) {
     written.previous = append.follows != nullptr ? append.follows : only_batch_ending_at(log.batches, base);
     written.number = ++batches_;
     written.written = now;
-    if (append.batch.is_transactional() || append.log.starts_with("__"))
+    if (append.batch.is_transactional() || log.keeps_bytes)
       written.bytes.assign(append.batch.bytes().begin(), append.batch.bytes().end());
     log.epoch_starts.try_emplace(epoch, base);
   }

@@ -24,7 +24,7 @@ struct WrittenBatch {
   Instant written{};
   Instant last_copied{};
   std::size_t copies = 0;  // including the leader's
-  ByteBuffer bytes{};      // only of transactions, coordinators and the metadata log
+  ByteBuffer bytes{};      // only of transactions, compacted topics and internal logs
 };
 
 struct SegmentAppend {
@@ -42,10 +42,14 @@ class SegmentAppends {
  public:
   using Batches = std::map<std::pair<Offset, LeaderEpoch>, WrittenBatch>;  // by base offset and epoch
   struct Log {
+    bool keeps_bytes = false;  // of all its batches
     Batches batches;
     std::map<LeaderEpoch, Offset> epoch_starts;
     std::map<NodeIndex, std::map<Offset, const WrittenBatch*>> replicas;  // by base offset
   };
+
+  SegmentAppends() = default;
+  explicit SegmentAppends(std::function<bool(std::string_view topic)> is_compacted) : is_compacted_{std::move(is_compacted)} {}
 
   void parse(NodeIndex server, std::string_view path, ByteView bytes, Instant now,
              const std::function<void(const SegmentAppend&)>& visit);
@@ -56,6 +60,7 @@ class SegmentAppends {
  private:
   void record(SegmentAppend& append, Instant now);
 
+  std::function<bool(std::string_view)> is_compacted_ = [](std::string_view) { return false; };
   std::map<std::string, Log, std::less<>> logs_;
   std::uint64_t batches_ = 0;
 };

@@ -192,7 +192,7 @@ void ServerFailures::add_exception(NodeIndex node, const Entry& entry) {
   const KnownException* const known = find_known_exception(entry.exception);
   ServerNode* const server = cluster_.server_at(node);
   if (known != nullptr && known->needs_restart && server != nullptr && has_episodes(cluster_.plan.faults))
-    server->dir_failed = true;
+    server->has_stopped_part = true;
   const auto same =
       std::ranges::find_if(evidence_.exceptions, [&, signature = entry.exception.signature()](const ServerFailure& one) {
         return one.node == added.node && one.explanation == explained_by && one.known_bug == added.known_bug &&
@@ -236,6 +236,17 @@ std::optional<std::string> ServerFailures::end_episode() {
   disk_errors_.clear();
   episode_ended_at_ = cluster_.now();
   return std::nullopt;
+}
+
+void ServerFailures::check_failed_set_up() {
+  for (auto& [node, entry] : entries_) close_entry(node, entry);
+  const ServerFailure* const exception = first_unexplained(evidence_.exceptions);
+  if (exception == nullptr) return;
+  check();
+  // A later exit is only the end of a server's wait for the others.
+  if (evidence_.leading && evidence_.leading->at <= exception->at) return;
+  exceptions_.list().lead_with(exceptions_.info());
+  evidence_.leading = *exception;
 }
 
 void ServerFailures::check() {

@@ -34,6 +34,9 @@ class ServerFailures {
   // Describes the first unexplained failure, or exception that is not known. Without one, the disk errors so far no longer
   // explain anything.
   [[nodiscard]] std::optional<std::string> end_episode();
+  // Fails the run if a server that did not become usable has logged an unexpected exception. An exit alone does not, because
+  // the scenario's settings may be invalid.
+  void check_failed_set_up();
   // Call it at the end, so that the other checks can first show what a failure does to clients. A failure that can have
   // caused their violation then becomes the first finding.
   void check();

@@ -7,6 +7,7 @@
 
 #include "sim/engine/cluster_run.h"
 #include "sim/features/applications/result/applications_result.h"
+#include "sim/features/servers/audits/file_claims.h"
 #include "sim/features/servers/audits/metadata_audit.h"
 #include "sim/features/servers/audits/partition_audit.h"
 #include "sim/features/servers/audits/response_audit.h"
@@ -20,7 +21,6 @@
 #include "sim/features/servers/server_failures.h"
 #include "sim/targets/server_programs.h"
 #include "sim/verdict/impact/meter.h"
-#include "sim/verdict/interim_anomaly.h"
 
 namespace squall::scenarios {
 
@@ -58,7 +58,9 @@ struct ServersFeature::Parts final : ServerProgramObserver {
   }
   void writes(NodeIndex node, std::string_view path, ByteView bytes) override {
     run.model.written.add(path, bytes);
-    if (run.cluster.server_at(node) == nullptr) return;
+    const ServerNode* const server = run.cluster.server_at(node);
+    if (server == nullptr) return;
+    claims.writes(*server, path, bytes);
     metadata.writes(node, path, bytes);
     appends.parse(node, path, bytes, run.cluster.now(), [this](const SegmentAppend& append) {
       tombstones.appended(append);
@@ -67,18 +69,23 @@ struct ServersFeature::Parts final : ServerProgramObserver {
       partitions.appended(append);
       decisions.appended(append);
       responses.appended(append);
+      epochs.appended(append);
     });
   }
   void got_disk_error(NodeIndex node) override { failures.got_disk_error(node); }
   void lost_power(NodeIndex node) override { failures.lost_power(node); }
   void failed_to_sync(NodeIndex node, std::string_view path) override {
-    if (const ServerNode* const server = run.cluster.server_at(node)) run.model.atlas.lost_writes_to(server->plan->id, path);
+    const ServerNode* const server = run.cluster.server_at(node);
+    if (server == nullptr) return;
+    run.model.atlas.lost_writes_to(server->plan->id, path);
+    claims.failed_to_sync(*server);
   }
   void compare_replicas() {
     evidence.replicas = comparison.run();
     if (!comparison.missed().empty()) run.hooks.add_unmet_requirement(comparison.missed());
   }
   void finish_audits() {
+    claims.compare_cluster_ids();
     check_share_state_pruned(scope, run.driver);
     if (auto why = decisions.replay())
       evidence.unaudited.push_back({"the states and markers of transactions", *std::move(why)});
@@ -103,20 +110,22 @@ struct ServersFeature::Parts final : ServerProgramObserver {
   ClusterRun& run;
   LogTimeline lines;
   ServerEvidence evidence;
-  SegmentAppends appends;
+  SegmentAppends appends{[this](std::string_view topic) { return run.cluster.plan.may_be_compacted(topic); }};
   AuditScope scope{run.cluster, run.model, run.checks, appends};
   GroupTombstones tombstones;
   LateMarkers markers;
-  MetadataAudit metadata{scope};
+  FileClaims claims{scope};
+  EpochAudit epochs{scope};
+  MetadataAudit metadata{scope, epochs};
   PartitionAudit partitions{scope};
   TransactionAudit decisions{scope};
-  ResponseAudit responses{scope, evidence.observations};
+  ResponseAudit responses{scope, epochs, evidence.observations};
   ServerFailures failures{run.cluster, run.model, run.checks, evidence};
   IsrRecovery recovery{run.cluster, run.driver, run.checks};
-  ReplicaComparison comparison{run.cluster, run.model, run.driver, run.checks};
+  ReplicaComparison comparison{scope, run.driver, run.checks};
   // Clients are active between episodes, so only the final comparison may fail the run.
   CheckList interim_checks;
-  ReplicaComparison interim_comparison{run.cluster, run.model, run.driver, interim_checks};
+  ReplicaComparison interim_comparison{scope, run.driver, interim_checks};
   std::set<std::string> stored_segments;
   Instant next_store_sample{};
   std::function<void(const OutputLine&)> on_output;
@@ -136,9 +145,11 @@ ServersFeature::ServersFeature(ClusterRun& run, ImpactMeter& impact, GroupChecks
   });
   run.hooks.on_sample([this] { parts_->failures.sample(); });
   run.hooks.on(RunStage::stop, [this] { parts_->lines.cluster_stopping(); });
+  run.hooks.on(RunStage::set_up_failed, [this] { parts_->failures.check_failed_set_up(); });
   run.hooks.on(RunStage::finish, [this] { parts_->failures.check(); });
   if (!run.cluster.plan.has_brokers()) return;
   run.hooks.on(RunStage::start, [this, &run] { run.cluster.target.observe_exchanges(&parts_->responses); });
+  run.hooks.on(RunStage::start, [this] { parts_->claims.compare_cluster_ids(); });
   run.hooks.on(RunStage::stop, [&run] { run.cluster.target.observe_exchanges(nullptr); });
   run.hooks.on_sample([this] { parts_->metadata.sample(); });
   run.hooks.on(RunStage::compare, [this] { parts_->finish_audits(); });
@@ -164,7 +175,7 @@ std::optional<std::string> ServersFeature::end_episode() {
   if (parts_->run.cluster.plan.has_brokers()) static_cast<void>(parts_->interim_comparison.run());
   if (const auto& found = parts_->interim_checks.findings(); !found.empty()) {
     // Retention may remove the difference before the final comparison.
-    parts_->run.hooks.add_unmet_requirement(std::string{interim_anomaly_prefix} + found.front().what);
+    parts_->run.hooks.add_interim_anomaly(found.front().what);
     return found.front().what;
   }
   if (const std::string& missed = parts_->interim_comparison.missed(); !missed.empty()) return missed;

@@ -94,6 +94,10 @@ std::vector<StoredBatch> HostedTarget::batches_on_disk(NodeIndex server, const s
   return scenarios::stored_batches(simulation().node(server), path);
 }
 
+std::optional<Offset> HostedTarget::first_unsynced_offset(NodeIndex server, const std::string& path) {
+  return scenarios::first_unsynced_offset(simulation().node(server), path);
+}
+
 void HostedTarget::abort(std::string why) {
   if (failure_.empty()) failure_ = std::move(why);
   stop();

@@ -75,6 +75,7 @@ class HostedTarget final : public SimulatorTarget, private ServerPrograms, priva
   }
   void set_zookeeper_decides(bool decides) override { polled_.set_zookeeper_decides(decides); }
   [[nodiscard]] std::vector<StoredBatch> batches_on_disk(NodeIndex server, const std::string& path) override;
+  [[nodiscard]] std::optional<Offset> first_unsynced_offset(NodeIndex server, const std::string& path) override;
   [[nodiscard]] bool has_pending_request(NodeIndex server, protocol::ApiKey api, Instant time) override {
     return SimulatorTarget::inspector()->has_pending_request(server, api, time);
   }

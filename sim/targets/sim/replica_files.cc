@@ -29,6 +29,23 @@ std::vector<StoredBatch> stored_batches(sim::Node& node, const std::string& path
   return batches;
 }
 
+std::optional<Offset> first_unsynced_offset(sim::Node& node, const std::string& path) {
+  const sim::InodeRef directory = node.disk(path).names().find(path);
+  if (directory == nullptr) return std::nullopt;
+  for (const auto& [name, inode] : directory->directory->entries) {
+    if (!name.text().ends_with(".log") || inode->image.is_synced()) continue;
+    std::optional<Offset> found;
+    std::uint64_t durable_left = inode->image.durable_size();
+    walk_stored_batches(inode->image, [&](const protocol::RecordBatchView& batch, bool /*is_intact*/) {
+      if (batch.size_bytes() > durable_left) found = batch.base_offset();
+      durable_left -= found ? 0 : batch.size_bytes();
+      return !found;
+    });
+    if (found) return found;
+  }
+  return std::nullopt;
+}
+
 std::vector<LoggedBatch> logged_batches(sim::Node& node, const std::string& path, PreloadDetail detail) {
   std::vector<LoggedBatch> batches;
   const sim::InodeRef directory = node.disk(path).names().find(path);

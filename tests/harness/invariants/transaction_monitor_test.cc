@@ -40,6 +40,24 @@ TEST_F(TwoPhaseCommit, ACommitWithItsMarkerPasses) {
   expect_none();
 }
 
+using TwoPhaseCommitInsideWaiver = TwoPhaseCommit;
+using TwoPhaseCommitOutsideWaiver = TwoPhaseCommit;
+
+TEST_F(TwoPhaseCommitInsideWaiver, transaction_state_unconfirmed) {
+  store(prepare_commit, 1, {0});
+  monitor.write_may_have_failed("payments", {});
+  store(prepare_abort, 1, {0});
+  expect_none();
+  EXPECT_EQ(checks.waivers().records().back().comparisons, 1U);
+}
+
+TEST_F(TwoPhaseCommitOutsideWaiver, transaction_state_unconfirmed) {
+  monitor.write_may_have_failed("payments", {});
+  store(prepare_commit, 1, {0});
+  store(prepare_abort, 1, {0});
+  expect("goes from");
+}
+
 TEST_F(TwoPhaseCommit, ARepeatedMarkerIsReportedOnlyIfItEndsALaterTransaction) {
   const auto append_marker = [&] { return monitor.marker_appended(one, {"orders", 0}, {0, 0, true}, Offset{5}); };
   const Instant opened{std::chrono::seconds{7}};

@@ -33,8 +33,8 @@ std::string_view resembled_kafka_bug(JsonView report) {
   const std::vector<JsonView> findings = report["findings"].elements();
   const JsonView evidence = report["server_evidence"];
   const auto is_new = [](JsonView failure) { return !failure["explanation"].string() && !failure["known_bug"].string(); };
-  // A failed run has a gate only for an anomaly between episodes.
-  if (findings.empty() || !report["gates"].elements().empty() || std::ranges::any_of(evidence["failures"].elements(), is_new) ||
+  if (findings.empty() || report["interim_anomalies"].exists() ||
+      std::ranges::any_of(evidence["failures"].elements(), is_new) ||
       std::ranges::any_of(evidence["exceptions"].elements(), is_new))
     return {};
   if (const auto bug = evidence["first_finding"]["known_bug"].string()) return *bug;

@@ -5,7 +5,6 @@
 #include "reports/database/failure_groups.h"
 #include "reports/database/reader.h"
 #include "sim/serve/whole_file.h"
-#include "sim/verdict/interim_anomaly.h"
 #include "tools/squall/host/bundle.h"
 
 namespace squall::tools {
@@ -29,9 +28,7 @@ std::expected<void, std::string> RunFolder::keep_if_failed(const scenarios::Scen
                                                            const std::string& report) const {
   const Json parsed = Json::parse(report, {.replace_invalid_utf8 = true}).value_or(Json{});
   const std::string verdict = reports::text_of(parsed, "verdict");
-  const bool has_anomaly = std::ranges::any_of(parsed["gates"].elements(), [](JsonView gate) {
-    return gate.string().value_or("").starts_with(scenarios::interim_anomaly_prefix);
-  });
+  const bool has_anomaly = parsed["interim_anomalies"].exists();
   if (verdict == "held" || (verdict == "did-nothing" && !has_anomaly)) {
     std::error_code ignored;
     std::filesystem::remove_all(servers(), ignored);

@@ -7,7 +7,6 @@
 #include "reports/run/report.h"
 #include "sim/scenario/plan/real_run_id.h"
 #include "sim/scenario/plan/run_id.h"
-#include "sim/verdict/interim_anomaly.h"
 #include "tools/squall/host/bundle.h"
 #include "tools/squall/sweep/known_kafka_bugs.h"
 
@@ -95,7 +94,8 @@ void SweepResults::take_line(const scenarios::Scenario& scenario, const reports:
   // What cannot be kept is told all the same.
   if (finding.exists())
     return note({key, verdict, 0, 0, reports::text_of(finding, "check"), reports::text_of(finding, "what")});
-  note({key, verdict, 0, 0, "gate", std::string{first_element(head["gates"]).string().value_or("")}});
+  note({key, verdict, 0, 0, "gate", std::string{first_element(head["gates"]).string().value_or("")}, 0,
+        head["interim_anomalies"].exists() ? "interim_anomaly" : ""});
 }
 
 void SweepResults::note_programs(const std::string& id, JsonView programs) {
@@ -112,7 +112,7 @@ void SweepResults::note_programs(const std::string& id, JsonView programs) {
 }
 
 void SweepResults::note(reports::RunRow row) {
-  if (skips_inconclusive_ && row.inconclusive() && !row.what.starts_with(scenarios::interim_anomaly_prefix)) {
+  if (skips_inconclusive_ && row.inconclusive() && row.code != "interim_anomaly") {
     ++skipped_;
     if (row.virtual_s > 0) ++skipped_clusters_;
     return;

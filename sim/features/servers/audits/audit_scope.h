@@ -15,7 +15,9 @@ inline const WaiverRule server_files_destroyed_waiver{
     "server_files_destroyed", WaiverBasis::fault,
     "one_leader_an_epoch committed_never_truncated leader_completeness votes_valid quorum_leader_valid "
     "metadata_state_committed partition_changes_valid ids_unique isr_has_committed logs_never_diverge "
-    "transaction_decisions_valid group_assignments_valid group_rebalances_valid",
+    "transaction_decisions_valid group_assignments_valid group_rebalances_valid identity_kept quorum_commit_durable "
+    "durability_claims_true controller_decisions_valid server_messages_valid group_responses_committed "
+    "group_offsets_retained compaction_valid",
     "the writes of server programs cannot be followed after a corruption, or after the wipe of a controller or ZooKeeper "
     "server"};
 

@@ -3,13 +3,16 @@
 #include <algorithm>
 #include <ranges>
 
+#include "broker/config/config.h"
 #include "core/protocol/framing.h"
 #include "core/protocol/record.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/shell/snapshot_file.h"
+#include "sim/features/quorum/nodes/quorum_invariants.h"
 #include "sim/features/replication/nodes/replication_invariants.h"
 #include "sim/features/servers/audits/controller_decisions.h"
 #include "sim/features/servers/segment_files.h"
+#include "sim/targets/server_programs.h"
 
 namespace squall::scenarios {
 namespace {
@@ -53,8 +56,9 @@ bool may_elect_uncleanly(const Plan& plan) {
 
 }  // namespace
 
-MetadataAudit::MetadataAudit(const AuditScope& scope)
+MetadataAudit::MetadataAudit(const AuditScope& scope, EpochAudit& epochs)
     : scope_{scope},
+      epochs_{epochs},
       unclean_{.by_default = may_elect_uncleanly(scope.cluster.plan), .topics = {}},
       committed_{scope.checks, unclean_,
                  [this](raft::PartitionKey key, std::string_view topic, const raft::PartitionImage& state, bool /*unclean*/) {
@@ -114,6 +118,14 @@ void MetadataAudit::sample() {
     commit(*batch);
     committed_in_ = quorum.epoch;
   }
+  std::vector<NodeId> voters;
+  for (const VoterView& voter : scope_.cluster.view().voters()) voters.push_back(voter.id);
+  // After a change, either set of voters may have committed the batch.
+  if (std::exchange(voters_, voters) == voters && !voters.empty() && !batches.empty()) check_durable(*batches.front());
+  // A deposed leader's last report may be older than its process.
+  if (scope_.cluster.view().active_controller() == quorum.leader && quorum.high_watermark >= committed_.log().end) {
+    for (const auto& [id, registration] : registrations_) epochs_.registered(id, registration.epoch, leader->node);
+  }
   std::erase_if(snapshots_, [this](const Snapshot& one) {
     if (one.id.offset > committed_.log().end) return false;
     committed_.compare_snapshot(scope_.cluster.node_names[one.server], one.id, one.bytes);
@@ -152,6 +164,21 @@ void MetadataAudit::commit(const WrittenBatch& batch) {
     if (server != nullptr && !incarnations.empty() && registrations_[id].epoch != broker.epoch)
       registrations_[id] = {broker.epoch, incarnations.mapped().at(server->node - scope_.cluster.first_node)};
   }
+}
+
+void MetadataAudit::check_durable(const WrittenBatch& batch) const {
+  const Check check{scope_.checks, quorum_commit_durable_check};
+  const auto has_synced = [&](NodeId id) {
+    const ServerNode* const voter = find_server_node(scope_.cluster, id);
+    if (voter == nullptr || scope_.appends.last_below(voter->node, raft::metadata_log_name, batch.end) != &batch) return false;
+    const auto unsynced = scope_.cluster.target.server_programs()->first_unsynced_offset(
+        voter->node, fmt::format("{}/{}", voter->config->metadata_log_dir, raft::metadata_log_name));
+    return !unsynced || *unsynced >= batch.end || check.skips("unsynced", {.server = id});
+  };
+  const auto synced = std::ranges::count_if(voters_, has_synced);
+  check.expect(2 * synced > std::ssize(voters_), "minority", {},
+               "the metadata up to offset {} is committed, but only {} of {} voters have synced it", batch.end - 1, synced,
+               voters_.size());
 }
 
 // A follower joins the ISR only if it has reached the start of the leader's epoch. A process that has not registered yet may

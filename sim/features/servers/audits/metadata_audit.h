@@ -11,12 +11,13 @@
 #include "sim/features/quorum/nodes/committed_metadata.h"
 #include "sim/features/quorum/nodes/quorum_checks.h"
 #include "sim/features/servers/audits/audit_scope.h"
+#include "sim/features/servers/audits/epoch_audit.h"
 
 namespace squall::scenarios {
 
 class MetadataAudit {
  public:
-  explicit MetadataAudit(const AuditScope& scope);
+  MetadataAudit(const AuditScope& scope, EpochAudit& epochs);
 
   void appended(const SegmentAppend& append);
   void writes(NodeIndex server, std::string_view path, ByteView bytes);
@@ -37,9 +38,12 @@ class MetadataAudit {
 
   [[nodiscard]] bool replay(const WrittenBatch& batch);
   void commit(const WrittenBatch& batch);
+  void check_durable(const WrittenBatch& batch) const;
   void check_joined_replicas(raft::PartitionKey key, std::string_view topic, const raft::PartitionImage& state);
 
   AuditScope scope_;
+  EpochAudit& epochs_;
+  std::vector<NodeId> voters_;  // at the last sample
   OneLeaderAnEpoch one_leader_{scope_.checks};
   CommittedNeverTruncated never_truncated_{scope_.checks};
   LeaderCompleteness completeness_{scope_.checks};

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <variant>
 
+#include "broker/config/config.h"
 #include "core/protocol/api.h"
 #include "core/protocol/framing.h"
 #include "core/protocol/internal_topics.h"
@@ -17,8 +18,8 @@
 
 namespace squall::scenarios {
 
-ResponseAudit::ResponseAudit(const AuditScope& scope, std::set<std::uint64_t>& observations)
-    : scope_{scope}, observations_{observations}, responses_{scope.checks, responses_valid_check} {}
+ResponseAudit::ResponseAudit(const AuditScope& scope, const EpochAudit& epochs, std::set<std::uint64_t>& observations)
+    : scope_{scope}, epochs_{epochs}, observations_{observations}, responses_{scope.checks, responses_valid_check} {}
 
 void ResponseAudit::appended(const SegmentAppend& append) {
   if (!append.by_leader) return;
@@ -45,6 +46,7 @@ void ResponseAudit::answered(const Exchange& exchange) {
     early_fetches_.erase({exchange.client, exchange.server});
   const ResponseSummary* summary = reader_.read(exchange);
   if (summary == nullptr) summary = reader_.read_of_coordinator(exchange);
+  epochs_.answered(exchange, summary);
   const protocol::ApiInfo* const api = protocol::api_info(std::to_underlying(exchange.api));
   if (summary == nullptr || exchange.version > api->request_max) return;
   const Subject subject{.server = cluster.server_at(exchange.server)->plan->id, .node = cluster.node_names[exchange.client]};
@@ -98,6 +100,20 @@ bool ResponseAudit::was_aborted_meanwhile(const Exchange& exchange) const {
   return marker != markers_.end() && marker->second >= exchange.sent;
 }
 
+// A new leader's high watermark stays where it was until each in-sync follower has fetched or has left the ISR.
+bool ResponseAudit::may_lag_behind_consumers(const ServerNode& server) const {
+  const Cluster& cluster = scope_.cluster;
+  const QuietPeriods& faults = scope_.model.quiet;
+  const std::chrono::milliseconds lag{server.config->integer("replica.lag.time.max.ms")};
+  if (faults.injected_kinds().empty() || faults.disturbed_until() < cluster.now() - 2 * lag) return false;
+  return std::ranges::any_of(cluster.plan.topics, [&](const TopicPlan& topic) {
+    for (std::int32_t index = 0; const auto view = cluster.view().partition(topic.name, index); ++index) {
+      if (view->leader == server.plan->id && view->replicas.size() > 1 && view->leader_epoch > LeaderEpoch{0}) return true;
+    }
+    return false;
+  });
+}
+
 // A consumer sends its next Fetch at once, so it spins if the broker does not wait. A redirection to another replica has no
 // wait either, so a replica selector rules this out.
 void ResponseAudit::check_fetch_wait(const Exchange& exchange, const ResponseSummary& summary, const Subject& subject) {
@@ -108,6 +124,13 @@ void ResponseAudit::check_fetch_wait(const Exchange& exchange, const ResponseSum
   const bool is_early = summary.records.empty() && summary.errors.empty() && cluster.now() - exchange.first_in_line < wait / 4;
   int& count = early_fetches_[{exchange.client, exchange.server}];
   count = is_early ? count + 1 : 0;
+  const ServerNode& server = *scope_.cluster.server_at(exchange.server);
+  if (count >= early_fetches_max && may_lag_behind_consumers(server)) {
+    scope_.checks.waivers().open(fetch_above_high_watermark_waiver, {.server = server.plan->id},
+                                 {cluster.now(), server.name + " leads a partition after an election during a fault"});
+  } else if (count >= early_fetches_max) {
+    scope_.checks.waivers().close(fetch_above_high_watermark_waiver, {.server = server.plan->id}, cluster.now());
+  }
   Check{scope_.checks, work_bounded_check}.expect(
       count < early_fetches_max || scope_.model.quiet.had_data_destroyed(), "no_backoff", subject,
       "{} got {} empty Fetch responses in a row from {}, without the wait of {} ms that it asked for",

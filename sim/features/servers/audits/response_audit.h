@@ -10,15 +10,20 @@
 
 #include "sim/features/api/service/response_reader.h"
 #include "sim/features/servers/audits/audit_scope.h"
+#include "sim/features/servers/audits/epoch_audit.h"
 #include "sim/targets/exchange.h"
 #include "sim/verdict/check.h"
 
 namespace squall::scenarios {
 
+inline const WaiverRule fetch_above_high_watermark_waiver{
+    "fetch_above_high_watermark", WaiverBasis::fault, "work_bounded/no_backoff",
+    "Kafka answers at once while a new leader's high watermark is still below the consumer's offset"};
+
 class ResponseAudit final : public ExchangeListener {
  public:
   // `observations` gets a hash of each API and error code.
-  ResponseAudit(const AuditScope& scope, std::set<std::uint64_t>& observations);
+  ResponseAudit(const AuditScope& scope, const EpochAudit& epochs, std::set<std::uint64_t>& observations);
 
   void appended(const SegmentAppend& append);
 
@@ -30,9 +35,11 @@ class ResponseAudit final : public ExchangeListener {
   [[nodiscard]] bool is_permitted(const Exchange& exchange, const ResponsePart& error) const;
   [[nodiscard]] bool was_aborted_meanwhile(const Exchange& exchange) const;
   void check_fetch_wait(const Exchange& exchange, const ResponseSummary& summary, const Subject& subject);
+  [[nodiscard]] bool may_lag_behind_consumers(const ServerNode& server) const;
   void check_vote(const Exchange& exchange);
 
   AuditScope scope_;
+  const EpochAudit& epochs_;
   std::set<std::uint64_t>& observations_;
   Check responses_;
   ResponseReader reader_;

@@ -15,10 +15,16 @@ namespace {
 struct SurvivingBatch {
   Subject log;
   const WrittenBatch* batch = nullptr;
-  bool was_replicated_at_once = false;
+  std::size_t replicas = 0;
 };
 
 }  // namespace
+
+bool may_be_unconfirmed(const WrittenBatch& batch, std::size_t replicas, Instant disturbed_until) {
+  constexpr Duration replication_time_max = std::chrono::milliseconds{200};
+  return batch.copies < replicas || batch.last_copied > batch.written + replication_time_max ||
+         disturbed_until >= batch.written;
+}
 
 void TransactionAudit::appended(const SegmentAppend& append) {
   const bool is_state = log_subject(append.log).topic == protocol::transaction_state_topic_name;
@@ -35,7 +41,6 @@ bool TransactionAudit::may_have_lost_records(const Subject& log) const {
 }
 
 std::optional<std::string> TransactionAudit::replay() const {
-  constexpr Duration replication_time_max = std::chrono::milliseconds{200};
   if (logs_.empty() || scope_.has_lost_track()) return std::nullopt;
   std::map<std::uint64_t, SurvivingBatch> survivors;
   for (const std::string& name : logs_) {
@@ -54,9 +59,7 @@ std::optional<std::string> TransactionAudit::replay() const {
                                                      : scope_.appends.last_below(leader->node, name, Offset{INT64_MAX});
          one != nullptr; one = one->previous) {
       first = one;
-      const bool is_replicated =
-          one->copies >= view->replicas.size() && one->last_copied <= one->written + replication_time_max;
-      if (!one->bytes.empty()) survivors[one->number] = {log, one, is_replicated};
+      if (!one->bytes.empty()) survivors[one->number] = {log, one, view->replicas.size()};
     }
     if (first == nullptr || first->base != Offset{0}) return fmt::format("the writes to {} were not all seen", name);
   }
@@ -77,8 +80,8 @@ std::optional<std::string> TransactionAudit::replay() const {
       if (!key || (record.value && !value)) return;
       const std::string& id = std::get<protocol::TransactionLogKey>(*key).transactional_id;
       const SurvivingBatch* const last = std::exchange(last_states[id], &one);
-      if (last != nullptr && (!last->was_replicated_at_once || disturbed_until_.at(number) >= last->batch->written))
-        monitor.write_may_have_failed(id);
+      if (last != nullptr && may_be_unconfirmed(*last->batch, last->replicas, disturbed_until_.at(number)))
+        monitor.write_may_have_failed(id, last->batch->written);
       monitor.state_committed(id, value ? &std::get<protocol::TransactionLogValue>(*value) : nullptr, one.log.partition);
     });
   }

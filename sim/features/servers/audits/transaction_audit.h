@@ -11,6 +11,10 @@
 
 namespace squall::scenarios {
 
+// Whether the batch's write may have ended with an error for its coordinator. `disturbed_until` is the end of the last fault
+// before the coordinator's next write.
+[[nodiscard]] bool may_be_unconfirmed(const WrittenBatch& batch, std::size_t replicas, Instant disturbed_until);
+
 class TransactionAudit {
  public:
   explicit TransactionAudit(const AuditScope& scope) : scope_{scope} {}

@@ -55,5 +55,8 @@ inline const WaiverRule uncommitted_compacted_waiver{"uncommitted_compacted", Wa
 inline const WaiverRule transaction_log_unobserved_waiver{
     "transaction_log_unobserved", WaiverBasis::fault, "transaction_decisions_valid",
     "a log has lost committed records or has a damaged leader, so the monitor cannot follow it"};
+inline const WaiverRule transaction_state_unconfirmed_waiver{
+    "transaction_state_unconfirmed", WaiverBasis::fault, "transaction_decisions_valid/after_unconfirmed_state",
+    "Kafka ignores a transaction state whose replication has failed, although it stays in the log"};
 
 }  // namespace squall::scenarios

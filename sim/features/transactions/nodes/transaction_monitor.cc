@@ -106,7 +106,9 @@ void TransactionMonitor::read_state(const LeaderLog& leader, Offset log_start) {
   if (!log.is_lost()) check_.list().waivers().close(transaction_log_unobserved_waiver, subject, check_.list().now());
 }
 
-void TransactionMonitor::write_may_have_failed(const std::string& id) {
+void TransactionMonitor::write_may_have_failed(const std::string& id, Instant written) {
+  check_.list().waivers().open(transaction_state_unconfirmed_waiver, {},
+                               {written, fmt::format("a state of '{}' was replicated late or during a fault", id)});
   if (const auto found = transactions_.find(id); found != transactions_.end()) found->second.may_be_ignored = true;
 }
 
@@ -117,8 +119,10 @@ void TransactionMonitor::state_committed(const std::string& id, const protocol::
   const auto before = transactions_.find(id);
   if (value == nullptr) {
     if (before == transactions_.end()) return;
-    check_.expect(is_stored_idle(before->second.value) || before->second.may_be_ignored, "expires_open", {.item = id},
-                  "the transactional id '{}' expires in {}", id, stored_state_name(before->second.value));
+    if (!before->second.may_be_ignored || !check_.skips("after_unconfirmed_state", {.item = id})) {
+      check_.expect(is_stored_idle(before->second.value), "expires_open", {.item = id},
+                    "the transactional id '{}' expires in {}", id, stored_state_name(before->second.value));
+    }
     transactions_.erase(before);
     return;
   }
@@ -146,7 +150,9 @@ void TransactionMonitor::state_committed(const std::string& id, const protocol::
 
 void TransactionMonitor::check_transition(const std::string& id, const Transaction& before, const Transaction& after) {
   // A completion shows that the coordinator has applied the decision.
-  if (before.may_be_ignored && !(is_stored_decision(before.value) && may_follow_stored(before.value, after.value))) return;
+  if (before.may_be_ignored && !(is_stored_decision(before.value) && may_follow_stored(before.value, after.value)) &&
+      check_.skips("after_unconfirmed_state", {.item = id}))
+    return;
   if (!check_.expect(may_follow_stored(before.value, after.value), "transition", {.item = id},
                      "the transactional id '{}' goes from {} to {}", id, stored_state_name(before.value),
                      stored_state_name(after.value))) {

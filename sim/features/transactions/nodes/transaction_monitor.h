@@ -45,8 +45,8 @@ class TransactionMonitor {
   void read_state(const LeaderLog& leader, Offset log_start = Offset{0});
   // A null `value` is a tombstone.
   void state_committed(const std::string& id, const protocol::TransactionLogValue* value, std::int32_t log = 0);
-  // Kafka ignores a state whose replication has timed out, although it stays in the log. The next state need not follow it.
-  void write_may_have_failed(const std::string& id);
+  // The coordinator may have ignored the id's last state, which was written at `written`. The next one need not follow it.
+  void write_may_have_failed(const std::string& id, Instant written);
   // A leader has appended a transactional batch or a marker.
   std::optional<UndecidedEnd> batch_appended(NodeId leader, const Partition& partition, ByteView bytes, Instant now);
   // The same for a damaged leader, whose commits are not followed. Every marker that ends a transaction is then returned.

@@ -1,0 +1,60 @@
+#include "sim/features/servers/audits/file_claims.h"
+
+#include "broker/config/config.h"
+#include "core/log/directory/checkpoint_text.h"
+#include "core/log/directory/log_dir.h"
+#include "raft/metadata/metadata_topic.h"
+#include "sim/features/storage/nodes/storage_invariants.h"
+#include "sim/targets/server_programs.h"
+
+namespace squall::scenarios {
+
+void FileClaims::writes(const ServerNode& server, std::string_view path, ByteView bytes) const {
+  const std::string_view name = path.substr(path.rfind('/') + 1);
+  if (name.starts_with(log::clean_shutdown_name)) {
+    for (const auto& [log, writes] : scope_.appends.logs()) {
+      if (log != raft::metadata_log_name && writes.replicas.contains(server.node))
+        expect_synced(server, path, log, Offset{INT64_MAX});
+    }
+  } else if (name.starts_with(log::recovery_point_checkpoint_name)) {
+    for (const auto& [partition, offset] : log::parse_offset_checkpoint(as_text(bytes)).value_or(log::OffsetCheckpoint{}))
+      expect_synced(server, path, fmt::format("{}-{}", partition.topic, partition.partition), offset);
+  }
+}
+
+void FileClaims::expect_synced(const ServerNode& server, std::string_view file, const std::string& log, Offset end) const {
+  if (end <= Offset{0} || scope_.has_lost_track()) return;
+  const std::size_t name_at = file.rfind('/') + 1;
+  const auto unsynced =
+      scope_.cluster.target.server_programs()->first_unsynced_offset(server.node, std::string{file.substr(0, name_at)} + log);
+  Check{scope_.checks, durability_claims_true_check}.expect(
+      !unsynced || *unsynced >= end, "unsynced", log_subject(log, server.plan->id), [&] {
+        return fmt::format("{} writes {}, which declares offset {} of {} durable, but has not synced that batch", server.name,
+                           file.substr(name_at), *unsynced, log);
+      });
+}
+
+void FileClaims::failed_to_sync(const ServerNode& server) const {
+  scope_.checks.waivers().open(failed_sync_forgotten_waiver, {.server = server.plan->id},
+                               {scope_.cluster.now(), "a sync failed on " + server.name});
+}
+
+void FileClaims::compare_cluster_ids() {
+  constexpr std::string_view key = "\ncluster.id=";
+  if (scope_.has_lost_track()) return;
+  for (const ServerNode& server : scope_.cluster.servers) {
+    if (server.absent) continue;
+    std::vector<std::string> directories{server.config->log_dirs.begin(), server.config->log_dirs.end()};
+    directories.push_back(server.config->metadata_log_dir);
+    for (const std::string& directory : directories) {
+      const std::string text =
+          "\n" + scope_.cluster.target.server_programs()->read_file(server.node, directory + "/meta.properties").value_or("");
+      const std::size_t at = text.find(key);
+      if (at == std::string::npos) continue;  // a new disk
+      const std::string_view rest = std::string_view{text}.substr(at + key.size());
+      identity_.started(server.name, rest.substr(0, rest.find('\n')));
+    }
+  }
+}
+
+}  // namespace squall::scenarios

@@ -1,0 +1,30 @@
+// Checks what the small files of server programs claim: the cluster id, the recovery points and a clean shutdown.
+#pragma once
+
+#include <string_view>
+
+#include "sim/features/quorum/nodes/quorum_checks.h"
+#include "sim/features/servers/audits/audit_scope.h"
+
+namespace squall::scenarios {
+
+inline const WaiverRule failed_sync_forgotten_waiver{
+    "failed_sync_forgotten", WaiverBasis::fault, "durability_claims_true/unsynced quorum_commit_durable/unsynced",
+    "the next process of a server program cannot tell that a failed sync has left its pages unwritten"};
+
+class FileClaims {
+ public:
+  explicit FileClaims(const AuditScope& scope) : scope_{scope}, identity_{scope.checks} {}
+
+  void writes(const ServerNode& server, std::string_view path, ByteView bytes) const;
+  void failed_to_sync(const ServerNode& server) const;
+  void compare_cluster_ids();
+
+ private:
+  void expect_synced(const ServerNode& server, std::string_view file, const std::string& log, Offset end) const;
+
+  AuditScope scope_;
+  IdentityKept identity_;
+};
+
+}  // namespace squall::scenarios

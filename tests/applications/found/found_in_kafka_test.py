@@ -1,0 +1,75 @@
+#!/usr/bin/python3
+"""Each reproducer of examples/found-in-kafka shows its bug on Kafka 4.4.0, and passes on an unaffected release or as a control."""
+
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+BUILD = pathlib.Path(os.environ.get("SQUALL_BUILD", ROOT / "build")).resolve()
+EXAMPLES = ROOT / "examples/found-in-kafka"
+CORRECT, OCCURRED, NOT_SET_UP = 0, 1, 2
+
+
+def can_mount_image():
+    with tempfile.TemporaryDirectory() as directory:
+        script = "truncate -s 8M image && mkfs.ext4 -q image && mkdir disk && mount -o loop image disk && umount disk"
+        return subprocess.run(["sh", "-c", script], cwd=directory, capture_output=True, check=False).returncode == 0
+
+
+@unittest.skipUnless((BUILD / "kafka/4.4.0/complete").exists(), "Kafka is missing: run tests/kafka/fetch_kafka.sh build/kafka 4.4.0")
+class Reproducers(unittest.TestCase):
+    def expect(self, code, text, name, *options, release="4.4.0"):
+        subprocess.run(["bash", ROOT / "tests/kafka/fetch_kafka.sh", BUILD / "kafka", release], timeout=1800, check=True)
+        jars = BUILD / "kafka" / release
+        folder = pathlib.Path(tempfile.mkdtemp())
+        run = subprocess.run([EXAMPLES / "reproduce.sh", name, jars, *options], env=os.environ | {"TMPDIR": str(folder)},
+                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        print(run.stdout, flush=True)
+        folder.rmdir()  # Fails if the reproducer has left a file or a mount.
+        self.assertEqual(run.returncode, code)
+        self.assertIn(text, run.stdout)
+
+    def test_recovery_deletes_segments(self):
+        self.expect(OCCURRED, "Start with space: 0 records", "recovery-deletes-segments")
+        self.expect(CORRECT, "Start with space: 1000 records", "recovery-deletes-segments", release="3.9.1")
+
+    def test_retention_after_power_cut(self):
+        if not can_mount_image():
+            print("LEFT OUT: retention after a power cut: mounting an ext4 image is not possible", flush=True)
+            return
+        self.expect(OCCURRED, "largestRecordTimestamp=0)", "retention-after-power-cut")
+        self.expect(CORRECT, "first segment: 10,", "retention-after-power-cut", "--control")
+
+    def test_skipped_transaction_marker(self):
+        self.expect(OCCURRED, "gets [aborted, committed]", "skipped-transaction-marker")
+        self.expect(CORRECT, "gets [committed]", "skipped-transaction-marker", release="3.9.1")
+
+    def test_cleaner_overfills_index(self):
+        self.expect(OCCURRED, "After a restart: marked as uncleanable", "cleaner-overfills-index")
+        self.expect(CORRECT, "First cleaning: 140 records", "cleaner-overfills-index", "--control")
+
+    def test_recovery_overfills_index(self):
+        self.expect(OCCURRED, "Start 2: Kafka exits", "recovery-overfills-index")
+        self.expect(CORRECT, "Start 1: Kafka runs, with 100 records", "recovery-overfills-index", "--control")
+
+    def test_cancelled_move_callback(self):
+        self.expect(OCCURRED, "AssignmentsManager.handleAssignmentResponse", "cancelled-move-callback")
+        self.expect(CORRECT, "A later move completes", "cancelled-move-callback", "--control")
+
+    def test_cancelled_move_race(self):
+        self.expect(OCCURRED, "orders-0 marked as failed", "cancelled-move-race")
+
+    def test_failed_setup_is_not_reported_as_the_bug(self):
+        self.expect(NOT_SET_UP, "usage:", "no-such-bug")
+        self.expect(NOT_SET_UP, "unknown option --typo", "cancelled-move-race", "--typo")
+
+
+if __name__ == "__main__":
+    if "java" in os.environ.get("SQUALL_TEST_SKIP", "").split(","):
+        print("SKIPPED on request: java")
+        sys.exit(77)
+    unittest.main()

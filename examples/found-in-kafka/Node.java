@@ -52,10 +52,14 @@ final class Node {
     process = new ProcessBuilder(line).directory(home.toFile()).redirectErrorStream(true).redirectOutput(logFile().toFile()).start();
   }
 
-  /** Starts the node, and returns false if it exits before it is ready. */
-  boolean tryStart() throws Exception {
+  void startWithoutWaiting() throws IOException {
     starts++;
     launch("kafka.Kafka", config.toString());
+  }
+
+  /** Starts the node, and returns false if it exits before it is ready. */
+  boolean tryStart() throws Exception {
+    startWithoutWaiting();
     Cluster.await("the start of node " + id, () -> !process.isAlive() || logged("Kafka Server started"));
     return process.isAlive();
   }

@@ -63,6 +63,14 @@ class Reproducers(unittest.TestCase):
     def test_cancelled_move_race(self):
         self.expect(OCCURRED, "orders-0 marked as failed", "cancelled-move-race")
 
+    def test_idle_limit_overflows(self):
+        self.expect(OCCURRED, "removed from selector", "idle-limit-overflows")
+        self.expect(CORRECT, "Kafka runs", "idle-limit-overflows", "--control")
+
+    def test_rebalance_interval_overflows(self):
+        self.expect(OCCURRED, "has not started", "rebalance-interval-overflows")
+        self.expect(CORRECT, "has started after 0 checks", "rebalance-interval-overflows", "--control")
+
     def test_failed_setup_is_not_reported_as_the_bug(self):
         self.expect(NOT_SET_UP, "usage:", "no-such-bug")
         self.expect(NOT_SET_UP, "unknown option --typo", "cancelled-move-race", "--typo")

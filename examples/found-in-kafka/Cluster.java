@@ -135,7 +135,7 @@ final class Cluster {
 
   /** Formats a node without starting it. Node 1 must be the controller. A setting has the form key=value. */
   Node node(int nodeId, String roles, String... settings) throws Exception {
-    var node = new Node(this, nodeId, roles, settings);
+    var node = new Node(this, nodeId, roles, List.of(), settings);
     if (roles.contains("broker")) brokers.add(node.address);
     return node;
   }

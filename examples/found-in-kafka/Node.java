@@ -10,17 +10,19 @@ final class Node {
   final String address = "127.0.0.1:" + Cluster.freePort();
   /** The default log directory. The metadata log is in another one. */
   final Path data;
+  final Path metadata;
   private final Cluster cluster;
   private final Path home;
   private final Path config;
   private volatile Process process;
   private int starts;
 
-  Node(Cluster cluster, int id, String roles, String... settings) throws Exception {
+  Node(Cluster cluster, int id, String roles, List<String> formatOptions, String... settings) throws Exception {
     this.cluster = cluster;
     this.id = id;
     home = Files.createDirectory(cluster.directory.resolve("node-" + id));
     data = home.resolve("data");
+    metadata = home.resolve("metadata");
     var listeners = new ArrayList<String>();
     if (roles.contains("broker")) listeners.add("PLAINTEXT://" + address);
     if (roles.contains("controller")) listeners.add("CONTROLLER://127.0.0.1:" + cluster.controllerPort);
@@ -35,10 +37,12 @@ final class Node {
         metadata.log.dir=%s
         log.cleaner.dedupe.buffer.size=2097152
         %s
-        """.formatted(id, roles, String.join(",", listeners), cluster.controllerPort, data, home.resolve("metadata"),
+        """.formatted(id, roles, String.join(",", listeners), cluster.controllerPort, data, metadata,
             String.join("\n", settings)));
     cluster.atExit(this::kill);
-    launch("kafka.tools.StorageTool", "format", "--config", config.toString(), "--cluster-id=" + cluster.id);
+    var format = new ArrayList<>(List.of("kafka.tools.StorageTool", "format", "--config", config.toString(), "--cluster-id=" + cluster.id));
+    format.addAll(formatOptions);
+    launch(format.toArray(String[]::new));
     Cluster.require(process.waitFor() == 0, "could not format node " + id + ":\n" + log());
   }
 
@@ -77,6 +81,10 @@ final class Node {
 
   void kill() throws InterruptedException {
     if (process != null) process.destroyForcibly().waitFor();
+  }
+
+  boolean isAlive() {
+    return process.isAlive();
   }
 
   void signal(String name) throws Exception {

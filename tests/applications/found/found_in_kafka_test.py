@@ -71,6 +71,14 @@ class Reproducers(unittest.TestCase):
         self.expect(OCCURRED, "has not started", "rebalance-interval-overflows")
         self.expect(CORRECT, "has started after 0 checks", "rebalance-interval-overflows", "--control")
 
+    def test_late_acknowledgement_from_removed_voter(self):
+        self.expect(OCCURRED, "Unexpected acknowledgement from non-voter", "late-acknowledgement-from-removed-voter")
+        self.expect(CORRECT, "The leader keeps running", "late-acknowledgement-from-removed-voter", "--control")
+
+    def test_truncation_skips_voter_change(self):
+        self.expect(OCCURRED, "After a restart, it has the voters [1, 2, 3]", "truncation-skips-voter-change")
+        self.expect(CORRECT, "has a snapshot up to offset", "truncation-skips-voter-change", "--control")
+
     def test_failed_setup_is_not_reported_as_the_bug(self):
         self.expect(NOT_SET_UP, "usage:", "no-such-bug")
         self.expect(NOT_SET_UP, "unknown option --typo", "cancelled-move-race", "--typo")

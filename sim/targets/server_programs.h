@@ -24,6 +24,8 @@ class ServerProgramObserver {
   // A fault that `FaultInjector::interrupt` starts now hits the server before its next system call.
   virtual void logged(NodeIndex server, const ServerLogLine& line) = 0;
   virtual void exited_by_itself(NodeIndex server, const std::string& reason, bool was_ready) = 0;
+  // A server has exited in its first start, before any fault. Returns whether that is a violation, and not an error.
+  [[nodiscard]] virtual bool first_start_failed() = 0;
   // The server starts a write to a file of its disks.
   virtual void writes(NodeIndex server, std::string_view path, ByteView bytes) = 0;
   // A file call of the server fails with EIO or ENOSPC.

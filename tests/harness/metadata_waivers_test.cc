@@ -75,16 +75,24 @@ TEST(OutsideWaiver, server_files_destroyed) {
   EXPECT_FALSE(audits_permit_anomaly("power_cut = { node = 'controller.standby', for = '100ms' }"));
 }
 
-bool permits_unsynced_claim(std::size_t of_server) {
-  FaultedRun test{kraft, "", 1};
+// A sync of orders-0 fails, and then its server gets the fault.
+bool permits_unsynced_claim(std::string_view fault, std::string_view log) {
+  FaultedRun test{
+      kraft, fault_at("999ms", fmt::format("{} = {{ node = 'broker.1', for = '100ms' }}", fault) + "\ndelay = '100ms'"), 1};
   const SegmentAppends appends;
-  FileClaims{{test.cluster, test.model, test.run.checks, appends}}.failed_to_sync(test.cluster.servers[0]);
-  return test.permits(*find_check("durability_claims_true"), "unsynced",
-                      log_subject("orders-0", test.cluster.servers[of_server].plan->id));
+  FileClaims claims{{test.cluster, test.model, test.run.checks, appends}};
+  claims.failed_to_sync(test.cluster.servers[0], "/data/orders-0/00000000000000000000.log");
+  test.pass(std::chrono::seconds{1});
+  claims.sample();
+  return test.permits(*find_check("durability_claims_true"), "unsynced", log_subject(log, test.cluster.servers[0].plan->id));
 }
 
-TEST(InsideWaiver, failed_sync_forgotten) { EXPECT_TRUE(permits_unsynced_claim(0)); }
-TEST(OutsideWaiver, failed_sync_forgotten) { EXPECT_FALSE(permits_unsynced_claim(1)); }
+TEST(InsideWaiver, failed_sync_forgotten) { EXPECT_TRUE(permits_unsynced_claim("crash", "orders-0")); }
+
+TEST(OutsideWaiver, failed_sync_forgotten) {
+  EXPECT_FALSE(permits_unsynced_claim("pause", "orders-0")) << "the same process knows of the error";
+  EXPECT_FALSE(permits_unsynced_claim("crash", "orders-1"));
+}
 
 // The only controller is wiped, and then this server starts with another cluster id.
 CheckCounts changed_cluster_id(bool of_controller) {

@@ -13,7 +13,7 @@ run      = { duration = "2s" }
 cluster  = { brokers = 2, controllers = 1, combined = true }
 """
 COMPACTED = PAIR.replace("replication = 2", 'replication = 2, config = { cleanup.policy = "compact", segment.ms = 500 }').replace(
-    'produce = "orders"', 'table = "orders"')
+    'produce = "orders"', 'table = "orders", keys = "uniform(1, 3)"').replace("combined = true", "combined = true, config.log.cleaner.backoff.ms = 500")
 FIRST_SEGMENT = "orders-0/00000000000000000000.log"
 # Syncs do nothing once the file `late` exists.
 NO_SYNC = """
@@ -44,6 +44,8 @@ class Files(HostedTest):
         write = r"printf '0\n1\norders 0 {}\n' > recovery-point-offset-checkpoint.new"
         self.assert_fails(self.acting(write.format(1)), PAIR, "durability_claims_true", "unsynced")
         self.run_on(self.acting(f"sync {FIRST_SEGMENT}; {write.format(1)}"), PAIR)
+        deleting = PAIR.replace("replication = 2", "replication = 2, config = { retention.ms = 1 }")
+        self.run_on(self.acting(write.format(1)), deleting)
 
     def test_a_clean_shutdown_marker_before_the_sync_fails(self):
         self.assert_fails(self.acting("echo {} > .kafka_cleanshutdown.new"), PAIR, "durability_claims_true", "unsynced")
@@ -59,7 +61,8 @@ class Files(HostedTest):
 
     def test_a_record_that_all_replicas_have_dropped_fails(self):
         last = "$(ls orders-0/*.log | tail -2 | head -1)"
-        result = self.run_on(self.acting(f"sleep 3; : > ../../empty; mv ../../empty {last}", "broker-?"), COMPACTED.replace('"2s"', '"3s"'), code=1)
+        result = self.run_on(self.acting(f"sleep 3; : > ../../empty; mv ../../empty {last}", "broker-?"),
+                             COMPACTED.replace('"2s"', '"3s"').replace("(1, 3)", "(1, 100000)"), code=1)
         self.assertIn(("compaction_valid", "differs_from_writes"), [(one["check"], one["code"]) for one in result["findings"]])
 
 

@@ -36,8 +36,11 @@ class Logs(HostedTest):
 
     def test_an_exception_that_keeps_the_cluster_down_is_in_the_headline(self):
         path = self.scenario(trace("java.lang.IllegalStateException: closed", "kafka.Processor.run"), "logged.txt")
-        opening = self.squall("run", self.scenario(BASE), "--target", self.wrapped(f"cat {path}; exec sleep 1000"), code=1).stdout
-        self.assertIn("FAILED: no_unexpected_exception; java.lang.IllegalStateException", opening)
+        for ending in ("exec sleep 1000", "sleep 40; exit 1"):
+            opening = self.squall("run", self.scenario(BASE), "--target", self.wrapped(f"cat {path}; {ending}"), code=1).stdout
+            self.assertIn("FAILED: no_unexpected_exception; java.lang.IllegalStateException", opening)
+        at_once = self.squall("run", "s.toml", "--target", self.wrapped(f"cat {path}; sleep 5; exit 1"), code=2)
+        self.assertIn("before it was ready", at_once.stderr)
         silent = self.squall("run", "s.toml", "--target", self.wrapped("exec sleep 1000"), code=2)
         self.assertIn("never came up", silent.stderr)
 
@@ -56,6 +59,16 @@ class Logs(HostedTest):
         for method, code in (("writeIfDirExists", 0), ("write", 1)):
             logged = trace("java.nio.file.NoSuchFileException: t-0", f"kafka.CheckpointFile.{method}")
             self.assertEqual(len(self.run_on(self.logging(logged), BASE, code=code)["server_evidence"]["exceptions"]), code)
+
+    def test_a_disk_fault_explains_only_the_error_code_on_another_server(self):
+        text = BASE.replace('{ name = "t" }', '{ name = "t", replication = 2 }') + "cluster = { brokers = 2, controllers = 1 }\n"
+        eio = 'fault = [{ at = "100ms", disk_eio = { node = "broker-1" } }]'
+        for fault, exception, code in ((eio, "org.apache.kafka.common.errors.KafkaStorageException", 0), (eio, "java.io.IOException", 1),
+                                       ("", "org.apache.kafka.common.errors.KafkaStorageException", 1)):
+            with self.subTest(fault=fault, exception=exception):
+                path = self.scenario(trace(f"{exception}: disk error", "kafka.Fetcher.fetch"), "logged.txt")
+                target = self.wrapped(f'case $PWD in */broker-2) (sleep 1.5; cat {path}) & ;; esac\nexec $broker "$@"')
+                self.run_on(target, text + fault, code=code)
 
     def test_a_power_cut_explains_only_storage_errors_of_the_next_start(self):
         corrupt = "org.apache.kafka.common.errors.CorruptRecordException: bad size"

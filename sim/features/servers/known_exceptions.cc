@@ -19,8 +19,12 @@ constexpr auto known_exceptions = std::to_array<KnownException>({
     {"log recovery overfills an index", illegal_argument, "OffsetIndex.append", "LogSegment.recover"},
     {"the cleaner overfills an index", illegal_argument, "Index.maybeAppend", "Cleaner.cleanInto", true},
     {"the cleaner overfills an index", illegal_argument, "OffsetIndex.append", "Cleaner.cleanInto", true},
+    {"a removed voter's late response kills the leader", illegal_argument, "LeaderState.ensureValidVoter",
+     "KafkaRaftClient.handleBeginQuorumEpochResponse"},
     {"a cancelled move between disks throws", "java.lang.NullPointerException",
      "ReplicaAlterLogDirsThread.updateReassignmentState", "AssignmentsManager.handleAssignmentResponse"},
+    {"a cancelled move races with its copy", "java.lang.NullPointerException", "ReplicaAlterLogDirsThread.reassignmentState",
+     "ReplicaAlterLogDirsThread.maybePromoteFutureReplica"},
 });
 
 }  // namespace

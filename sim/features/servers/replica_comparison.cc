@@ -7,10 +7,12 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/config/config.h"
 #include "core/client/connection.h"
 #include "core/client/offsets.h"
 #include "core/protocol/messages/describe_quorum.h"
 #include "raft/metadata/metadata_topic.h"
+#include "raft/shell/snapshot_file.h"
 #include "sim/engine/retention_bound.h"
 #include "sim/features/compaction/nodes/cleaner_observer.h"
 #include "sim/features/quorum/nodes/quorum_checks.h"
@@ -18,6 +20,7 @@
 #include "sim/features/servers/stored_segments.h"
 #include "sim/features/tiered/nodes/tiered_invariants.h"
 #include "sim/model/invariant_scope.h"
+#include "sim/targets/server_programs.h"
 
 namespace squall::scenarios {
 namespace {
@@ -39,6 +42,15 @@ Offset request_metadata_high_watermark(client::Cluster& brokers, Instant deadlin
     if (quorum.error_code == 0 && quorum.high_watermark >= 0) return Offset{quorum.high_watermark};
   }
   return no_offset;
+}
+
+// Between the replica's high watermark and the later one of its log start and `from`.
+std::size_t count_records(const CompactedReplica& replica, Offset from) {
+  std::size_t count = 0;
+  for (const LoggedBatch& batch : replica.batches) {
+    if (batch.base >= std::max(from, replica.log_start) && batch.end <= replica.high_watermark) count += batch.records.size();
+  }
+  return count;
 }
 
 // Replicas delete old segments independently, so each is compared with the one that starts first.
@@ -138,7 +150,7 @@ void ReplicaComparison::compare_partition(const Committed& partition) {
       check_complete(partition, copies.emplace_back(Copy{server, *std::move(files), required_from}));
     }
   }
-  if (copies.size() < 2) return;
+  if (copies.size() < 2) return compare_with_writes(partition, copies);
   ++result_.partitions;
   if (partition.topic.starts_with("__")) ++result_.internal_partitions;
   ContentComparison found;
@@ -224,7 +236,7 @@ bool ReplicaComparison::horizon_may_have_passed(const std::string& topic) const 
 }
 
 // The cleaners of all replicas may have made the same mistake.
-void ReplicaComparison::compare_with_writes(const Committed& partition, const std::vector<Copy>& copies) const {
+void ReplicaComparison::compare_with_writes(const Committed& partition, const std::vector<Copy>& copies) {
   const std::string name = fmt::format("{}-{}", partition.topic, partition.index);
   const auto log = scope_.appends.logs().find(name);
   if (cluster_.sending || log == scope_.appends.logs().end() || !log->second.keeps_bytes ||
@@ -239,12 +251,33 @@ void ReplicaComparison::compare_with_writes(const Committed& partition, const st
     if (written.batches.empty()) continue;
     std::ranges::reverse(written.batches);
     written.log_start = written.batches.front().base;
+    if (count_records(written, replicas[index].log_start) == count_records(replicas[index], written.log_start)) continue;
+    if (replicas[index].follows_loss) {
+      omit(fmt::format("the compaction of {}/{} on {}", partition.topic, partition.index, copies[index].server->name),
+           "a fault may have lost records");
+      continue;
+    }
     const std::array pair{std::move(written), std::move(replicas[index])};
     const ContentComparison found = compare_compacted(pair, horizon_may_have_passed(partition.topic));
     Check{equal_.list(), compaction_valid_check}.expect(!found.difference, "differs_from_writes",
                                                         log_subject(name, copies[index].server->plan->id),
                                                         [&] { return fmt::format("in {}, {}", name, *found.difference); });
   }
+}
+
+// A power cut can bring back some of the segments that were deleted after a snapshot, and leave gaps between them.
+Offset ReplicaComparison::compared_metadata_start(const ServerNode& server, const SegmentFiles& files) {
+  if (!model_.quiet.had_fault(FaultKind::power_cut, server.node)) return files.start();
+  const std::string directory = fmt::format("{}/{}/", server.config->metadata_log_dir, raft::metadata_log_name);
+  Offset snapshot{0};
+  for (const std::string& file :
+       cluster_.target.server_programs()->list_files(server.node, directory).value_or(std::vector<std::string>{})) {
+    if (const auto id = raft::parse_snapshot_file_name(file)) snapshot = std::max(snapshot, id->offset);
+  }
+  const Offset start = start_after_gaps(files.batches(), files.start(), snapshot);
+  if (start > files.start())
+    omit(fmt::format("the metadata below offset {} on {}", start, server.name), "a power cut undid a part of its deletion");
+  return start;
 }
 
 // A quorum has no ISR. A follower may lag, and may still have the uncommitted tail of an earlier leader, but not for long.
@@ -265,7 +298,9 @@ void ReplicaComparison::compare_metadata_logs() {
     for (const ServerNode& server : cluster_.servers) {
       if (server.absent) continue;
       const auto files = SegmentFiles::read(cluster_, server, std::string{raft::metadata_log_name});
-      if (files) logs.push_back({server.name, files->start(), std::min(metadata_committed_, files->end()), files->batches()});
+      if (files)
+        logs.push_back({server.name, compared_metadata_start(server, *files), std::min(metadata_committed_, files->end()),
+                        files->batches()});
       if (!files) miss({}, fmt::format("{} on {}", name, server.name), files.error());
     }
     const bool has_converged = std::ranges::none_of(logs, is_short) && std::ranges::none_of(pairs_with_longest(logs), differs);

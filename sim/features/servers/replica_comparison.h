@@ -48,7 +48,8 @@ class ReplicaComparison {
   [[nodiscard]] bool may_be_compacted(const std::string& topic) const;
   [[nodiscard]] std::vector<CompactedReplica> read_records(const Committed& partition, const std::vector<Copy>& copies) const;
   [[nodiscard]] bool horizon_may_have_passed(const std::string& topic) const;
-  void compare_with_writes(const Committed& partition, const std::vector<Copy>& copies) const;
+  void compare_with_writes(const Committed& partition, const std::vector<Copy>& copies);
+  [[nodiscard]] Offset compared_metadata_start(const ServerNode& server, const SegmentFiles& files);
   void compare_metadata_logs();
   void omit(std::string subject, std::string reason);
   void miss(const Subject& log, std::string subject, std::string reason);

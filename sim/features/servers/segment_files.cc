@@ -67,6 +67,15 @@ std::vector<LoggedBatch> SegmentFiles::batches_with_records() const {
   return all;
 }
 
+Offset start_after_gaps(const std::vector<StoredBatch>& batches, Offset start, Offset limit) {
+  Offset end = start;
+  for (const StoredBatch& batch : batches) {
+    if (batch.base > limit) break;
+    if (std::exchange(end, batch.end) < batch.base) start = batch.base;
+  }
+  return start;
+}
+
 const ServerNode* find_server_node(const Cluster& cluster, NodeId id) {
   const auto found = std::ranges::find(cluster.servers, id, [](const ServerNode& one) { return one.plan->id; });
   return found == cluster.servers.end() ? nullptr : &*found;

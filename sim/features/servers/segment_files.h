@@ -35,6 +35,9 @@ class SegmentFiles {
   std::vector<StoredBatch> batches_;
 };
 
+// The end of the last gap in the batches that ends at or below `limit`, or `start` if there is none.
+[[nodiscard]] Offset start_after_gaps(const std::vector<StoredBatch>& batches, Offset start, Offset limit);
+
 // Null if the cluster has no such server.
 [[nodiscard]] const ServerNode* find_server_node(const Cluster& cluster, NodeId id);
 

@@ -153,6 +153,7 @@ void ServerFailures::open_entry(NodeIndex node, Entry& entry) {
   // A follower also logs the storage errors of its leader.
   if (found.of_storage.empty() && !model_.atlas.damaged_servers().empty())
     found.of_storage = "a fault corrupted a server's files";
+  found.has_disk_error_anywhere = !disk_errors_.empty();
   const bool is_recovering = lost_power_.contains(node) && cluster_.target.server_programs()->is_starting(node);
   if (found.of_storage.empty() && is_recovering) found.of_storage = "it was recovering from a power cut";
 }
@@ -183,8 +184,11 @@ void ServerFailures::add_exception(NodeIndex node, const Entry& entry) {
   const ExceptionKind kind = entry.exception.kind();
   const bool is_uncaught = entry.first_line.contains("Uncaught exception");
   if (kind == ExceptionKind::routine && !is_uncaught) return;
-  const std::string_view explained_by =
-      kind == ExceptionKind::storage ? entry.explanations.of_storage : entry.explanations.of_any;
+  std::string_view explained_by = kind == ExceptionKind::storage ? entry.explanations.of_storage : entry.explanations.of_any;
+  // An error code in a response becomes this exception, without a cause.
+  if (explained_by.empty() && entry.explanations.has_disk_error_anywhere &&
+      entry.exception.type.ends_with(".KafkaStorageException"))
+    explained_by = "another server's disk had a fault";
   ServerFailure added =
       failure(node, is_uncaught ? "uncaught" : "unexpected", "logged " + entry.text.text(), explained_by, entry.exception);
   added.at = entry.at;
@@ -238,15 +242,18 @@ std::optional<std::string> ServerFailures::end_episode() {
   return std::nullopt;
 }
 
-void ServerFailures::check_failed_set_up() {
+bool ServerFailures::check_failed_set_up() {
+  // An invalid setting also causes exceptions, but it ends the start sooner.
+  constexpr Duration time_after_exception = std::chrono::seconds{30};
   for (auto& [node, entry] : entries_) close_entry(node, entry);
   const ServerFailure* const exception = first_unexplained(evidence_.exceptions);
-  if (exception == nullptr) return;
+  if (exception == nullptr || exception->at > cluster_.now() - time_after_exception) return false;
+  const auto is_cause_of_exit = [&](const auto& one) {
+    return one.second.exit_cause.signature() == exception->exception.signature();
+  };
+  if (std::ranges::any_of(processes_, is_cause_of_exit)) return false;
   check();
-  // A later exit is only the end of a server's wait for the others.
-  if (evidence_.leading && evidence_.leading->at <= exception->at) return;
-  exceptions_.list().lead_with(exceptions_.info());
-  evidence_.leading = *exception;
+  return true;
 }
 
 void ServerFailures::check() {

@@ -34,9 +34,8 @@ class ServerFailures {
   // Describes the first unexplained failure, or exception that is not known. Without one, the disk errors so far no longer
   // explain anything.
   [[nodiscard]] std::optional<std::string> end_episode();
-  // Fails the run if a server that did not become usable has logged an unexpected exception. An exit alone does not, because
-  // the scenario's settings may be invalid.
-  void check_failed_set_up();
+  // Fails the run and returns true if a server has gone on after an unexpected exception, and the cluster has not started.
+  bool check_failed_set_up();
   // Call it at the end, so that the other checks can first show what a failure does to clients. A failure that can have
   // caused their violation then becomes the first finding.
   void check();
@@ -47,6 +46,7 @@ class ServerFailures {
     std::string_view of_any;
     std::string_view of_storage;
     std::string_view of_thread;
+    bool has_disk_error_anywhere = false;
   };
   // The last log entry of a server. Its stack trace may be incomplete.
   struct Entry {

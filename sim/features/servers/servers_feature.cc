@@ -56,6 +56,7 @@ struct ServersFeature::Parts final : ServerProgramObserver {
   void exited_by_itself(NodeIndex node, const std::string& reason, bool was_ready) override {
     failures.exited(node, reason, was_ready);
   }
+  bool first_start_failed() override { return failures.check_failed_set_up(); }
   void writes(NodeIndex node, std::string_view path, ByteView bytes) override {
     run.model.written.add(path, bytes);
     const ServerNode* const server = run.cluster.server_at(node);
@@ -78,7 +79,7 @@ struct ServersFeature::Parts final : ServerProgramObserver {
     const ServerNode* const server = run.cluster.server_at(node);
     if (server == nullptr) return;
     run.model.atlas.lost_writes_to(server->plan->id, path);
-    claims.failed_to_sync(*server);
+    claims.failed_to_sync(*server, path);
   }
   void compare_replicas() {
     evidence.replicas = comparison.run();
@@ -151,7 +152,9 @@ ServersFeature::ServersFeature(ClusterRun& run, ImpactMeter& impact, GroupChecks
   run.hooks.on(RunStage::start, [this, &run] { run.cluster.target.observe_exchanges(&parts_->responses); });
   run.hooks.on(RunStage::start, [this] { parts_->claims.compare_cluster_ids(); });
   run.hooks.on(RunStage::stop, [&run] { run.cluster.target.observe_exchanges(nullptr); });
+  run.hooks.on_sample([this] { parts_->claims.sample(); });
   run.hooks.on_sample([this] { parts_->metadata.sample(); });
+  run.hooks.on_sample([this] { parts_->responses.sample(); });
   run.hooks.on(RunStage::compare, [this] { parts_->finish_audits(); });
   if (run.cluster.plan.store) {
     run.hooks.on_sample([this] { parts_->sample_store(); });

@@ -250,8 +250,10 @@ class ShareFeature {
     for (auto& [name, log] : *logs) {
       const bool is_compacted = cluster_.plan.may_be_compacted(name.topic);
       if (!drop_removed_records(group, name, log, is_compacted)) continue;
-      ++judged;
       ShareHistory& history = group.history(name);
+      // Kafka stores a start at the log end only with the first acknowledgement, so the group's records may be unknown.
+      if (!history.has_known_start() && cluster_.has_apache_kafka) continue;
+      ++judged;
       history.judge_log(log.records, log.log_start, is_compacted);
       if (has_member(group, name.topic)) history.judge_finished(log.records);
       if (!*letters) continue;
@@ -259,8 +261,9 @@ class ShareFeature {
       group.totals().dead_letters = group.totals().dead_letters.value_or(0) + std::ssize((**letters)[name]);
     }
     if (judged < group.histories().size() || (!group.dead_letter_topic().empty() && !*letters))
-      setup_.impact.add_note(fmt::format(
-          "share group \"{}\" is not fully checked, because a partition could not be read to its end", group.name()));
+      setup_.impact.add_note(
+          fmt::format("share group \"{}\" is not fully checked, because a partition could not be read to its end{}",
+                      group.name(), cluster_.has_apache_kafka ? ", or its start offset is not known" : ""));
   }
 
   // Retention and compaction have gone on since the read. False if the partition cannot be read again.

@@ -86,6 +86,8 @@ class ShareHistory {
     settings_.first_offset = position_ = first_offset;
     first_offset_ = first_offset.value_or(INT64_MAX);
   }
+  // False if the group starts at the log end, and neither a delivery nor its start offset has shown where that was.
+  [[nodiscard]] bool has_known_start() const { return first_offset_ != INT64_MAX; }
   // A broker has started to lead. Without server events, `delay` bounds how late that is noticed.
   void elected(NodeId leader, std::int32_t epoch, Duration delay = {});
   // Judges the suspicious deliveries whose sessions and leaders are known by now.

@@ -115,6 +115,11 @@ void fit_settings_to_kafka(Draft& draft) {
       fit_log_settings(step->tables.front().find("config")->tables.front());
     if (Table::Entry* const step = fault.find("rolling_restart")) fit_restart_settings(step->tables.front());
   }
+  // Kafka rejects it on a node that is only a broker.
+  if (constexpr std::string_view auto_join = "controller.quorum.auto.join.enable"; config.has(auto_join)) {
+    draft.tables["cluster.controller_config"].flag(auto_join, true);
+    config.erase(auto_join);
+  }
   config.erase("offsets.topic.segment.bytes").erase("transaction.state.log.segment.bytes");
   config.erase("share.coordinator.state.topic.segment.bytes");
   config.erase("group.share.initialize.retry.interval.ms");  // it must exceed the commit timeout

@@ -194,9 +194,6 @@ std::expected<void, std::string> ProgramGenerator::remove_rejected_parts(Table& 
     scenarios::KeyPath path = path_at(document, error->place);
     if (!path.empty() && path.front().key == "fault") {
       path.resize(1);
-      // The scenario would no longer be what its focus says.
-      if (document.find("fault")->tables.at(path.front().index).find("name")->scalar == "\"upgrade\"")
-        return std::unexpected(error->to_string());
     } else if ((path.size() == 2 && path.front().key.ends_with("config")) ||
                (path.size() == 3 && path.front().key == "topic")) {
       // One setting.

@@ -122,6 +122,7 @@ void HostedServer::report_exit(const supervisor::ExitStatus& status) {
   if (layout_.server != nullptr) listener.stopped_serving(node);
   const std::string reason = log_.exit_reason(status.to_string());
   if (!was_ever_ready_ && !stop_requested_ && machine_.simulation().ledger().injected() == 0) {
+    if (cluster_.observer.first_start_failed()) return;
     return cluster_.abort(fmt::format("{} {}; its log ends with:{}", layout_.name,
                                       printable(log_.exit_reason(status.to_string() + " before it was ready")),
                                       log_.last_lines(lines_of_first_failure)));

@@ -33,7 +33,7 @@ std::optional<Offset> first_unsynced_offset(sim::Node& node, const std::string& 
   const sim::InodeRef directory = node.disk(path).names().find(path);
   if (directory == nullptr) return std::nullopt;
   for (const auto& [name, inode] : directory->directory->entries) {
-    if (!name.text().ends_with(".log") || inode->image.is_synced()) continue;
+    if (!name.text().ends_with(".log") || inode->image.durable_size() >= inode->image.size()) continue;
     std::optional<Offset> found;
     std::uint64_t durable_left = inode->image.durable_size();
     walk_stored_batches(inode->image, [&](const protocol::RecordBatchView& batch, bool /*is_intact*/) {

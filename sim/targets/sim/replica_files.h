@@ -16,7 +16,7 @@ namespace squall::scenarios {
 [[nodiscard]] std::vector<StoredBatch> stored_batches(sim::Node& node, const std::string& path);
 // Likewise, with their records. A segment swap that is in progress counts as complete.
 [[nodiscard]] std::vector<LoggedBatch> logged_batches(sim::Node& node, const std::string& path, PreloadDetail detail);
-// The base offset of the first batch that waits for a sync.
+// The base offset of the first batch that a power cut may lose.
 [[nodiscard]] std::optional<Offset> first_unsynced_offset(sim::Node& node, const std::string& path);
 // See `NodeInspector::read_log`.
 [[nodiscard]] ByteBuffer read_log_files(sim::Node& node, const std::string& path, LogCursor& cursor, Offset until);

@@ -111,6 +111,29 @@ TEST_F(ProgramAudits, AVoterGrantsOneVotePerEpoch) {
   EXPECT_THAT(violations(), HasSubstr("votes_valid"));
 }
 
+// The second server sends a Vote in epoch 4, and gets INVALID_REQUEST.
+std::string violations_of_invalid_vote(std::string_view fault, std::int32_t epoch_of_log, bool is_kafka = true) {
+  AuditedRun test{{.faults = fmt::format("[[fault]]\nat = '100ms'\n{} = {{ node = 'broker.2', for = '100ms' }}", fault)}};
+  test.cluster.has_apache_kafka = is_kafka;
+  protocol::VoteRequest request;
+  auto& candidate = request.topics.emplace_back().partitions.emplace_back();
+  candidate.replica_epoch = 4;
+  candidate.last_offset_epoch = epoch_of_log;
+  protocol::VoteResponse response;
+  response.topics.emplace_back().partitions.emplace_back().error_code =
+      std::to_underlying(protocol::ErrorCode::invalid_request);
+  test.exchange(request, response);
+  return test.violations();
+}
+
+TEST(InsideWaiver, candidacy_resumed) { EXPECT_EQ(violations_of_invalid_vote("crash", 4), ""); }
+
+TEST(OutsideWaiver, candidacy_resumed) {
+  EXPECT_THAT(violations_of_invalid_vote("pause", 4), HasSubstr("INVALID_REQUEST"));
+  EXPECT_THAT(violations_of_invalid_vote("crash", 3), HasSubstr("INVALID_REQUEST"));
+  EXPECT_THAT(violations_of_invalid_vote("crash", 4, false), HasSubstr("INVALID_REQUEST"));
+}
+
 TEST_F(ProgramAudits, AControllerRejectsAnOldBrokerEpoch) {
   epochs.registered(NodeId{2}, 40, 0);
   protocol::BrokerHeartbeatRequest request;
@@ -178,27 +201,44 @@ TEST_F(ProgramAudits, AStoredGroupKeepsItsEpochAndGivesAPartitionToOneMember) {
   EXPECT_THAT(violations(), testing::AllOf(HasSubstr("goes from 6 to 5"), HasSubstr("for 2 members")));
 }
 
-// The leader answers many Fetch requests at once, `later` after its election.
+// The leader answers many Fetch requests at once, from `later` after the fault.
 std::string violations_of_spinning_consumer(std::string_view fault, milliseconds later) {
   AuditedRun test{
       {.config = "broker.session.timeout.ms = 1000, replica.lag.time.max.ms = 1000",
-       .faults = fmt::format("[[fault]]\nat = '100ms'\n{} = {{ node = 'leader(orders/0)', for = '100ms' }}", fault)}};
-  test.pass(later);
+       .faults = fmt::format("[[fault]]\nat = '999ms'\ndelay = '100ms'\n{} = {{ node = 'leader(orders/0)', for = '100ms' }}",
+                             fault)}};
+  const auto pass_sampled = [&](milliseconds time) {
+    for (milliseconds passed{}; passed < time; passed += milliseconds{100}) {
+      test.responses.sample();
+      test.pass(milliseconds{100});
+    }
+  };
+  pass_sampled(later + milliseconds{300});
   protocol::FetchRequest request;
   request.max_wait_ms = 500;
   const NodeIndex leader = find_server_node(test.cluster, test.cluster.view().partition("orders", 0)->leader)->node;
-  for (int count = 0; count < 200; ++count) test.exchange(request, {}, test.cluster.clients.front()->node, leader);
+  for (int count = 0; count < 200; ++count) {
+    if (count == 199) pass_sampled(milliseconds{1000});
+    test.exchange(request, {}, test.cluster.clients.front()->node, leader);
+  }
   return test.violations();
 }
 
 TEST(InsideWaiver, fetch_above_high_watermark) { EXPECT_EQ(violations_of_spinning_consumer("restart", {}), ""); }
 
 TEST(OutsideWaiver, fetch_above_high_watermark) {
-  EXPECT_THAT(violations_of_spinning_consumer("restart", milliseconds{5000}), HasSubstr("work_bounded"));
+  EXPECT_THAT(violations_of_spinning_consumer("restart", milliseconds{8000}), HasSubstr("work_bounded"));
   EXPECT_THAT(violations_of_spinning_consumer("pause", {}), HasSubstr("work_bounded")) << "there was no election";
 }
 
-TEST(UnconfirmedState, NeedsAFaultOrASlowReplica) {
+TEST(MetadataGaps, AreSkippedOnlyBelowTheSnapshot) {
+  const std::vector<StoredBatch> batches{{Offset{2}, Offset{4}, 0}, {Offset{6}, Offset{8}, 0}, {Offset{9}, Offset{12}, 0}};
+  EXPECT_EQ(start_after_gaps(batches, Offset{2}, Offset{5}), Offset{2});
+  EXPECT_EQ(start_after_gaps(batches, Offset{2}, Offset{8}), Offset{6});
+  EXPECT_EQ(start_after_gaps(batches, Offset{2}, Offset{9}), Offset{9});
+}
+
+TEST(UnconfirmedState, NeedsAFaultOrASlowReplicaAfterOne) {
   const Instant written{std::chrono::seconds{9}};
   WrittenBatch batch;
   batch.written = written;
@@ -206,9 +246,11 @@ TEST(UnconfirmedState, NeedsAFaultOrASlowReplica) {
   batch.copies = 3;
   EXPECT_FALSE(may_be_unconfirmed(batch, 3, written - milliseconds{1}));
   EXPECT_TRUE(may_be_unconfirmed(batch, 3, written));
-  EXPECT_TRUE(may_be_unconfirmed(batch, 4, {}));
+  const Instant earlier_fault{std::chrono::seconds{2}};
+  EXPECT_TRUE(may_be_unconfirmed(batch, 4, earlier_fault));
   batch.last_copied += milliseconds{1};
-  EXPECT_TRUE(may_be_unconfirmed(batch, 3, {}));
+  EXPECT_TRUE(may_be_unconfirmed(batch, 3, earlier_fault));
+  EXPECT_FALSE(may_be_unconfirmed(batch, 4, {}));
 }
 
 }  // namespace

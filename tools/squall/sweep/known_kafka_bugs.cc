@@ -14,6 +14,7 @@ struct KnownKafkaBug {
   std::string_view name;
   std::string_view log_line;  // an error, or a phrase of sim/features/servers/log_timeline.cc
   std::string_view checks;
+  std::string_view code{};  // empty: any
 };
 
 constexpr auto known_kafka_bugs = std::to_array<KnownKafkaBug>({
@@ -25,6 +26,7 @@ constexpr auto known_kafka_bugs = std::to_array<KnownKafkaBug>({
     {"a cleared ELR leaves a partition offline", "Removed ELRs", "recovers stays_available steps_finish"},
     {"retention deletes a new segment after a power cut", "largestRecordTimestamp=0)",
      "acknowledged_survive reads_stable replicas_equal"},
+    {"a truncated replica skips a voter change", "Truncating to offset", "metadata_state_committed", "snapshot_voters"},
 });
 
 }  // namespace
@@ -43,6 +45,7 @@ std::string_view resembled_kafka_bug(JsonView report) {
     const std::string_view text = entry["text"].string().value_or("");
     if (text == scenarios::episode_checked_text) break;
     for (const KnownKafkaBug& bug : known_kafka_bugs) {
+      if (!bug.code.empty() && findings.front()["code"].string() != bug.code) continue;
       if (bug.checks.contains(check) && text.contains(bug.log_line) && !text.contains(" from 0 partitions")) return bug.name;
     }
   }

@@ -104,22 +104,24 @@ void EpochAudit::check_leader_epochs(const Exchange& exchange, const ResponseSum
 }
 
 void EpochAudit::check_member_epoch(const Exchange& exchange) const {
-  protocol::ConsumerGroupHeartbeatRequest request;
   protocol::ConsumerGroupHeartbeatResponse response;
   protocol::Reader request_reader{read_request_head(exchange).body};
   protocol::Reader response_reader{exchange.response};
   response_reader.skip_tagged_fields();
-  if (!decode(request_reader, exchange.version, request) || !decode(response_reader, exchange.version, response) ||
+  // Only the start of a request is captured.
+  const std::size_t group_bytes = request_reader.unsigned_varint() - std::size_t{1};
+  if (group_bytes > request_reader.remaining() || !decode(response_reader, exchange.version, response) ||
       response.error_code != 0 || response.member_epoch <= 0)
     return;
-  const auto found = group_epochs_.find(request.group_id);
+  const std::string group{as_text(request_reader.take(group_bytes))};
+  const auto found = group_epochs_.find(group);
   // A group starts in epoch 1 without a record of it.
   const std::int32_t written = found == group_epochs_.end() ? 1 : found->second;
   Check{scope_.checks, group_responses_committed_check}.expect(
-      response.member_epoch <= written, "epoch_not_written", {.group = request.group_id},
+      response.member_epoch <= written, "epoch_not_written", {.group = group},
       "{} gives {} epoch {} of group \"{}\", but no coordinator has written an epoch above {}",
-      scope_.cluster.node_names[exchange.server], scope_.cluster.node_names[exchange.client], response.member_epoch,
-      request.group_id, written);
+      scope_.cluster.node_names[exchange.server], scope_.cluster.node_names[exchange.client], response.member_epoch, group,
+      written);
 }
 
 }  // namespace squall::scenarios

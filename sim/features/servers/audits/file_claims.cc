@@ -3,18 +3,25 @@
 #include "broker/config/config.h"
 #include "core/log/directory/checkpoint_text.h"
 #include "core/log/directory/log_dir.h"
+#include "core/log/files.h"
 #include "raft/metadata/metadata_topic.h"
+#include "sim/engine/retention_bound.h"
 #include "sim/features/storage/nodes/storage_invariants.h"
 #include "sim/targets/server_programs.h"
 
 namespace squall::scenarios {
+namespace {
 
-void FileClaims::writes(const ServerNode& server, std::string_view path, ByteView bytes) const {
+constexpr Offset whole_log{INT64_MAX};
+
+}  // namespace
+
+void FileClaims::writes(const ServerNode& server, std::string_view path, ByteView bytes) {
+  sample();
   const std::string_view name = path.substr(path.rfind('/') + 1);
   if (name.starts_with(log::clean_shutdown_name)) {
     for (const auto& [log, writes] : scope_.appends.logs()) {
-      if (log != raft::metadata_log_name && writes.replicas.contains(server.node))
-        expect_synced(server, path, log, Offset{INT64_MAX});
+      if (log != raft::metadata_log_name && writes.replicas.contains(server.node)) expect_synced(server, path, log, whole_log);
     }
   } else if (name.starts_with(log::recovery_point_checkpoint_name)) {
     for (const auto& [partition, offset] : log::parse_offset_checkpoint(as_text(bytes)).value_or(log::OffsetCheckpoint{}))
@@ -27,16 +34,35 @@ void FileClaims::expect_synced(const ServerNode& server, std::string_view file, 
   const std::size_t name_at = file.rfind('/') + 1;
   const auto unsynced =
       scope_.cluster.target.server_programs()->first_unsynced_offset(server.node, std::string{file.substr(0, name_at)} + log);
+  const Subject replica = log_subject(log, server.plan->id);
+  // The recovery point also follows the log start, below which nothing needs to be durable.
+  const auto may_be_log_start = [&] {
+    return end != whole_log &&
+           permitted_log_start(scope_.cluster, scope_.model, replica.topic, replica.partition, end.value()) >= end.value();
+  };
   Check{scope_.checks, durability_claims_true_check}.expect(
-      !unsynced || *unsynced >= end, "unsynced", log_subject(log, server.plan->id), [&] {
+      !unsynced || *unsynced >= end || may_be_log_start(), "unsynced", replica, [&] {
         return fmt::format("{} writes {}, which declares offset {} of {} durable, but has not synced that batch", server.name,
                            file.substr(name_at), *unsynced, log);
       });
 }
 
-void FileClaims::failed_to_sync(const ServerNode& server) const {
-  scope_.checks.waivers().open(failed_sync_forgotten_waiver, {.server = server.plan->id},
-                               {scope_.cluster.now(), "a sync failed on " + server.name});
+void FileClaims::failed_to_sync(const ServerNode& server, std::string_view path) {
+  if (!path.ends_with(log::log_suffix)) return;
+  const std::string_view directory = path.substr(0, path.rfind('/'));
+  std::string_view log = directory.substr(directory.rfind('/') + 1);
+  if (log.ends_with("-future")) log = log.substr(0, log.rfind('.'));
+  failed_syncs_.push_back({&server, scope_.cluster.target.incarnation(server.node), std::string{log}, scope_.cluster.now()});
+}
+
+void FileClaims::sample() {
+  Target& target = scope_.cluster.target;
+  std::erase_if(failed_syncs_, [&](const FailedSync& one) {
+    if (target.has_process(one.server->node) && target.incarnation(one.server->node) == one.incarnation) return false;
+    scope_.checks.waivers().open(failed_sync_forgotten_waiver, log_subject(one.log, one.server->plan->id),
+                                 {one.at, fmt::format("a sync of {} failed on {}", one.log, one.server->name)});
+    return true;
+  });
 }
 
 void FileClaims::compare_cluster_ids() {

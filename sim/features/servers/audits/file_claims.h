@@ -1,7 +1,10 @@
 // Checks what the small files of server programs claim: the cluster id, the recovery points and a clean shutdown.
 #pragma once
 
+#include <cstdint>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "sim/features/quorum/nodes/quorum_checks.h"
 #include "sim/features/servers/audits/audit_scope.h"
@@ -16,15 +19,25 @@ class FileClaims {
  public:
   explicit FileClaims(const AuditScope& scope) : scope_{scope}, identity_{scope.checks} {}
 
-  void writes(const ServerNode& server, std::string_view path, ByteView bytes) const;
-  void failed_to_sync(const ServerNode& server) const;
+  void writes(const ServerNode& server, std::string_view path, ByteView bytes);
+  void failed_to_sync(const ServerNode& server, std::string_view path);
+  // Opens the waivers for the failed syncs of processes that have ended.
+  void sample();
   void compare_cluster_ids();
 
  private:
+  struct FailedSync {
+    const ServerNode* server = nullptr;
+    std::uint32_t incarnation = 0;
+    std::string log;
+    Instant at{};
+  };
+
   void expect_synced(const ServerNode& server, std::string_view file, const std::string& log, Offset end) const;
 
   AuditScope scope_;
   IdentityKept identity_;
+  std::vector<FailedSync> failed_syncs_;
 };
 
 }  // namespace squall::scenarios

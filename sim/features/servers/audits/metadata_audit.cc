@@ -118,6 +118,7 @@ void MetadataAudit::sample() {
     commit(*batch);
     committed_in_ = quorum.epoch;
   }
+  report_short_joins();
   std::vector<NodeId> voters;
   for (const VoterView& voter : scope_.cluster.view().voters()) voters.push_back(voter.id);
   // After a change, either set of voters may have committed the batch.
@@ -173,7 +174,7 @@ void MetadataAudit::check_durable(const WrittenBatch& batch) const {
     if (voter == nullptr || scope_.appends.last_below(voter->node, raft::metadata_log_name, batch.end) != &batch) return false;
     const auto unsynced = scope_.cluster.target.server_programs()->first_unsynced_offset(
         voter->node, fmt::format("{}/{}", voter->config->metadata_log_dir, raft::metadata_log_name));
-    return !unsynced || *unsynced >= batch.end || check.skips("unsynced", {.server = id});
+    return !unsynced || *unsynced >= batch.end || check.skips("unsynced", log_subject(raft::metadata_log_name, id));
   };
   const auto synced = std::ranges::count_if(voters_, has_synced);
   check.expect(2 * synced > std::ssize(voters_), "minority", {},
@@ -200,11 +201,27 @@ void MetadataAudit::check_joined_replicas(raft::PartitionKey key, std::string_vi
       continue;
     const auto files = SegmentFiles::read(scope_.cluster, *server, name);
     if (!files) continue;
-    Check{scope_.checks, isr_has_committed_check}.expect(
-        files->end() >= start->second, "joined_behind", {.topic = topic, .partition = key.partition, .server = id},
-        "{} joins the ISR of {}/{} with a log that ends at {}, but leader epoch {} began at {}", server->name, topic,
-        key.partition, files->end(), before.leader_epoch, start->second);
+    if (files->end() >= start->second) {
+      Check{scope_.checks, isr_has_committed_check}.pass("joined_behind",
+                                                         {.topic = topic, .partition = key.partition, .server = id});
+      continue;
+    }
+    short_joins_.push_back({key, std::string{topic}, id, scope_.cluster.now(),
+                            fmt::format("{} joins the ISR of {}/{} with a log that ends at {}, but leader epoch {} began at {}",
+                                        server->name, topic, key.partition, files->end(), before.leader_epoch, start->second)});
   }
+}
+
+// A broker may have deleted its replica after a reassignment whose commit the polls have not shown yet.
+void MetadataAudit::report_short_joins() {
+  std::erase_if(short_joins_, [this](const ShortJoin& one) {
+    const raft::PartitionImage* const partition = committed_.image().find(one.key);
+    if (partition == nullptr || !partition->replicas.contains(one.replica)) return true;
+    if (scope_.cluster.now() < one.at + std::chrono::seconds{1}) return false;
+    Check{scope_.checks, isr_has_committed_check}.at(one.at).fail(
+        "joined_behind", {.topic = one.topic, .partition = one.key.partition, .server = one.replica}, one.what);
+    return true;
+  });
 }
 
 }  // namespace squall::scenarios

@@ -35,10 +35,18 @@ class MetadataAudit {
     std::int64_t epoch = -1;
     std::uint32_t incarnation = 0;  // of the process that ran when the controller wrote it
   };
+  struct ShortJoin {
+    raft::PartitionKey key;
+    std::string topic;
+    NodeId replica;
+    Instant at{};
+    std::string what;
+  };
 
   [[nodiscard]] bool replay(const WrittenBatch& batch);
   void commit(const WrittenBatch& batch);
   void check_durable(const WrittenBatch& batch) const;
+  void report_short_joins();
   void check_joined_replicas(raft::PartitionKey key, std::string_view topic, const raft::PartitionImage& state);
 
   AuditScope scope_;
@@ -56,6 +64,7 @@ class MetadataAudit {
   std::map<NodeId, Registration> registrations_;
   std::map<raft::PartitionKey, raft::PartitionImage> partitions_;
   std::map<std::pair<NodeIndex, std::string>, ByteBuffer> partial_snapshots_;
+  std::vector<ShortJoin> short_joins_;
   std::vector<Snapshot> snapshots_;  // that wait for the commit of their last record
 };
 

@@ -14,9 +14,23 @@
 #include "sim/features/api/service/error_rules.h"
 #include "sim/features/api/service/sent_requests.h"
 #include "sim/features/quorum/nodes/quorum_invariants.h"
+#include "sim/features/servers/segment_files.h"
 #include "sim/targets/fault_injector.h"
 
 namespace squall::scenarios {
+namespace {
+
+bool is_vote_in_finished_election(const Exchange& exchange) {
+  protocol::VoteRequest request;
+  protocol::Reader reader{read_request_head(exchange).body};
+  if (exchange.api != protocol::ApiKey::vote || !decode(reader, exchange.version, request) || request.topics.empty() ||
+      request.topics.front().partitions.empty())
+    return false;
+  const auto& candidate = request.topics.front().partitions.front();
+  return !candidate.pre_vote && candidate.last_offset_epoch == candidate.replica_epoch;
+}
+
+}  // namespace
 
 ResponseAudit::ResponseAudit(const AuditScope& scope, const EpochAudit& epochs, std::set<std::uint64_t>& observations)
     : scope_{scope}, epochs_{epochs}, observations_{observations}, responses_{scope.checks, responses_valid_check} {}
@@ -71,6 +85,12 @@ bool ResponseAudit::is_permitted(const Exchange& exchange, const ResponsePart& e
   const QuietPeriods& faults = scope_.model.quiet;
   if (faults.had_injected_error(exchange.client, error.code)) return true;
   if (error.code == invalid_txn_state && was_aborted_meanwhile(exchange)) return false;
+  if (error.code == invalid_request && is_vote_in_finished_election(exchange) && cluster.has_apache_kafka &&
+      cluster.target.incarnation(exchange.client) > 1) {
+    const std::string& candidate = cluster.node_names[exchange.client];
+    scope_.checks.waivers().open(candidacy_resumed_waiver, {.node = candidate}, {cluster.now(), candidate + " has restarted"});
+    return responses_.skips("resumed_candidacy", {.node = candidate});
+  }
   if (cluster.plan.security && is_denial(error.code)) return true;
   if (is_coordinator_outcome(exchange.api, error.code, !read_request_head(exchange).transactional_id.empty())) return true;
   // A compacted topic rejects records without a key.
@@ -100,18 +120,33 @@ bool ResponseAudit::was_aborted_meanwhile(const Exchange& exchange) const {
   return marker != markers_.end() && marker->second >= exchange.sent;
 }
 
-// A new leader's high watermark stays where it was until each in-sync follower has fetched or has left the ISR.
-bool ResponseAudit::may_lag_behind_consumers(const ServerNode& server) const {
+// A new leader's high watermark stays where it was until each in-sync follower has fetched or has left the ISR, and while the
+// ISR is below its minimum.
+void ResponseAudit::sample() {
   const Cluster& cluster = scope_.cluster;
   const QuietPeriods& faults = scope_.model.quiet;
-  const std::chrono::milliseconds lag{server.config->integer("replica.lag.time.max.ms")};
-  if (faults.injected_kinds().empty() || faults.disturbed_until() < cluster.now() - 2 * lag) return false;
-  return std::ranges::any_of(cluster.plan.topics, [&](const TopicPlan& topic) {
+  std::set<NodeId> elected;
+  std::set<NodeId> under_replicated;
+  for (const TopicPlan& topic : cluster.plan.topics) {
     for (std::int32_t index = 0; const auto view = cluster.view().partition(topic.name, index); ++index) {
-      if (view->leader == server.plan->id && view->replicas.size() > 1 && view->leader_epoch > LeaderEpoch{0}) return true;
+      LeaderEpoch& epoch = leader_epochs_.try_emplace({topic.name, index}, view->leader_epoch).first->second;
+      if (std::exchange(epoch, view->leader_epoch) != view->leader_epoch && view->replicas.size() > 1)
+        elected.insert(view->leader);
+      if (view->in_sync.size() < view->replicas.size()) under_replicated.insert(view->leader);
     }
-    return false;
-  });
+  }
+  if (faults.injected_kinds().empty()) return;
+  // A leader may not know that it has lost the partition since.
+  for (const ServerNode& server : cluster.servers) {
+    const NodeId id = server.plan->id;
+    const bool is_held = faults.disturbed_until() >= cluster.now() || under_replicated.contains(id);
+    if (elected.contains(id) || (is_held && lagging_until_.contains(id)))
+      lagging_until_[id] = cluster.now() + 2 * std::chrono::milliseconds{server.config->integer("replica.lag.time.max.ms")};
+    if (const auto found = lagging_until_.find(id); found != lagging_until_.end() && found->second < cluster.now()) {
+      lagging_until_.erase(found);
+      scope_.checks.waivers().close(fetch_above_high_watermark_waiver, {.server = id}, cluster.now());
+    }
+  }
 }
 
 // A consumer sends its next Fetch at once, so it spins if the broker does not wait. A redirection to another replica has no
@@ -122,17 +157,19 @@ void ResponseAudit::check_fetch_wait(const Exchange& exchange, const ResponseSum
   if (cluster.plan.broker_value("replica.selector.class")) return;
   const std::chrono::milliseconds wait{read_request_head(exchange).max_wait_ms};
   const bool is_early = summary.records.empty() && summary.errors.empty() && cluster.now() - exchange.first_in_line < wait / 4;
-  int& count = early_fetches_[{exchange.client, exchange.server}];
+  auto& [count, since] = early_fetches_[{exchange.client, exchange.server}];
+  if (count == 0) since = cluster.now();
   count = is_early ? count + 1 : 0;
-  const ServerNode& server = *scope_.cluster.server_at(exchange.server);
-  if (count >= early_fetches_max && may_lag_behind_consumers(server)) {
-    scope_.checks.waivers().open(fetch_above_high_watermark_waiver, {.server = server.plan->id},
-                                 {cluster.now(), server.name + " leads a partition after an election during a fault"});
-  } else if (count >= early_fetches_max) {
-    scope_.checks.waivers().close(fetch_above_high_watermark_waiver, {.server = server.plan->id}, cluster.now());
+  // The polled view shows an election up to this much later.
+  if (count < early_fetches_max || cluster.now() < since + std::chrono::seconds{1})
+    return Check{scope_.checks, work_bounded_check}.pass("no_backoff", subject);
+  // Reports list only the waivers that were needed.
+  if (lagging_until_.contains(subject.server)) {
+    scope_.checks.waivers().open(fetch_above_high_watermark_waiver, {.server = subject.server},
+                                 {cluster.now(), cluster.node_names[exchange.server] + " was elected after a fault"});
   }
   Check{scope_.checks, work_bounded_check}.expect(
-      count < early_fetches_max || scope_.model.quiet.had_data_destroyed(), "no_backoff", subject,
+      scope_.model.quiet.had_data_destroyed(), "no_backoff", subject,
       "{} got {} empty Fetch responses in a row from {}, without the wait of {} ms that it asked for",
       cluster.node_names[exchange.client], count, cluster.node_names[exchange.server], wait.count());
 }

@@ -22,6 +22,7 @@ struct SurvivingBatch {
 
 bool may_be_unconfirmed(const WrittenBatch& batch, std::size_t replicas, Instant disturbed_until) {
   constexpr Duration replication_time_max = std::chrono::milliseconds{200};
+  if (disturbed_until == Instant{}) return false;  // there was no fault
   return batch.copies < replicas || batch.last_copied > batch.written + replication_time_max ||
          disturbed_until >= batch.written;
 }

@@ -107,7 +107,7 @@ void TransactionMonitor::read_state(const LeaderLog& leader, Offset log_start) {
 }
 
 void TransactionMonitor::write_may_have_failed(const std::string& id, Instant written) {
-  check_.list().waivers().open(transaction_state_unconfirmed_waiver, {},
+  check_.list().waivers().open(transaction_state_unconfirmed_waiver, {.item = id},
                                {written, fmt::format("a state of '{}' was replicated late or during a fault", id)});
   if (const auto found = transactions_.find(id); found != transactions_.end()) found->second.may_be_ignored = true;
 }

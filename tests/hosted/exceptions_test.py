@@ -70,6 +70,13 @@ class Logs(HostedTest):
                 target = self.wrapped(f'case $PWD in */broker-2) (sleep 1.5; cat {path}) & ;; esac\nexec $broker "$@"')
                 self.run_on(target, text + fault, code=code)
 
+    def test_preallocation_explains_the_zeros_that_recovery_finds(self):
+        logged = trace("org.apache.kafka.common.errors.CorruptRecordException: size 0", "kafka.LogSegment.recover",
+                       message="WARN LogSegment - Found invalid messages in log segment t-0")
+        for preallocate, code in (("true", 0), ("false", 1)):
+            text = BASE.replace('name = "t"', f'name = "t", config = {{ preallocate = {preallocate}, segment.bytes = 65536 }}')
+            self.run_on(self.logging(logged, start=2), text + 'fault = [{ at = "500ms", crash = { for = "100ms" } }]', code=code)
+
     def test_a_power_cut_explains_only_storage_errors_of_the_next_start(self):
         corrupt = "org.apache.kafka.common.errors.CorruptRecordException: bad size"
         for fault, exception, explanation in (("power_cut", corrupt, "it was recovering from a power cut"), ("crash", corrupt, None),

@@ -32,6 +32,13 @@ const ServerFailure* first_unexplained(const std::vector<ServerFailure>& failure
   return known;
 }
 
+bool may_preallocate(const Plan& plan, std::string_view topic) {
+  const auto changes_it = [](const FaultSpec& fault) {
+    return std::ranges::any_of(fault.step.config, [](const auto& one) { return one.first.ends_with("preallocate"); });
+  };
+  return plan.topic_value(topic, "preallocate", "log.preallocate") == "true" || std::ranges::any_of(plan.faults, changes_it);
+}
+
 // Half of the timeout, because the server's clock may run fast.
 Duration registration_time_min(const ServerNode& server) {
   const auto& given = server.config->given();
@@ -156,6 +163,12 @@ void ServerFailures::open_entry(NodeIndex node, Entry& entry) {
   found.has_disk_error_anywhere = !disk_errors_.empty();
   const bool is_recovering = lost_power_.contains(node) && cluster_.target.server_programs()->is_starting(node);
   if (found.of_storage.empty() && is_recovering) found.of_storage = "it was recovering from a power cut";
+  // Only a controlled shutdown removes the zeros at the end of such a segment.
+  const auto preallocates = [this](const TopicPlan& topic) { return may_preallocate(cluster_.plan, topic.name); };
+  if (found.of_storage.empty() && process_of(node).incarnation > 1 && cluster_.target.server_programs()->is_starting(node) &&
+      entry.first_line.contains("Found invalid messages in log segment") &&
+      std::ranges::any_of(cluster_.plan.topics, preallocates))
+    found.of_storage = "it was recovering a preallocated segment";
 }
 
 void ServerFailures::close_entry(NodeIndex node, Entry& entry) {

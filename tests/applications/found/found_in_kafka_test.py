@@ -33,6 +33,10 @@ class Reproducers(unittest.TestCase):
         self.assertEqual(run.returncode, code)
         self.assertIn(text, run.stdout)
 
+    def test_deleted_topic_keeps_config(self):
+        self.expect(OCCURRED, "retention.ms=1000, and 0 records", "deleted-topic-keeps-config")
+        self.expect(CORRECT, "After a restart it has retention.ms=604800000, and 10 records", "deleted-topic-keeps-config", release="3.7.0")
+
     def test_recovery_deletes_segments(self):
         self.expect(OCCURRED, "Start with space: 0 records", "recovery-deletes-segments")
         self.expect(CORRECT, "Start with space: 1000 records", "recovery-deletes-segments", release="3.9.1")

@@ -96,20 +96,21 @@ class OnSquall(HostedTest):
     def test_an_offset_may_not_expire_early(self):
         target = self.wrapped('exec $broker "$@" --override offsets.retention.minutes=1')
         result = self.run_on(target, EXPIRY.replace("minutes = 1", "minutes = 3"), code=1)
-        self.assertIn(result["findings"][0]["check"], ("commits_kept", "one_owner_a_generation"))
+        self.assertEqual((result["findings"][0]["check"], result["findings"][0]["code"]), ("group_offsets_retained", "deleted_early"))
 
     def test_a_late_marker_may_end_the_next_transaction(self):
         self.assertGreater(anomalies(self.run_on("squall-sim", LATE_MARKERS))["late_transaction_request"], 0)
 
-    def test_a_slow_marker_that_is_not_sent_again_waives_nothing(self):
-        self.assertEqual(anomalies(self.run_on("squall-sim", LATE_MARKERS.replace("timeout.ms = 200", "timeout.ms = 2000"))), {})
+    def test_a_slow_marker_that_is_not_sent_again_is_no_late_request(self):
+        text = LATE_MARKERS.replace("timeout.ms = 200", "timeout.ms = 2000")
+        self.assertEqual(anomalies(self.run_on("squall-sim", text)), {"transaction_state_unconfirmed": 0})
 
     def test_a_late_end_txn_may_end_the_next_transaction(self):
         self.assertGreater(anomalies(self.run_on("squall-sim", LATE_END))["late_transaction_request"], 0)
 
-    def test_an_end_txn_that_only_lost_its_response_waives_nothing(self):
+    def test_an_end_txn_that_only_lost_its_response_is_no_late_request(self):
         text = re.sub("request_delay = {.*?}", 'response_drop = { api = "EndTxn", nth = 2 }', LATE_END)
-        self.assertEqual(anomalies(self.run_on("squall-sim", text)), {})
+        self.assertEqual(anomalies(self.run_on("squall-sim", text)), {"transaction_state_unconfirmed": 0})
 
     def test_an_offset_commit_waives_later_ones_only_if_it_arrives_late(self):
         self.assertIn("pipeline_offsets_lost", anomalies(self.run_on("squall-sim", LATE_OFFSETS)))

@@ -22,6 +22,23 @@ NO_SYNC = """
 int fsync(int file) { return access("late", F_OK) == 0 ? 0 : syscall(SYS_fsync, file); }
 int fdatasync(int file) { return fsync(file); }
 """
+# Changes the time of a segment's first batch, and corrects its CRC-32C.
+EARLIER_TIMESTAMP = """
+import os, sys
+with open(sys.argv[1], "r+b", buffering=0) as file:
+    head = file.read(12)
+    batch = bytearray(head + file.read(int.from_bytes(head[8:])))
+    batch[27:35] = (int.from_bytes(batch[27:35]) - 1).to_bytes(8)
+    crc = 0xFFFFFFFF
+    for byte in batch[21:]:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
+    batch[17:21] = (crc ^ 0xFFFFFFFF).to_bytes(4)
+    file.seek(0)
+    file.write(batch)
+    os.fsync(file.fileno())
+"""
 
 
 class Files(HostedTest):
@@ -45,7 +62,7 @@ class Files(HostedTest):
         self.assert_fails(self.acting(write.format(1)), PAIR, "durability_claims_true", "unsynced")
         self.run_on(self.acting(f"sync {FIRST_SEGMENT}; {write.format(1)}"), PAIR)
         deleting = PAIR.replace("replication = 2", "replication = 2, config = { retention.ms = 1 }")
-        self.run_on(self.acting(write.format(1)), deleting)
+        self.assertIn("recovery_point_at_log_start", str(self.run_on(self.acting(write.format(1)), deleting)["impact"]["waived"]))
 
     def test_a_clean_shutdown_marker_before_the_sync_fails(self):
         self.assert_fails(self.acting("echo {} > .kafka_cleanshutdown.new"), PAIR, "durability_claims_true", "unsynced")
@@ -61,8 +78,17 @@ class Files(HostedTest):
 
     def test_a_record_that_all_replicas_have_dropped_fails(self):
         last = "$(ls orders-0/*.log | tail -2 | head -1)"
-        result = self.run_on(self.acting(f"sleep 3; : > ../../empty; mv ../../empty {last}", "broker-?"),
-                             COMPACTED.replace('"2s"', '"3s"').replace("(1, 3)", "(1, 100000)"), code=1)
+        distinct_keys = COMPACTED.replace('"2s"', '"3s"').replace("(1, 3)", "(1, 100000)")
+        for text in (distinct_keys, distinct_keys.replace("replication = 2", "replication = 1")):
+            result = self.run_on(self.acting(f"sleep 3; : > ../../empty; mv ../../empty {last}", "broker-?"), text, code=1)
+            self.assertIn(("compaction_valid", "differs_from_writes"), [(one["check"], one["code"]) for one in result["findings"]])
+
+    def test_a_changed_record_fails_although_none_was_removed(self):
+        """No client reads this topic, so no other check sees the change."""
+        change = f"sleep 2; /usr/bin/python3 -S {self.scenario(EARLIER_TIMESTAMP, 'change.py')} __consumer_offsets-0/*.log"
+        text = PAIR.replace('"2s"', '"4s"').replace('"20/s" }', '"20/s" }, { consume = "orders", group = "g" }').replace(
+            "combined = true", "combined = true, config = { offsets.topic.num.partitions = 1, group.initial.rebalance.delay.ms = 0 }")
+        result = self.run_on(self.acting(change, "broker-?"), text, code=1)
         self.assertIn(("compaction_valid", "differs_from_writes"), [(one["check"], one["code"]) for one in result["findings"]])
 
 

@@ -99,7 +99,7 @@ void ReplicaComparison::request_offsets(runtime::World& world, Instant deadline)
     metadata_committed_ = request_metadata_high_watermark(brokers, soon());
   }
   for (Committed& one : partitions_) {
-    if (one.view.leader == no_node || one.view.replicas.size() < 2) continue;
+    if (one.view.leader == no_node || (one.view.replicas.size() < 2 && !cluster_.plan.may_be_compacted(one.topic))) continue;
     const auto request = [&](client::OffsetSpec spec) {
       const auto found = client::find_offset(brokers, {one.topic, PartitionIndex{one.index}}, spec,
                                              client::IsolationLevel::read_uncommitted, soon());
@@ -127,7 +127,10 @@ void ReplicaComparison::compare_partition(const Committed& partition) {
   const std::string name = fmt::format("{}/{}", partition.topic, partition.index);
   const auto now = cluster_.view().partition(partition.topic, partition.index);
   if (!now) return omit(name, "deleted meanwhile");
-  if (partition.view.replicas.size() < 2) return omit(name, "only one replica");
+  if (partition.view.replicas.size() < 2) {
+    omit(name, "only one replica");
+    return compare_only_replica(partition);
+  }
   if (partition.view.leader == no_node) return omit(name, "no leader");  // `recovers` has decided that
   if (partition.end == no_offset) return miss(whole, name, "no leader reported a high watermark");
   std::vector<Copy> copies;
@@ -167,6 +170,17 @@ void ReplicaComparison::compare_partition(const Committed& partition) {
   }
   equal_.report(whole, found);
   if (!found.difference) compare_with_writes(partition, copies);
+}
+
+void ReplicaComparison::compare_only_replica(const Committed& partition) {
+  const ServerNode* const server = find_server_node(cluster_, partition.view.leader);
+  if (server == nullptr || partition.end == no_offset) return;
+  const auto files = SegmentFiles::read(cluster_, *server, fmt::format("{}-{}", partition.topic, partition.index));
+  const std::string subject = fmt::format("the compaction of {}/{}", partition.topic, partition.index);
+  if (!files) return omit(subject, files.error());
+  if (equal_.is_waived("content_differs", {.topic = partition.topic, .partition = partition.index, .server = server->plan->id}))
+    return omit(subject, "the check is waived");
+  compare_with_writes(partition, {Copy{server, *files, required_start(partition, *server, files->start())}});
 }
 
 // Each replica applies retention by itself, so it may start after its leader.
@@ -251,14 +265,17 @@ void ReplicaComparison::compare_with_writes(const Committed& partition, const st
     if (written.batches.empty()) continue;
     std::ranges::reverse(written.batches);
     written.log_start = written.batches.front().base;
-    if (count_records(written, replicas[index].log_start) == count_records(replicas[index], written.log_start)) continue;
+    const bool is_cleaned =
+        count_records(written, replicas[index].log_start) != count_records(replicas[index], written.log_start);
     if (replicas[index].follows_loss) {
-      omit(fmt::format("the compaction of {}/{} on {}", partition.topic, partition.index, copies[index].server->name),
-           "a fault may have lost records");
+      if (is_cleaned)
+        omit(fmt::format("the compaction of {}/{} on {}", partition.topic, partition.index, copies[index].server->name),
+             "a fault may have lost records");
       continue;
     }
     const std::array pair{std::move(written), std::move(replicas[index])};
     const ContentComparison found = compare_compacted(pair, horizon_may_have_passed(partition.topic));
+    if (!is_cleaned && !found.difference) continue;  // it says nothing about the cleaner
     Check{equal_.list(), compaction_valid_check}.expect(!found.difference, "differs_from_writes",
                                                         log_subject(name, copies[index].server->plan->id),
                                                         [&] { return fmt::format("in {}, {}", name, *found.difference); });

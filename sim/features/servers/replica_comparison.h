@@ -43,6 +43,7 @@ class ReplicaComparison {
 
   void request_offsets(runtime::World& world, Instant deadline);
   void compare_partition(const Committed& partition);
+  void compare_only_replica(const Committed& partition);
   [[nodiscard]] Offset required_start(const Committed& partition, const ServerNode& server, Offset first_segment);
   void check_complete(const Committed& partition, const Copy& copy) const;
   [[nodiscard]] bool may_be_compacted(const std::string& topic) const;

@@ -90,6 +90,8 @@ struct ServersFeature::Parts final : ServerProgramObserver {
     check_share_state_pruned(scope, run.driver);
     if (auto why = decisions.replay())
       evidence.unaudited.push_back({"the states and markers of transactions", *std::move(why)});
+    if (metadata.has_undecided_join())
+      run.hooks.add_unmet_requirement("a replica joined the ISR with a short log, and the later metadata was not committed");
     if (metadata.is_incomplete())
       evidence.unaudited.push_back({"the later metadata records", "their writes were not all seen or understood"});
   }

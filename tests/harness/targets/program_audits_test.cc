@@ -10,6 +10,7 @@
 #include "core/protocol/messages/fetch.h"
 #include "core/protocol/messages/vote.h"
 #include "core/protocol/record_batch_builder.h"
+#include "sim/features/servers/audits/file_claims.h"
 #include "sim/features/servers/audits/group_rules.h"
 #include "sim/features/servers/audits/partition_audit.h"
 #include "sim/features/servers/audits/response_audit.h"
@@ -229,6 +230,29 @@ TEST(InsideWaiver, fetch_above_high_watermark) { EXPECT_EQ(violations_of_spinnin
 TEST(OutsideWaiver, fetch_above_high_watermark) {
   EXPECT_THAT(violations_of_spinning_consumer("restart", milliseconds{8000}), HasSubstr("work_bounded"));
   EXPECT_THAT(violations_of_spinning_consumer("pause", {}), HasSubstr("work_bounded")) << "there was no election";
+}
+
+// The recovery point is 10, and the batches from offset 4 are not synced.
+std::size_t violations_of_recovery_point(CheckList& checks, std::int64_t log_start_max, std::int64_t recovery_point = 10) {
+  check_durability_claim(checks, {.replica = log_subject("orders-0", NodeId{1}),
+                                  .server = "broker-1",
+                                  .file = "recovery-point-offset-checkpoint",
+                                  .end = Offset{recovery_point},
+                                  .first_unsynced = Offset{4},
+                                  .log_start_max = Offset{log_start_max}});
+  return checks.findings().size();
+}
+
+TEST(InsideWaiver, recovery_point_at_log_start) {
+  CheckList checks{[] { return Instant{}; }};
+  EXPECT_EQ(violations_of_recovery_point(checks, 10), 0);
+  EXPECT_EQ(checks.waivers().records().at(0).anomalies, 1);
+}
+
+TEST(OutsideWaiver, recovery_point_at_log_start) {
+  CheckList checks{[] { return Instant{}; }};
+  EXPECT_EQ(violations_of_recovery_point(checks, 10), 0);
+  EXPECT_EQ(violations_of_recovery_point(checks, 10, 11), 1);
 }
 
 TEST(MetadataGaps, AreSkippedOnlyBelowTheSnapshot) {

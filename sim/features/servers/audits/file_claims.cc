@@ -1,5 +1,7 @@
 #include "sim/features/servers/audits/file_claims.h"
 
+#include <algorithm>
+
 #include "broker/config/config.h"
 #include "core/log/directory/checkpoint_text.h"
 #include "core/log/directory/log_dir.h"
@@ -15,6 +17,18 @@ namespace {
 constexpr Offset whole_log{INT64_MAX};
 
 }  // namespace
+
+void check_durability_claim(CheckList& checks, const DurabilityClaim& claim) {
+  const Offset unsynced = claim.first_unsynced.value_or(claim.end);
+  Subject records = claim.replica;
+  records.offsets = {std::min(unsynced, claim.end).value(), claim.end.value()};
+  if (unsynced < claim.end && claim.log_start_max >= claim.end)
+    checks.waivers().open(recovery_point_at_log_start_waiver, records, {checks.now(), "retention or DeleteRecords reached it"});
+  Check{checks, durability_claims_true_check}.expect(
+      unsynced >= claim.end, "unsynced", records,
+      "{} writes {}, which declares offset {} of {}-{} durable, but has not synced that batch", claim.server, claim.file,
+      unsynced, records.topic, records.partition);
+}
 
 void FileClaims::writes(const ServerNode& server, std::string_view path, ByteView bytes) {
   sample();
@@ -35,16 +49,16 @@ void FileClaims::expect_synced(const ServerNode& server, std::string_view file, 
   const auto unsynced =
       scope_.cluster.target.server_programs()->first_unsynced_offset(server.node, std::string{file.substr(0, name_at)} + log);
   const Subject replica = log_subject(log, server.plan->id);
-  // The recovery point also follows the log start, below which nothing needs to be durable.
-  const auto may_be_log_start = [&] {
-    return end != whole_log &&
-           permitted_log_start(scope_.cluster, scope_.model, replica.topic, replica.partition, end.value()) >= end.value();
-  };
-  Check{scope_.checks, durability_claims_true_check}.expect(
-      !unsynced || *unsynced >= end || may_be_log_start(), "unsynced", replica, [&] {
-        return fmt::format("{} writes {}, which declares offset {} of {} durable, but has not synced that batch", server.name,
-                           file.substr(name_at), *unsynced, log);
-      });
+  const bool needs_log_start = unsynced && *unsynced < end && end != whole_log;
+  check_durability_claim(
+      scope_.checks, {.replica = replica,
+                      .server = server.name,
+                      .file = file.substr(name_at),
+                      .end = end,
+                      .first_unsynced = unsynced,
+                      .log_start_max = Offset{needs_log_start ? permitted_log_start(scope_.cluster, scope_.model, replica.topic,
+                                                                                    replica.partition, end.value())
+                                                              : 0}});
 }
 
 void FileClaims::failed_to_sync(const ServerNode& server, std::string_view path) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +15,21 @@ namespace squall::scenarios {
 inline const WaiverRule failed_sync_forgotten_waiver{
     "failed_sync_forgotten", WaiverBasis::fault, "durability_claims_true/unsynced quorum_commit_durable/unsynced",
     "the next process of a server program cannot tell that a failed sync has left its pages unwritten"};
+
+inline const WaiverRule recovery_point_at_log_start_waiver{
+    "recovery_point_at_log_start", WaiverBasis::workload, "durability_claims_true/unsynced",
+    "the recovery point also follows the log start, below which nothing needs to be durable"};
+
+// A server has written a file which says that its replica is durable below `end`.
+struct DurabilityClaim {
+  Subject replica;
+  std::string_view server;
+  std::string_view file;
+  Offset end;
+  std::optional<Offset> first_unsynced;
+  Offset log_start_max;  // that retention and DeleteRecords permit
+};
+void check_durability_claim(CheckList& checks, const DurabilityClaim& claim);
 
 class FileClaims {
  public:

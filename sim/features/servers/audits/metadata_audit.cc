@@ -79,6 +79,7 @@ void MetadataAudit::appended(const SegmentAppend& append) {
                             append.replaces->base, batch.epoch);
   }
   if (!append.by_leader) return;
+  last_written_ = std::max(last_written_, {batch.epoch, batch.end});
   one_leader_.quorum_leader(server.name, batch.epoch, server.plan->id);
   if (batch.epoch > committed_in_) {
     completeness_.expect(batch.base >= committed_.log().end, "log_short", {.node = server.name},
@@ -117,8 +118,8 @@ void MetadataAudit::sample() {
     if (is_incomplete_) return;
     commit(*batch);
     committed_in_ = quorum.epoch;
+    report_short_joins();
   }
-  report_short_joins();
   std::vector<NodeId> voters;
   for (const VoterView& voter : scope_.cluster.view().voters()) voters.push_back(voter.id);
   // After a change, either set of voters may have committed the batch.
@@ -206,18 +207,18 @@ void MetadataAudit::check_joined_replicas(raft::PartitionKey key, std::string_vi
                                                          {.topic = topic, .partition = key.partition, .server = id});
       continue;
     }
-    short_joins_.push_back({key, std::string{topic}, id, scope_.cluster.now(),
+    short_joins_.push_back({key, std::string{topic}, id, scope_.cluster.now(), last_written_.second,
                             fmt::format("{} joins the ISR of {}/{} with a log that ends at {}, but leader epoch {} began at {}",
                                         server->name, topic, key.partition, files->end(), before.leader_epoch, start->second)});
   }
 }
 
-// A broker may have deleted its replica after a reassignment whose commit the polls have not shown yet.
+// The replica was read after the join. A later reassignment, which was written by then, may already have deleted it.
 void MetadataAudit::report_short_joins() {
   std::erase_if(short_joins_, [this](const ShortJoin& one) {
     const raft::PartitionImage* const partition = committed_.image().find(one.key);
     if (partition == nullptr || !partition->replicas.contains(one.replica)) return true;
-    if (scope_.cluster.now() < one.at + std::chrono::seconds{1}) return false;
+    if (committed_.log().end < one.written_end) return false;
     Check{scope_.checks, isr_has_committed_check}.at(one.at).fail(
         "joined_behind", {.topic = one.topic, .partition = one.key.partition, .server = one.replica}, one.what);
     return true;

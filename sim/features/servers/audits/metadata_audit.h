@@ -22,6 +22,8 @@ class MetadataAudit {
   void appended(const SegmentAppend& append);
   void writes(NodeIndex server, std::string_view path, ByteView bytes);
   void sample();
+  // Whether a replica has joined the ISR with a short log, and the metadata that could explain it is not committed.
+  [[nodiscard]] bool has_undecided_join() const { return !short_joins_.empty(); }
   // Whether committed batches could not be found among the writes, or not be decoded.
   [[nodiscard]] bool is_incomplete() const { return is_incomplete_; }
 
@@ -40,6 +42,7 @@ class MetadataAudit {
     std::string topic;
     NodeId replica;
     Instant at{};
+    Offset written_end;  // of the metadata log, when the replica was read
     std::string what;
   };
 
@@ -60,6 +63,7 @@ class MetadataAudit {
   std::map<Offset, const WrittenBatch*> committed_batches_;
   LeaderEpoch committed_in_{0};  // the epoch of the leader that reported the last commit
   bool is_incomplete_ = false;
+  std::pair<LeaderEpoch, Offset> last_written_{LeaderEpoch{0}, Offset{0}};  // the log end of the newest leader
   std::map<const WrittenBatch*, std::vector<std::uint32_t>> incarnations_;  // of the servers, for each uncommitted batch
   std::map<NodeId, Registration> registrations_;
   std::map<raft::PartitionKey, raft::PartitionImage> partitions_;

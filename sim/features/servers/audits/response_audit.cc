@@ -160,8 +160,9 @@ void ResponseAudit::check_fetch_wait(const Exchange& exchange, const ResponseSum
   auto& [count, since] = early_fetches_[{exchange.client, exchange.server}];
   if (count == 0) since = cluster.now();
   count = is_early ? count + 1 : 0;
-  // The polled view shows an election up to this much later.
-  if (count < early_fetches_max || cluster.now() < since + std::chrono::seconds{1})
+  // The polled view shows an election after a fault up to this much later.
+  const Duration view_delay = std::chrono::seconds{scope_.model.quiet.injected_kinds().empty() ? 0 : 1};
+  if (count < early_fetches_max || cluster.now() < since + view_delay)
     return Check{scope_.checks, work_bounded_check}.pass("no_backoff", subject);
   // Reports list only the waivers that were needed.
   if (lagging_until_.contains(subject.server)) {

@@ -47,6 +47,7 @@ struct ReportOptions {
   std::string unchanged_name{};  // of the scenario, if it has --set
   std::string replay_options{};  // for the printed commands; empty, or ends in a space
   bool with_answer = true;       // in the JSON
+  std::string not_on_kafka{};    // the key that kafka-sim rejects, if there is one
 };
 
 // The verdict and the answer (answer.h), then as much detail as the options ask for, then the id and the commands to go on

@@ -207,7 +207,10 @@ std::string kafka_check_line(const Scenario& scenario, const RunResult& result, 
     return "";
   const std::string& name = options.set_options.empty() ? scenario.name : options.unchanged_name;
   const std::string_view target = scenario.cluster.ensemble > 0 ? "kafka-sim:3.9.1" : "kafka-sim:4.4.0";
-  return fmt::format("check it on Kafka: {}\n",
+  const std::string change = options.not_on_kafka.empty() ? ""
+                                                          : fmt::format(", without {} and whatever else kafka-sim rejects",
+                                                                        printable(options.not_on_kafka));
+  return fmt::format("check it on Kafka{}: {}\n", change,
                      repeat_command(options.command, name, result.seed, target, options.set_options));
 }
 

@@ -147,6 +147,16 @@ std::expected<void, LanguageError> check_hosted(const Scenario& scenario, std::u
   return {};
 }
 
+std::optional<LanguageError> find_unsupported_on_kafka(const Scenario& scenario, std::uint64_t seed) {
+  const Plan plan = make_plan(scenario, seed);
+  const RunOptions options;
+  const ProgramSet no_programs;
+  HostedTarget idle{options, no_programs, {}};
+  if (auto missing = find_missing_capability(scenario, plan, idle)) return missing;
+  if (auto unsupported = find_unsupported_store(scenario, no_programs)) return unsupported;
+  return find_unsupported_for_clients(scenario, plan, true);
+}
+
 std::expected<RunResult, LanguageError> run_hosted(const Scenario& scenario, const RunOptions& given,
                                                    const HostedOptions& hosted) {
   const auto failure = [&](std::string why) { return std::unexpected(LanguageError{scenario.file, {}, "", std::move(why)}); };

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "core/base/text.h"
@@ -14,6 +15,7 @@
 #include "sim/scenario/language/date.h"
 #include "sim/serve/served_run_id.h"
 #include "sim/serve/whole_file.h"
+#include "sim/targets/hosted/hosted_run.h"
 #include "tools/squall/commands/program_runs.h"
 #include "tools/squall/commands/progress.h"
 #include "tools/squall/commands/replay_source.h"
@@ -137,6 +139,11 @@ class RunOutput {
     options.set_options = set_options_text(arguments_.settings);
     options.unchanged_name = arguments_.unchanged.name;
     options.with_answer = arguments_.is_top_level();
+    if (!arguments_.json && std::ranges::count(run_.result.differences, scenarios::DifferenceRemedy::run_on_kafka,
+                                               &scenarios::KnownDifference::remedy) > 0) {
+      if (const auto error = scenarios::find_unsupported_on_kafka(scenario_, run_.result.seed))
+        options.not_on_kafka = error->key;
+    }
     if (!arguments_.time.empty() && !wrote_bundle_) options.replay_options = "--time " + arguments_.time + " ";
     if (replay_target() != arguments_.bundle) options.replay_options += set_options_text(arguments_.settings);
     const bool lacks_date =

@@ -6,6 +6,7 @@
 #include "core/base/text.h"
 #include "reports/run/diagnosis.h"
 #include "reports/run/json.h"
+#include "reports/run/needed_faults_report.h"
 #include "sim/verdict/timeline.h"
 
 namespace squall::reports {
@@ -18,6 +19,10 @@ Json shrink_measure_json(const ShrinkMeasure& one) {
                        {"faults", one.faults},
                        {"nodes", one.size.nodes},
                        {"virtual_s", scenarios::seconds_json(one.at)}});
+}
+
+FailureNeeds needs_of(const scenarios::Shrunk& shrunk) {
+  return measured_needs(shrunk.scenario, shrunk.failure.firings, shrunk.needs_each_fault, shrunk.failure.seed);
 }
 
 }  // namespace
@@ -59,6 +64,8 @@ std::string shrink_text(const ShrinkOutcome& outcome) {
                          ? failure.check + " still fails\n"
                          : fmt::format("{} still fails, at {}: {}\n", failure.check, scenarios::show_time(Instant{failure.at}),
                                        printable(failure.what));
+  if (!outcome.shrunk.scenario.cluster.programs.empty())
+    text += fmt::format("  needs: {}\n", needs_text(needs_of(outcome.shrunk)));
   if (outcome.shrunk.scenario.component) {
     text = fmt::format("{} still fails: {}\n", failure.check, printable(failure.what));
     text += row("operations", outcome.before.size.operations, outcome.after.size.operations);
@@ -95,6 +102,7 @@ std::string shrink_json(const ShrinkOutcome& outcome, const std::string& bundle_
                             {"chain", event_chain_json(outcome.chain)}});
   if (!outcome.applications.is_null())
     json.add({{"time", outcome.applications["time"]}, {"diagnosis", outcome.applications["diagnosis"]}});
+  if (!outcome.shrunk.scenario.cluster.programs.empty()) json.add("needs", needs_json(needs_of(outcome.shrunk)));
   if (!bundle_file.empty()) json.add("bundle", bundle_file);
   return json.dump() + "\n";
 }

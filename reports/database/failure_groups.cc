@@ -55,8 +55,11 @@ std::vector<FailureGroup> group_failures(std::span<const RunRow> runs) {
   std::map<std::array<std::string, 4>, std::size_t> indexes;
   for (const RunRow& run : runs) {
     if (run.held()) continue;
+    // One code stands for all exceptions.
+    const bool has_own_code =
+        !run.code.empty() && run.check != "no_unexpected_exception" && run.check != "servers_keep_running";
     const auto [entry, is_new] = indexes.try_emplace(
-        {run.key.scenario, run.verdict, run.check, message_pattern(run.code.empty() ? run.what : run.code)}, groups.size());
+        {run.key.scenario, run.verdict, run.check, message_pattern(has_own_code ? run.code : run.what)}, groups.size());
     if (is_new) groups.emplace_back();
     groups[entry->second].push_back(&run);
   }

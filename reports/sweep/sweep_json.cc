@@ -44,6 +44,8 @@ std::string sweep_json(const SweepOutcome& outcome, const SweepFindings& finding
     }
     if (const auto bug = findings.programs.known_bugs.find(run->key.id); bug != findings.programs.known_bugs.end())
       one.add("resembles", bug->second);
+    if (const auto needs = findings.programs.needs.find(run->key.id); needs != findings.programs.needs.end())
+      one.add("needs", needs_json(needs->second));
     return one;
   };
   const auto failure_group = [&](const FailureGroup& group) { return failure_group_json(group, findings, reader); };

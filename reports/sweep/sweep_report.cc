@@ -33,6 +33,25 @@ std::string annotation_text(std::string_view text, std::string_view reserved) {
   return out;
 }
 
+// The runs of a group may resemble different bugs, or none.
+std::string needs_lines(const FailureGroup& group, const SweepFindings& findings) {
+  std::string text;
+  std::set<std::string> shown;
+  for (const RunRow* run : group) {
+    const auto found = findings.programs.needs.find(run->key.id);
+    if (found == findings.programs.needs.end()) continue;
+    const FailureNeeds& needs = found->second;
+    const bool repeats_another = needs.basis == FailureNeeds::Basis::similar_run &&
+                                 std::ranges::any_of(group, [&](const RunRow* one) { return one->key.seed == needs.seed; });
+    if (repeats_another || !shown.insert(needs_text(needs)).second) continue;
+    text +=
+        fmt::format("  {}needs: {}\n", run == group.front() ? "" : fmt::format("seed {} ", run->key.seed), needs_text(needs));
+    if (!needs.scenario_file.empty())
+      text += fmt::format("  reduced: {}\n", command_line(findings.program, "run", needs.scenario_file));
+  }
+  return text;
+}
+
 std::string failure_group_text(const FailureGroup& group, const SweepFindings& findings, Reader& reader, bool annotations) {
   std::string text;
   const RunRow& first = *group.front();
@@ -40,6 +59,7 @@ std::string failure_group_text(const FailureGroup& group, const SweepFindings& f
       fmt::format("{} {}: {} seed{} {}\n  {}: {}\n", counted(std::ssize(group), "run"),
                   first.inconclusive() ? "inconclusive" : "failed", printable(first.key.scenario), group.size() == 1 ? "" : "s",
                   seed_list(group), first.inconclusive() ? "reason" : printable(first.check), printable(first.what));
+  text += needs_lines(group, findings);
   if (first.inconclusive()) {
     for (const Json& gate : reader.rows("SELECT what FROM gate WHERE run = ?1 AND nth > 0", std::to_string(first.number))) {
       text += fmt::format("  reason: {}\n", printable(text_of(gate, "what")));

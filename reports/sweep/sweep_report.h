@@ -10,6 +10,7 @@
 
 #include "reports/database/failure_groups.h"
 #include "reports/database/reader.h"
+#include "reports/run/needed_faults_report.h"
 #include "sim/engine/faults/struck.h"
 
 namespace squall::reports {
@@ -79,6 +80,7 @@ struct SweptPrograms {
   std::map<std::pair<std::string, std::string>, std::uint64_t> unfired_faults{};  // runs, by scenario and fault
   std::map<std::string, SweptApplications> applications{};                        // by scenario
   std::map<std::string, std::string> known_bugs{};                                // that a failure resembles, by run id
+  std::map<std::string, FailureNeeds> needs{};                                    // of the failures of a search, by run id
   std::int64_t faults_checked = 0;
   std::int64_t episodes_checked = 0;
 };

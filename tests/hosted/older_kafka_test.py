@@ -1,4 +1,4 @@
-"""Clusters of Kafka 3.x."""
+"""Clusters of earlier Kafka releases."""
 
 import unittest
 
@@ -10,6 +10,34 @@ topic = [{ name = "t", replication = 2 }]
 workload = [{ produce = "t", rate = "10/s" }, { consume = "t" }]
 run = { duration = "10s" }
 """
+WITHOUT_FAULTS = """
+title = "No faults"
+topic = [{ name = "t", replication = 2 }, { name = "ledger", replication = 2 },
+         { name = "table", replication = 2, config = { cleanup.policy = "compact", segment.ms = 2000 } }]
+workload = [{ produce = "t", rate = "10/s" }, { consume = "t", group = "g" }, { transactions = "ledger", rate = "2/s" },
+            { table = "table", rate = "10/s", keys = "uniform(1, 5)" }]
+run = { duration = "8s" }
+[cluster]
+brokers = 2
+config = { offsets.topic.num.partitions = 1, transaction.state.log.num.partitions = 1, log.cleaner.backoff.ms = 1000 }
+"""
+
+
+class WithoutFaults(HostedTest):
+    def passes(self, versions, metadata="controllers = 1\ncombined = true"):
+        for version in versions.split():
+            with self.subTest(version):
+                result = self.run_on(kafka_release(version), WITHOUT_FAULTS + metadata)
+                self.assertEqual((result["server_evidence"]["failures"], result["server_evidence"]["exceptions"]), ([], []))
+
+    def test_kafka_3(self):
+        self.passes("3.4.1 3.5.2 3.6.2 3.7.1 3.8.0 3.9.1")
+
+    def test_kafka_3_with_zookeeper(self):
+        self.passes("3.4.1 3.9.1", "ensemble = 1")
+
+    def test_kafka_4(self):
+        self.passes("4.0.2 4.1.2 4.2.1 4.3.1 4.4.0")
 
 
 class Clusters(HostedTest):

@@ -96,6 +96,9 @@ class OnSquall(HostedTest):
         self.assertNotIn("check it on Kafka:", self.squall("run", self.scenario(SMALL)).stdout)
         self.assertRegex(self.squall("run", self.scenario(SMALL + jump), "--seed", 7).stdout,
                          r"\ncheck it on Kafka: \S+ run --seed 7 --target kafka-sim:4.4.0 \S*s.toml\n")
+        short = jump.replace("}]", '}, { name = "short", at = "1ms", short_io = { node = "broker.1", for = "1s" } }]')
+        self.assertIn('check it on Kafka, without fault "short" and whatever else kafka-sim rejects: ',
+                      self.squall("run", self.scenario(SMALL + short)).stdout)
 
     def test_a_clock_jump_may_time_a_transaction_out(self):
         result = self.run_on("squall-sim", """
@@ -110,6 +113,27 @@ class OnSquall(HostedTest):
             transaction.abort.timed.out.transaction.cleanup.interval.ms = 50
             """)
         self.assertGreater(result["impact"]["transactions"]["committed"], 0)
+
+
+class NeededFaults(HostedTest):
+    def search(self, *options):
+        """Its brokers cannot start a second time."""
+        target = self.wrapped('[ -e started ] && exit 7\n: > started\nexec $broker "$@"')
+        return self.squall("fuzz", "--target", target, "--focus", "replication", "--seeds", "1..1", "--out", "out", *options, code=1).stdout
+
+    def test_a_search_measures_the_fault_that_a_failure_needs(self):
+        (failure,) = json.loads(self.search("--json"))["failures"]
+        needs = failure["needs"]
+        (fault,) = needs["faults"]
+        self.assertEqual((needs["basis"], needs["seed"]), ("measured", 1))
+        self.assertIn(fault["kind"], ("crash", "restart", "power_cut"))
+        self.assertGreater(len(tomllib.loads((self.folder / failure["file"]).read_text())["fault"]), 7)
+        reduced = json.loads(self.squall("run", needs["file"], "--bundle", "reduced.json", "--json", code=1).stdout)
+        self.assertEqual(reduced["findings"][0]["check"], failure["check"])
+        self.assertRegex(self.squall("shrink", "reduced.json").stderr, rf"\n  needs: {fault['kind']} of \S+ at .* \(measured\)\n")
+
+    def test_a_search_says_if_it_has_not_measured_them(self):
+        self.assertRegex(self.search("--without", "needed-faults"), r"^1 run failed: .*\n  servers_keep_running: .*\n  needs: not measured")
 
 
 class OnKafka(HostedTest):

@@ -279,8 +279,7 @@ void add_fuzz_options(CLI::App& command, squall::tools::FuzzArguments& fuzz) {
   command
       .add_option("--without", fuzz.without,
                   "switch mechanisms off, to measure them: components, corpus, mutations, feature-time, "
-                  "held-messages, episodes or "
-                  "restart-comparison")
+                  "held-messages, episodes, upgrade, needed-faults or restart-comparison")
       ->delimiter(',');
   command.add_option("--corpus", fuzz.corpus, "with a budget, start from the runs in this file instead of the built-in corpus");
   command.add_option("--save-corpus", fuzz.save_corpus, "write a small set of runs that reaches the same probes to this file");

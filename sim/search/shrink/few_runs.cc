@@ -24,6 +24,27 @@ class FewRunsSearch {
       : best_{std::move(failing)}, trials_{trials}, needs_faults_{needs_faults}, on_step_{on_step} {}
 
   Shrunk run() && {
+    reduce_faults();
+    if (!scenario().faults.empty()) reduce_setup();
+    cut_thread_delays();
+    if (scenario().applications.empty()) {
+      reduce_load();
+      needs_faults_ = false;
+      remove_faults();  // the smaller scenario may need fewer
+    }
+    return result();
+  }
+
+  Shrunk run_on_faults() && {
+    reduce_faults();
+    remove_faults();
+    return result();
+  }
+
+ private:
+  using Candidates = std::vector<std::vector<Edit>>;
+
+  void reduce_faults() {
     // Firings refer to the faults of the frozen scenario, which has the same run.
     const Edit sampled{"sampled", [this](Scenario& one) { one = freeze(one, failure().seed); }};
     if (auto frozen = apply_edits(scenario(), failure(), std::span{&sampled, 1})) best_.scenario = std::move(*frozen);
@@ -32,15 +53,19 @@ class FewRunsSearch {
     remove_faults();
     while (adopt_any("fewer repetitions", separately(repeat_less(scenario(), failure())))) {
     }
-    if (!scenario().faults.empty()) reduce_setup();
-    cut_thread_delays();
-    if (scenario().applications.empty()) reduce_load();
-    best_.complete = !was_cut_short_ && trials_.spent() < 1;
-    return std::move(best_);
   }
 
- private:
-  using Candidates = std::vector<std::vector<Edit>>;
+  Shrunk result() {
+    best_.complete = !was_cut_short_ && trials_.spent() < 1;
+    const std::vector<std::size_t> fired = fired_faults();
+    best_.needs_each_fault = std::ranges::all_of(fired, [&](std::size_t index) {
+      std::vector<std::size_t> others = fired;
+      std::erase(others, index);
+      const std::optional<Scenario> without = apply_edits(scenario(), failure(), keep_only(others));
+      return without && passed_.contains(without->digest);
+    });
+    return std::move(best_);
+  }
 
   [[nodiscard]] const Scenario& scenario() const { return best_.scenario; }
   [[nodiscard]] const Failure& failure() const { return best_.failure; }
@@ -74,19 +99,23 @@ class FewRunsSearch {
     std::vector<Trial> trials;
     for (const std::vector<Edit>& edits : candidates) {
       std::optional<Scenario> smaller = apply_edits(scenario(), failure(), edits);
-      if (!smaller || (needs_faults_ && smaller->faults.empty()) || passed_.contains(smaller->digest)) continue;
+      if (!smaller || (needs_faults_ && smaller->faults.empty()) || passed_.contains(smaller->digest) ||
+          undecided_.contains(smaller->digest))
+        continue;
       if (std::ranges::any_of(trials, [&](const Trial& one) { return one.scenario.digest == smaller->digest; })) continue;
       if (has_time_for(*smaller)) trials.push_back({std::move(*smaller), failure().seed, std::nullopt});
     }
     if (trials.empty()) return false;
     if (on_step_) on_step_(step, best_);
+    const std::size_t undecided = trials_.undecided();
     std::vector<std::optional<Failure>> failures = trials_.run(trials, failure(), Trials::Wanted::first);
+    const bool are_decided = trials_.undecided() == undecided && trials_.spent() < 1;
     for (std::size_t at = 0; at < trials.size(); ++at) {
       if (std::optional<Failure>& found = failures[at]) {
         best_ = {std::move(trials[at].scenario), std::move(*found)};
         return true;
       }
-      passed_.insert(trials[at].scenario.digest);
+      (are_decided ? passed_ : undecided_).insert(trials[at].scenario.digest);
     }
     return false;
   }
@@ -114,7 +143,11 @@ class FewRunsSearch {
 
   [[nodiscard]] std::vector<std::int64_t> fired_episodes() const {
     std::set<std::int64_t> numbers;
-    for (const std::size_t index : fired_faults()) numbers.insert(episode_of(scenario().faults[index]));
+    // A run goes on after an exception.
+    for (const Firing& firing : failure().firings) {
+      if (firing.fault < scenario().faults.size() && (numbers.empty() || firing.at <= failure().under_way))
+        numbers.insert(episode_of(scenario().faults[firing.fault]));
+    }
     return {numbers.begin(), numbers.end()};
   }
 
@@ -331,7 +364,8 @@ class FewRunsSearch {
   bool was_cut_short_ = false;
   int runs_per_edit_ = 1;  // 2 if it needs a control
   const OnStep& on_step_;
-  std::set<std::string> passed_;  // digests
+  std::set<std::string> passed_;     // digests
+  std::set<std::string> undecided_;  // likewise, of trials that may have ended without a verdict
 };
 
 }  // namespace
@@ -347,6 +381,11 @@ std::optional<Scenario> without_any_fault(const Scenario& scenario) {
 Shrunk shrink_in_few_runs(Shrunk failing, Trials& trials, bool needs_faults,
                           const std::function<void(std::string_view, const Shrunk&)>& on_step) {
   return FewRunsSearch{std::move(failing), trials, needs_faults, on_step}.run();
+}
+
+Shrunk remove_needless_faults(Shrunk failing, Trials& trials,
+                              const std::function<void(std::string_view, const Shrunk&)>& on_step) {
+  return FewRunsSearch{std::move(failing), trials, false, on_step}.run_on_faults();
 }
 
 }  // namespace squall::scenarios

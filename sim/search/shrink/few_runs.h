@@ -16,6 +16,10 @@ namespace squall::scenarios {
 [[nodiscard]] Shrunk shrink_in_few_runs(Shrunk failing, Trials& trials, bool needs_faults,
                                         const std::function<void(std::string_view, const Shrunk&)>& on_step);
 
+// The first part of that, which changes only the faults.
+[[nodiscard]] Shrunk remove_needless_faults(Shrunk failing, Trials& trials,
+                                            const std::function<void(std::string_view, const Shrunk&)>& on_step);
+
 // Empty if the scenario has no faults.
 [[nodiscard]] std::optional<Scenario> without_any_fault(const Scenario& scenario);
 

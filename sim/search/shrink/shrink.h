@@ -37,12 +37,15 @@ class Trials {
   [[nodiscard]] virtual double spent() const = 0;
   // The share of the budget that this wall time is.
   [[nodiscard]] virtual double share_of(double /*seconds*/) const { return 0; }
+  // How many trials have ended without a verdict so far, for example because their process was killed.
+  [[nodiscard]] virtual std::size_t undecided() const { return 0; }
 };
 
 struct Shrunk {
   Scenario scenario;
-  Failure failure;        // of a run of `scenario`
-  bool complete = false;  // nothing more was found to leave out; else the time was over
+  Failure failure;                // of a run of `scenario`
+  bool complete = false;          // nothing more was found to leave out; else the time was over
+  bool needs_each_fault = false;  // a run without each has passed; only few_runs.h tests that
 };
 
 // `failure` is of a run of `scenario`. `on_step` is called with what is tried next; it may be empty.

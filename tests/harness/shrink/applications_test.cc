@@ -161,8 +161,10 @@ class PredicateTrials final : public Trials {
   [[nodiscard]] std::size_t batch_size() const override { return 1; }
   [[nodiscard]] double spent() const override { return 0; }
   Scenario shrunk(const Scenario& scenario) { return shrink(scenario, failure_of(scenario), *this, {}).scenario; }
+  [[nodiscard]] std::size_t undecided() const override { return deaths; }
 
   int runs = 0;
+  std::size_t deaths = 0;
 
  private:
   std::function<bool(const Scenario&)> fails_;
@@ -195,6 +197,20 @@ TEST(FewRuns, FindsOneFaultOfEightAndKeepsTheCluster) {
 TEST(FewRuns, KeepsTwoFaultsThatAreBothNeeded) {
   PredicateTrials trials{[](const Scenario& one) { return has_fault(one, "k2") && has_fault(one, "k7"); }};
   EXPECT_EQ(trials.shrunk(with_eight_kills()).faults.size(), 2U);
+}
+
+TEST(FewRuns, AFaultIsNeededOnlyIfARunWithoutItHasPassed) {
+  const Scenario scenario = with_eight_kills();
+  for (const bool dies : {false, true}) {
+    PredicateTrials trials{[&](const Scenario& one) {
+      if (dies && one.faults.size() == 1 && has_fault(one, "k7")) ++trials.deaths;
+      return has_fault(one, "k2") && has_fault(one, "k7");
+    }};
+    const Shrunk small = remove_needless_faults({scenario, PredicateTrials::failure_of(scenario)}, trials, {});
+    EXPECT_EQ(small.scenario.faults.size(), 2U);
+    EXPECT_EQ(small.scenario.run.duration, 100s);
+    EXPECT_EQ(small.needs_each_fault, !dies);
+  }
 }
 
 TEST(FewRuns, UndoesEditsWithWhichTheProgramFailsWithoutFaults) {

@@ -48,6 +48,7 @@ struct RunArguments {
   std::vector<scenarios::Branch> branches;
   scenarios::OnReached on_reached;                               // may branch the run off; empty: it does not
   std::function<void(const scenarios::ReachedState&)> on_state;  // as in RunnerOptions
+  std::function<void(const scenarios::Firing&)> on_fault;        // likewise, for a seed's first run
   std::function<void(scenarios::RunResult&)> on_end;             // may change the result before it is reported
   bool verify = false;
   bool json = false;

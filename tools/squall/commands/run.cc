@@ -266,6 +266,7 @@ class Session {
         std::_Exit(report(timed(end(what), stopwatch.seconds()), false));
       });
     };
+    if (is_first) options.on_fault = arguments_.on_fault;
     if (is_first && arguments_.on_reached) {
       options.on_reached = [&](std::uint64_t step, const std::vector<const ReachedPoint*>& points) {
         return stopwatch.around([&] { return arguments_.on_reached(step, points); });

@@ -217,9 +217,9 @@ void ProcessTrials::run_jobs(const std::vector<Job>& jobs, std::chrono::seconds 
     for (const EndedRun& one : children.wait(patience)) {
       under_way.erase(one.job.subject);
       if (!one.death.empty()) death_ = one.death;
-      if (const Json report = has_servers ? read_trial_report(one.output) : Json{}; report["error"].exists()) {
-        death_ = fmt::format("ended with an error ({})", report["error"].string().value_or(""));
-      }
+      const Json report = has_servers ? read_trial_report(one.output) : Json{};
+      if (report["error"].exists()) death_ = fmt::format("ended with an error ({})", report["error"].string().value_or(""));
+      if (!one.death.empty() || report["error"].exists()) ++undecided_;
       wanted = std::min(wanted, ended(one.job.subject, read_trial(one.output, one.job.seed)));
     }
   }

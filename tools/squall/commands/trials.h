@@ -48,6 +48,7 @@ class ProcessTrials final : public scenarios::Trials {
   [[nodiscard]] std::size_t batch_size() const override;
   [[nodiscard]] double spent() const override;
   [[nodiscard]] double share_of(double seconds) const override { return seconds / budget_.count(); }
+  [[nodiscard]] std::size_t undecided() const override { return undecided_; }
   [[nodiscard]] bool over() const { return spent() >= 1; }
 
   // The failure of one whole run, which may take long; nothing if it holds, or `death` says how its process ended instead.
@@ -77,6 +78,7 @@ class ProcessTrials final : public scenarios::Trials {
   std::function<void()> on_wait_;
   const volatile std::sig_atomic_t* stop_ = nullptr;
   std::size_t runs_ = 0;
+  std::size_t undecided_ = 0;
   std::string death_;
 };
 

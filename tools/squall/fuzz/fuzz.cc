@@ -31,7 +31,7 @@ namespace {
 // Release 0.3.0 had continuations, so their name is still accepted.
 constexpr auto fuzz_mechanisms =
     std::to_array<std::string_view>({"components", "corpus", "continuations", "mutations", "feature-time", "held-messages",
-                                     "restart-comparison", "episodes", "upgrade"});
+                                     "restart-comparison", "episodes", "upgrade", "needed-faults"});
 constexpr std::uintmax_t corpus_bytes_max = 16U << 20U;
 constexpr std::uint64_t last_fuzz_seed = INT64_MAX;  // a scenario file cannot name a greater one
 
@@ -166,6 +166,7 @@ int fuzz_programs(const FuzzArguments& arguments, SweepSettings& settings, Shard
   if (const auto prepared = prepare_server_programs(sweep, settings); !prepared)
     return complain(printable(prepared.error()), sweep.json, exit_usage);
   settings.scenarios = std::move(groups);
+  settings.measures_needed_faults = std::ranges::count(arguments.without, "needed-faults") == 0;
   for (SweepScenario& group : settings.scenarios) {
     std::erase_if(group.scenario.swarm->kinds, [](scenarios::FaultKind kind) { return !reaches_hosted_servers(kind); });
     group.scenario = programs.target().applied_to(std::move(group.scenario));

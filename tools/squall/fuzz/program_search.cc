@@ -108,7 +108,7 @@ std::expected<std::optional<PlannedRun>, std::string> ProgramSearch::next(const 
   if (settings_.cpu_budget)
     left = std::min(left, (*settings_.cpu_budget - cpu_time_with_children()) / static_cast<double>(settings_.jobs));
   const std::size_t feature = feature_time_ ? feature_time_->next() : 0;
-  const auto generated = source_.generate(seed, left, feature_time_ ? feature_time_->feature(feature) : "");
+  const auto generated = source_.generate(seed, left - reserved_, feature_time_ ? feature_time_->feature(feature) : "");
   if (!generated) return std::unexpected(generated.error());
   auto scenario = scenarios::parse_scenario(generated->text, generated->name, generated->name);
   if (!scenario)
@@ -122,6 +122,7 @@ std::expected<std::optional<PlannedRun>, std::string> ProgramSearch::next(const 
 }
 
 void ProgramSearch::ended(const PlannedRun& run, const RunFeedback& feedback) {
+  reserved_ = std::max(reserved_, feedback.reserved);
   if (feature_time_) feature_time_->ended(run.ticket, feedback.wall, feedback.new_items.size());
 }
 

@@ -55,6 +55,7 @@ class ProgramSearch final : public RunSource {
   const SweepSettings& settings_;
   std::chrono::steady_clock::time_point begun_ = std::chrono::steady_clock::now();
   std::uint64_t seeds_used_ = 0;
+  std::chrono::duration<double> reserved_{};
   std::optional<ProgramFeatureTime> feature_time_;
 };
 

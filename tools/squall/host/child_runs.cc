@@ -69,13 +69,14 @@ std::string death_of(int status) {
 
 void end_with_parent() { ::prctl(PR_SET_PDEATHSIG, SIGKILL); }
 
-ChildRuns::~ChildRuns() {
+void ChildRuns::stop() {
   for (Child& child : children_) {
     ::kill(child.process, SIGKILL);
     while (::waitpid(child.process, nullptr, 0) < 0 && errno == EINTR) {
     }
     ::close(child.line);
   }
+  children_.clear();
 }
 
 bool ChildRuns::start(const ChildJob& job) {

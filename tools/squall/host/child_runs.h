@@ -57,12 +57,14 @@ class ChildRuns {
   // busy the machine is.
   ChildRuns(std::chrono::seconds limit, std::size_t runs_each, Body body)
       : limit_{limit}, runs_each_{runs_each}, body_{std::move(body)} {}
-  ~ChildRuns();
+  ~ChildRuns() { stop(); }
   ChildRuns(const ChildRuns&) = delete;
   ChildRuns& operator=(const ChildRuns&) = delete;
 
   // False if the system has no room for one more process.
   [[nodiscard]] bool start(const ChildJob& job);
+  // Kills the processes that are left.
+  void stop();
   [[nodiscard]] std::size_t running() const;
   // The CPU time of this process and all its children, including those that have exited.
   [[nodiscard]] std::chrono::duration<double> cpu_time() const;

@@ -16,6 +16,7 @@
 #include "sim/targets/process/target_choice.h"
 #include "sim/targets/sim/error_census.h"
 #include "tools/squall/sweep/sweep_results.h"
+#include "tools/squall/sweep/tagged_line.h"
 
 namespace squall::tools {
 namespace {
@@ -25,16 +26,6 @@ constexpr std::string_view baseline_tag = "baseline ";
 constexpr std::uint64_t baseline_seed_limit = 1'000'000;
 
 Json parsed_or_null(std::string_view text) { return Json::parse(text, {.replace_invalid_utf8 = true}).value_or(Json{}); }
-
-// Null if `output` has no such line.
-Json take_tagged_line(std::string& output, std::string_view tag) {
-  const std::size_t start = ('\n' + output).find('\n' + std::string{tag});
-  const std::size_t end = output.find('\n', start);
-  if (end == std::string::npos) return {};
-  Json value = parsed_or_null(std::string_view{output}.substr(start + tag.size(), end - start - tag.size()));
-  output.erase(start, end + 1 - start);
-  return value;
-}
 
 int run_counting_errors(const RunArguments& run) {
   // The run that creates a class archive must not be the one that is counted. `run_command` reports any error.

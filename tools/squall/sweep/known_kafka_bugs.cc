@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <ranges>
+#include <utility>
 #include <vector>
 
 #include "sim/runner/cluster_episodes.h"
@@ -29,6 +30,21 @@ constexpr auto known_kafka_bugs = std::to_array<KnownKafkaBug>({
     {"a truncated replica skips a voter change", "Truncating to offset", "metadata_state_committed", "snapshot_voters"},
 });
 
+// From the reproducers of docs/reference/bugs-found.md.
+constexpr auto known_triggers = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"log recovery deletes intact segments", "a start on a full or failing disk, after an unclean shutdown"},
+    {"a partition without a leader gets no marker", "a partition without a leader while its transaction ends"},
+    {"a cleared ELR leaves a partition offline", "a change of min.insync.replicas while the last in-sync replica is fenced"},
+    {"retention deletes a new segment after a power cut", "a power cut soon after a flushed segment has rolled"},
+    {"a truncated replica skips a voter change", "a controller election that truncates a log, and then a voter change"},
+    {"a full index stops a follower", "a small segment.index.bytes, and a follower that catches up, as after a restart"},
+    {"log recovery overfills an index", "a small segment.index.bytes, and an unclean shutdown"},
+    {"the cleaner overfills an index", "no fault, but a small segment.index.bytes on a compacted topic"},
+    {"a removed voter's late response kills the leader", "the removal of a voter whose response is delayed"},
+    {"a cancelled move between disks throws", "a cancelled move between log directories"},
+    {"a cancelled move races with its copy", "a cancelled move between log directories"},
+});
+
 }  // namespace
 
 std::string_view resembled_kafka_bug(JsonView report) {
@@ -50,6 +66,11 @@ std::string_view resembled_kafka_bug(JsonView report) {
     }
   }
   return {};
+}
+
+std::string_view trigger_of_kafka_bug(std::string_view bug) {
+  const auto* const found = std::ranges::find(known_triggers, bug, [](const auto& one) { return one.first; });
+  return found == known_triggers.end() ? "" : found->second;
 }
 
 }  // namespace squall::tools

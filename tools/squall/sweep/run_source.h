@@ -27,6 +27,7 @@ struct RunFeedback {
   RunCoverage coverage{};
   bool passed = false;
   std::vector<CoveredItem> new_items{};
+  std::chrono::duration<double> reserved{};  // the wall time at the end of the budget that is not for new runs
 };
 
 class RunSource {

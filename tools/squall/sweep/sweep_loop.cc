@@ -39,6 +39,8 @@
 #include "tools/squall/sweep/compiler_counters.h"
 #include "tools/squall/sweep/differential.h"
 #include "tools/squall/sweep/explorer.h"
+#include "tools/squall/sweep/failure_line.h"
+#include "tools/squall/sweep/needed_fault_search.h"
 #include "tools/squall/sweep/result_trimmer.h"
 #include "tools/squall/sweep/sweep_findings.h"
 #include "tools/squall/sweep/sweep_jobs.h"
@@ -74,6 +76,7 @@ using Clock = std::chrono::steady_clock;
 using Seconds = std::chrono::duration<double>;
 
 constexpr std::chrono::seconds commit_every{1};
+constexpr double cpu_overrun = 1.07;  // of a search on server programs
 
 volatile std::sig_atomic_t interrupted = 0;
 
@@ -109,8 +112,7 @@ class Sweep {
       : arguments_{arguments},
         settings_{settings},
         source_{source},
-        results_{std::move(results), arguments.timelines, settings.generated},
-        shows_progress_{!arguments.json} {
+        results_{std::move(results), arguments.timelines, settings.generated} {
     if (arguments.explore) explorer_.emplace();
     if (!arguments.against.empty()) differential_.emplace(arguments);
   }
@@ -146,20 +148,33 @@ class Sweep {
   }
   [[nodiscard]] Seconds elapsed() const { return Clock::now() - begun_; }
   [[nodiscard]] bool is_out_of_time() const {
-    return (settings_.budget && elapsed() >= *settings_.budget) ||
-           (settings_.cpu_budget && cpu_time() >= *settings_.cpu_budget);
+    return (settings_.budget && elapsed() + needed_faults_.reserve(*settings_.budget, settings_.jobs) >= *settings_.budget) ||
+           (settings_.cpu_budget && cpu_time() + needed_faults_.reserve(*settings_.cpu_budget, 1) >= *settings_.cpu_budget);
+  }
+  // As wall time, with all jobs busy.
+  [[nodiscard]] Seconds reserved_time() const {
+    if (!settings_.cpu_budget) return needed_faults_.reserve(settings_.budget.value_or(Seconds{}), settings_.jobs);
+    return needed_faults_.reserve(*settings_.cpu_budget, 1) / static_cast<double>(settings_.jobs);
   }
   [[nodiscard]] Seconds cpu_time() const { return keeps_failures() ? cpu_time_with_children() : children_.cpu_time(); }
   // A generated run on server programs can take minutes. The first one always finishes, so that the search has a result.
   [[nodiscard]] bool abandons_runs() {
-    if (!keeps_failures() || !settings_.cpu_budget || results_.ended() == 0) return false;
-    if (Clock::now() < next_cpu_reading_) return false;
-    const Seconds left = *settings_.cpu_budget * 1.07 - cpu_time();
-    next_cpu_reading_ = Clock::now() + std::chrono::duration_cast<Clock::duration>(left / (2 * settings_.jobs));
-    if (left > Seconds{}) return false;
+    if (!keeps_failures() || results_.ended() == 0 || !(uses_reserved_wall_time() || exceeds_cpu_budget())) return false;
     for (const auto& [job, one] : running_)
-      fmt::print(stderr, "seed {} is not checked, because the CPU budget ended its run\n", one.run.seed);
+      fmt::print(stderr, "seed {} is not checked, because the {}budget ended its run\n", one.run.seed,
+                 settings_.cpu_budget ? "CPU " : "");
     return true;
+  }
+  [[nodiscard]] bool uses_reserved_wall_time() const {
+    const Seconds reserve = needed_faults_.reserve(settings_.budget.value_or(Seconds{}), settings_.jobs);
+    return reserve > Seconds{} && elapsed() + reserve >= settings_.budget;
+  }
+  [[nodiscard]] bool exceeds_cpu_budget() {
+    if (!settings_.cpu_budget) return false;
+    if (Clock::now() < next_cpu_reading_) return false;
+    const Seconds left = *settings_.cpu_budget * cpu_overrun - needed_faults_.reserve(*settings_.cpu_budget, 1) - cpu_time();
+    next_cpu_reading_ = Clock::now() + std::chrono::duration_cast<Clock::duration>(left / (2 * settings_.jobs));
+    return left <= Seconds{};
   }
   // Each variant has a limit of its own, so that one variant's failures leave the others' results complete.
   [[nodiscard]] bool hit_failure_limit(const SweepScenario& one) const {
@@ -249,14 +264,24 @@ class Sweep {
     fmt::print(stderr, "found a failure: {}\n", printable(path));
   }
 
+  void note_failure(const PlannedRun& run, scenarios::Failure failure) {
+    const reports::RunKey key = key_of(run);
+    const auto& known = results_.programs().known_bugs;
+    needed_faults_.add(key.id, {arguments_, key}, {scenario_of(run), std::move(failure)},
+                       known.contains(key.id) ? known.at(key.id) : "");
+  }
+
   void take(EndedRun ended) {
     const Running running = std::move(running_.extract({ended.job.subject, ended.job.seed, ended.job.input}).mapped());
     RunFeedback feedback{.coverage = take_coverage(ended.output)};
+    auto failure = take_failure_line(ended.output);
     if (const auto saved = save_files(running.run, ended); !saved) cannot_start_ = saved.error();
     const std::uint64_t not_passed = results_.failed() + results_.skipped();
     const std::size_t earlier = results_.runs().size();
     results_.take(scenario_of(running.run), key_of(running.run), std::move(ended));
     for (const reports::RunRow& row : std::span{results_.runs()}.subspan(earlier)) write_failure(running.run, row);
+    if (failure) note_failure(running.run, *std::move(failure));
+    feedback.reserved = reserved_time();
     feedback.wall = Clock::now() - running.begun;
     feedback.passed = results_.failed() + results_.skipped() == not_passed;
     // A probe that only a component search has reached is still new for a cluster.
@@ -280,7 +305,11 @@ class Sweep {
     run.target = arguments_.target;
     run.keep = arguments_.keep;
     run.on_state = [&coverage](const scenarios::ReachedState& state) { coverage.state(state); };
+    std::vector<scenarios::Firing> firings;
+    std::string failure;
+    if (keeps_failures()) run.on_fault = [&firings](const scenarios::Firing& firing) { firings.push_back(firing); };
     run.on_end = [&](scenarios::RunResult& result) {
+      if (keeps_failures() && result.hosted) failure = failure_line(*run.loaded, result, firings);
       coverage.ended(result.events);
       if (result.hosted) {
         for (const std::uint64_t seen : result.hosted->evidence.observations) coverage.state({.number = seen});
@@ -292,7 +321,7 @@ class Sweep {
     const auto folder = [&] { return RunFolder{arguments_, key_of(running_.at({job.subject, job.seed, job.input}).run)}; };
     if (keeps_failures() && run.keep.empty()) run.keep = folder().servers();
     const int code = differential_ ? differential_->run_both_sides(run, folder()) : run_command(run);
-    fmt::print("{}", coverage.line(counters.reached()));
+    fmt::print("{}{}", failure, coverage.line(counters.reached()));
     if (explorer_ && explorer_->is_branch()) {
       std::fflush(stdout);
       std::_Exit(code);
@@ -332,14 +361,14 @@ class Sweep {
   }
 
   void progress() {
-    if (!shows_progress_ || !is_status_due()) return;
+    if (!settings_.shows_progress || !is_status_due()) return;
     const std::optional<std::uint64_t> total = source_.total();
     // There is no rate until a new run has ended.
     const double rate = runs_a_second();
     double more = total && rate > 0 ? static_cast<double>(left()) / rate : HUGE_VAL;
     if (settings_.budget) more = std::min(more, (*settings_.budget - elapsed()).count());
     if (settings_.cpu_budget) {
-      more = std::min(more, (*settings_.cpu_budget - children_.cpu_time()).count() / static_cast<double>(settings_.jobs));
+      more = std::min(more, (*settings_.cpu_budget - cpu_time()).count() / static_cast<double>(settings_.jobs));
     }
     std::string text =
         fmt::format("{}{} runs, {} failed", results_.ended(), total ? fmt::format(" of {}", *total) : "", results_.failed());
@@ -350,30 +379,43 @@ class Sweep {
     show_status(text);
   }
 
+  // Uses what is left of the budget, and adds its own time to `outcome`.
+  std::map<std::string, reports::FailureNeeds> find_needed_faults(reports::SweepOutcome& outcome) {
+    constexpr Seconds no_limit = std::chrono::days{1};
+    children_.stop();
+    const Seconds wall = settings_.budget.value_or(no_limit) - elapsed();
+    const Seconds cpu = settings_.cpu_budget.value_or(no_limit) * cpu_overrun - outcome.cpu;
+    auto needs = needed_faults_.run(error().empty() ? wall : Seconds{}, cpu, interrupted);
+    outcome.wall = elapsed();
+    outcome.cpu += needed_faults_.cpu_time_used();
+    return needs;
+  }
+
   // What was found is told whatever else went wrong.
   int report() {
     std::ranges::sort(results_.runs(), {},
                       [](const reports::RunRow& one) { return std::tie(one.key.scenario, one.key.seed, one.key.id); });
-    const reports::SweepOutcome outcome{.runs = results_.runs(),
-                                        .scenarios = settings_.scenarios.size(),
-                                        .branches = results_.runs().size() + results_.skipped() - results_.ended(),
-                                        .known = results_.known(),
-                                        .verified = verified_,
-                                        .left = left(),
-                                        .reached = reports::reached_of(results_.database()),
-                                        .reach_wanted = settings_.reach,
-                                        .faults = ledger_of(results_.database(), settings_.scenarios),
-                                        .wall = elapsed(),
-                                        .runs_a_second = runs_a_second(),
-                                        .interrupted = interrupted != 0,
-                                        .generated = settings_.generated,
-                                        .inconclusive = results_.skipped(),
-                                        .inconclusive_clusters = results_.skipped_clusters(),
-                                        .states = counts_.states(),
-                                        .cpu = cpu_time(),
-                                        .aborted = source_failed_};
+    reports::SweepOutcome outcome{.runs = results_.runs(),
+                                  .scenarios = settings_.scenarios.size(),
+                                  .branches = results_.runs().size() + results_.skipped() - results_.ended(),
+                                  .known = results_.known(),
+                                  .verified = verified_,
+                                  .left = left(),
+                                  .reached = reports::reached_of(results_.database()),
+                                  .reach_wanted = settings_.reach,
+                                  .faults = ledger_of(results_.database(), settings_.scenarios),
+                                  .wall = elapsed(),
+                                  .runs_a_second = runs_a_second(),
+                                  .interrupted = interrupted != 0,
+                                  .generated = settings_.generated,
+                                  .inconclusive = results_.skipped(),
+                                  .inconclusive_clusters = results_.skipped_clusters(),
+                                  .states = counts_.states(),
+                                  .cpu = cpu_time(),
+                                  .aborted = source_failed_};
     collector_.collect();
     reports::SweepFindings findings = collector_.findings();
+    if (keeps_failures()) findings.programs.needs = find_needed_faults(outcome);
     if (differential_) findings.differences = differential_->differences().to_json();
     const reports::SweepTextOptions options{.varied = !arguments_.vary.empty(),
                                             .fault_statistics = arguments_.faults,
@@ -417,7 +459,7 @@ class Sweep {
   CoverageCounts counts_;
   bool source_failed_ = false;
   std::uint64_t verified_ = 0;
-  bool shows_progress_;
+  NeededFaultSearch needed_faults_{settings_};
   std::string cannot_start_;
   Clock::time_point begun_ = Clock::now();
   Clock::time_point committed_ = begun_;
@@ -439,6 +481,7 @@ std::expected<SweepSettings, std::string> common_sweep_settings(const SweepArgum
   const auto reach = scenarios::parse_quantity(arguments.reach, scenarios::Unit::probability);
   if (!reach) return std::unexpected("--reach: " + reach.error());
   settings.reach = *reach;
+  settings.shows_progress = !arguments.json;
   const auto budget = parse_budget("--budget", arguments.budget);
   if (!budget) return std::unexpected(budget.error());
   settings.budget = *budget;

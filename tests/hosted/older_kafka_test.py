@@ -56,6 +56,10 @@ fault = [{ at = "1s", crash = { node = "broker.2" } }]
 """)
         self.assertEqual(result["server_evidence"]["failures"], [])
 
+    def test_a_search_gives_tiered_storage_one_disk(self):
+        for seed in range(887000001, 887000021):
+            self.assertNotIn("\ndisks = 2", self.squall("fuzz", "--target", "kafka-sim:3.7.0", "--focus", "tiered", "--show", seed).stdout)
+
     def test_a_search_leaves_out_newer_topic_settings(self):
         shown = [self.squall("fuzz", "--target", kafka_release(version), "--show", 856093510).stdout for version in ("3.5.1", "3.9.1")]
         self.assertEqual(["compression.lz4.level" in text for text in shown], [False, True])

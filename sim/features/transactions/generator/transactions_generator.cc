@@ -162,7 +162,9 @@ void add_delayed_requests(Draft& draft, bool has_version_2, const Choices& choic
 void add_participant_failures(Draft& draft, const Choices& choices) {
   if (draft.calm || draft.brokers < 2 || !choices.percent("present", 45)) return;
   // A broker whose only disk fails stops without a response.
-  if (draft.disks == 1 && draft.focus == Focus::transactions) draft.cluster.number("disks", draft.disks = 2);
+  // The topology of server programs has only the disks that their release supports.
+  if (draft.disks == 1 && draft.focus == Focus::transactions && draft.can_inspect_servers)
+    draft.cluster.number("disks", draft.disks = 2);
   for (std::uint64_t number = 1; number <= 3; ++number) {
     const Choices own = choices.in("failure", number);
     const std::string_view action =

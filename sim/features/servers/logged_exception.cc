@@ -31,6 +31,13 @@ bool has_any_part(std::string_view text, std::span<const std::string_view> parts
   return std::ranges::any_of(parts, [text](std::string_view part) { return text.contains(part); });
 }
 
+// These methods log the exception and go on: the file was removed meanwhile, or an index was never opened.
+bool expects_missing_file(std::string_view frame) {
+  constexpr auto methods =
+      std::to_array<std::string_view>({"writeIfDirExists", "flushFileIfExists", "LazyIndex$IndexFile.renameTo"});
+  return has_any_part(frame, methods);
+}
+
 // A frame of the JDK starts with its module.
 bool is_runtime_frame(std::string_view frame) {
   return frame.starts_with("java.") || frame.starts_with("jdk.") || frame.starts_with("sun.") || frame.starts_with("scala.");
@@ -76,9 +83,8 @@ ExceptionKind LoggedException::kind() const {
     if (has_any_part(type, routine_exception_types)) return ExceptionKind::routine;
     return std::ranges::any_of(wrappers, is_storage_wrapper) ? ExceptionKind::storage : ExceptionKind::defect;
   }
-  // Kafka writes this checkpoint in the background, and expects that the partition may have been removed meanwhile.
   const bool is_missing_file = type.ends_with(".NoSuchFileException") || type.ends_with(".FileNotFoundException");
-  if (is_missing_file && passes_through("writeIfDirExists")) return ExceptionKind::routine;
+  if (is_missing_file && std::ranges::any_of(frames, expects_missing_file)) return ExceptionKind::routine;
   const auto caller = std::ranges::find_if_not(frames, is_runtime_frame);
   const auto uses_socket = [](const std::string& one) { return has_any_part(one, socket_frames); };
   const bool is_of_socket = std::any_of(frames.begin(), caller == frames.end() ? caller : caller + 1, uses_socket);

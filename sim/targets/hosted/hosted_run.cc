@@ -107,7 +107,7 @@ void add_unused_kafka_settings(const ClusterSpec& cluster, const ProgramSet& pro
 bool has_hung(const ClusterRun& run) {
   const std::vector<Finding>& findings = run.checks.findings();
   const CheckInfo* const check = findings.empty() ? nullptr : find_check(findings.front().check);
-  return check != nullptr && check->kind == CheckKind::liveness &&
+  return check != nullptr && (check->kind == CheckKind::liveness || findings.front().code == "no_exit") &&
          std::ranges::count(findings, "nothing_asserts", &Finding::check) == 0;
 }
 

@@ -135,6 +135,25 @@ TEST(OutsideWaiver, candidacy_resumed) {
   EXPECT_THAT(violations_of_invalid_vote("crash", 4, false), HasSubstr("INVALID_REQUEST"));
 }
 
+// The first server logs an expired session, and `later` gets a request that fails.
+std::string violations_after_lost_session(const std::string& faults, milliseconds later) {
+  AuditedRun test{{.faults = faults}};
+  test.responses.lost_zookeeper_session(0);
+  test.pass(later);
+  test.exchange(protocol::BrokerHeartbeatRequest{},
+                {.error_code = std::to_underlying(protocol::ErrorCode::unknown_server_error)});
+  return test.violations();
+}
+
+constexpr const char* early_pause = "[[fault]]\nat = '100ms'\npause = { node = 'broker.2', for = '100ms' }";
+
+TEST(InsideWaiver, zookeeper_session_lost) { EXPECT_EQ(violations_after_lost_session(early_pause, {}), ""); }
+
+TEST(OutsideWaiver, zookeeper_session_lost) {
+  EXPECT_THAT(violations_after_lost_session(early_pause, milliseconds{1}), HasSubstr("UNKNOWN_SERVER_ERROR"));
+  EXPECT_THAT(violations_after_lost_session("", {}), HasSubstr("UNKNOWN_SERVER_ERROR"));
+}
+
 TEST_F(ProgramAudits, AControllerRejectsAnOldBrokerEpoch) {
   epochs.registered(NodeId{2}, 40, 0);
   protocol::BrokerHeartbeatRequest request;

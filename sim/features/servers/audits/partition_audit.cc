@@ -1,5 +1,7 @@
 #include "sim/features/servers/audits/partition_audit.h"
 
+#include <algorithm>
+
 #include "raft/metadata/metadata_topic.h"
 #include "sim/features/replication/nodes/replication_invariants.h"
 #include "sim/features/servers/segment_files.h"
@@ -18,9 +20,9 @@ void PartitionAudit::appended(const SegmentAppend& append) {
   subject.server = server->plan->id;
   const Check check{scope_.checks, logs_never_diverge_check};
   if (append.follows->epoch == batch.previous->epoch) return check.pass("append", subject);
-  // The follower may have dropped that batch, and started its log again here.
+  // The follower may have truncated that batch, and go on at the log start or after a gap that the cleaner has left.
   const auto files = SegmentFiles::read(scope_.cluster, *server, append.log);
-  if (!files || files->batches().empty() || files->start() >= batch.base) return;
+  if (!files || std::ranges::count(files->batches(), batch.base, &StoredBatch::end) == 0) return;
   check.fail(
       "append", subject,
       fmt::format(

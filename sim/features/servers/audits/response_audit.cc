@@ -91,6 +91,14 @@ bool ResponseAudit::is_permitted(const Exchange& exchange, const ResponsePart& e
     scope_.checks.waivers().open(candidacy_resumed_waiver, {.node = candidate}, {cluster.now(), candidate + " has restarted"});
     return responses_.skips("resumed_candidacy", {.node = candidate});
   }
+  if (const auto lost = sessions_lost_.find(exchange.server); error.code == unknown_server_error &&
+                                                              lost != sessions_lost_.end() && lost->second >= exchange.sent &&
+                                                              !faults.injected_kinds().empty()) {
+    const Subject server{.server = cluster.server_at(exchange.server)->plan->id};
+    scope_.checks.waivers().open(zookeeper_session_lost_waiver, server,
+                                 {lost->second, "its ZooKeeper session expired after a fault"});
+    return responses_.skips("without_zookeeper", server);
+  }
   if (cluster.plan.security && is_denial(error.code)) return true;
   if (is_coordinator_outcome(exchange.api, error.code, !read_request_head(exchange).transactional_id.empty())) return true;
   // A compacted topic rejects records without a key.

@@ -22,6 +22,9 @@ inline const WaiverRule fetch_above_high_watermark_waiver{
 inline const WaiverRule candidacy_resumed_waiver{
     "candidacy_resumed", WaiverBasis::fault, "responses_valid/resumed_candidacy",
     "Kafka restarts as a candidate in an election that it has lost, and its Vote is then an invalid request"};
+inline const WaiverRule zookeeper_session_lost_waiver{
+    "zookeeper_session_lost", WaiverBasis::fault, "responses_valid/without_zookeeper",
+    "Kafka has no error code for a request during which its ZooKeeper session has expired"};
 
 class ResponseAudit final : public ExchangeListener {
  public:
@@ -30,6 +33,7 @@ class ResponseAudit final : public ExchangeListener {
 
   void appended(const SegmentAppend& append);
   void sample();
+  void lost_zookeeper_session(NodeIndex server) { sessions_lost_[server] = scope_.cluster.now(); }
 
   void answered(const Exchange& exchange) override;
   void abandoned(const Exchange& /*exchange*/) override {}
@@ -56,6 +60,7 @@ class ResponseAudit final : public ExchangeListener {
   std::map<std::pair<NodeIndex, std::int32_t>, std::int32_t> votes_;           // the candidate, by voter and epoch
   std::map<std::pair<NodeIndex, NodeIndex>, EarlyFetches> early_fetches_;      // by client and server
   std::map<std::pair<std::string, std::int32_t>, LeaderEpoch> leader_epochs_;  // at the last sample
+  std::map<NodeIndex, Instant> sessions_lost_;                                 // the last time
   std::map<NodeId, Instant> lagging_until_;                                    // the leaders whose high watermarks may lag
 };
 

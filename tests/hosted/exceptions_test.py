@@ -49,6 +49,8 @@ class Logs(HostedTest):
         self.assertEqual(self.run_on(self.logging(trace(error, "kafka.Log.append")), BASE)["server_evidence"]["exceptions"], [])
         uncaught = trace(error, "kafka.Log.append", message="ERROR KafkaScheduler - Uncaught exception in scheduled task 'flush'")
         self.assertEqual(self.run_on(self.logging(uncaught), BASE, code=1)["findings"][0]["code"], "uncaught")
+        skipped = trace(error, "kafka.Log.create", message="ERROR LoggingFaultHandler - Encountered metadata publishing fault: topics")
+        self.assertEqual(self.run_on(self.logging(skipped), BASE, code=1)["findings"][0]["code"], "unexpected")
 
     def test_an_io_exception_is_routine_only_on_a_socket(self):
         for method, code in (("org.apache.kafka.common.network.Selector.poll", 0), ("kafka.Log.flush", 1)):
@@ -56,8 +58,9 @@ class Logs(HostedTest):
             self.assertEqual(len(result["server_evidence"]["exceptions"]), code)
 
     def test_a_missing_file_is_routine_only_where_kafka_expects_it(self):
-        for method, code in (("writeIfDirExists", 0), ("write", 1)):
-            logged = trace("java.nio.file.NoSuchFileException: t-0", f"kafka.CheckpointFile.{method}")
+        for method, code in (("CheckpointFile.writeIfDirExists", 0), ("Utils.flushFileIfExists", 0), ("LazyIndex$IndexFile.renameTo", 0),
+                             ("CheckpointFile.write", 1)):
+            logged = trace("java.nio.file.NoSuchFileException: t-0", f"kafka.{method}")
             self.assertEqual(len(self.run_on(self.logging(logged), BASE, code=code)["server_evidence"]["exceptions"]), code)
 
     def test_a_disk_fault_explains_only_the_error_code_on_another_server(self):

@@ -334,18 +334,24 @@ void list_declared_topics(const Cluster& cluster, MetadataDurable& metadata, run
     return std::ranges::count(cluster.plan.topics, topic.name, &TopicPlan::name) > 0 &&
            cluster.view().partition(topic.name, static_cast<std::int32_t>(topic.partitions.size())).has_value();
   };
-  if (listed && std::ranges::any_of(*listed, lacks_a_partition)) {
+  // An admin workload may have stopped long ago. In the simulator, each server's metadata is inspected instead.
+  std::vector<std::string> topics =
+      cluster.target.server_programs() != nullptr ? metadata.known_topics() : std::vector<std::string>{};
+  std::erase_if(topics,
+                [&](const std::string& name) { return std::ranges::count(cluster.plan.topics, name, &TopicPlan::name) > 0; });
+  if (listed && (!topics.empty() || std::ranges::any_of(*listed, lacks_a_partition))) {
     const std::optional<Offset> end = cluster.metadata_written();
     while (end && !cluster.brokers_have_heard(*end) && world.now() < patience) world.sleep_until(world.now() + rest);
     listed = admin.list_topics(deadline);
   }
   if (listed) {
-    for (const TopicPlan& topic : cluster.plan.topics) {
-      if (cluster.plan.is_outside_topic(topic.name)) continue;
-      const auto found = std::ranges::find(*listed, topic.name, &client::TopicInfo::name);
+    for (const TopicPlan& topic : cluster.plan.topics) topics.push_back(topic.name);
+    for (const std::string& topic : topics) {
+      if (cluster.plan.is_outside_topic(topic)) continue;
+      const auto found = std::ranges::find(*listed, topic, &client::TopicInfo::name);
       std::optional<std::int32_t> partitions;
       if (found != listed->end()) partitions = static_cast<std::int32_t>(found->partitions.size());
-      metadata.listed(topic.name, partitions, cluster.now());
+      metadata.listed(topic, partitions, cluster.now());
     }
   }
   admin.close();

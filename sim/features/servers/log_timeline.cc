@@ -33,6 +33,7 @@ constexpr auto incident_phrases = std::to_array<IncidentPhrase>({
     {"no clean shutdown file was found", EventClass::node},
     {"Found invalid offset during recovery", EventClass::truncation, Weight::node},
     {"largestRecordTimestamp=0)", EventClass::retention, Weight::node},
+    {"] Deleting segment LogSegment(", EventClass::retention, Weight::routine},
     {"Incremented log start offset", EventClass::retention, Weight::routine},
     {"Preparing to rebalance group", EventClass::rebalance},
     {"Stabilized group", EventClass::rebalance},

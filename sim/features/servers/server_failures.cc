@@ -196,7 +196,10 @@ void ServerFailures::close_entry(NodeIndex node, Entry& entry) {
 void ServerFailures::add_exception(NodeIndex node, const Entry& entry) {
   const ExceptionKind kind = entry.exception.kind();
   const bool is_uncaught = entry.first_line.contains("Uncaught exception");
-  if (kind == ExceptionKind::routine && !is_uncaught) return;
+  // The server has skipped a part of the metadata.
+  const bool is_metadata_fault = entry.first_line.contains("Encountered metadata publishing fault") ||
+                                 entry.first_line.contains("Encountered metadata loading fault");
+  if (kind == ExceptionKind::routine && !is_uncaught && !is_metadata_fault) return;
   std::string_view explained_by = kind == ExceptionKind::storage ? entry.explanations.of_storage : entry.explanations.of_any;
   // An error code in a response becomes this exception, without a cause.
   if (explained_by.empty() && entry.explanations.has_disk_error_anywhere &&

@@ -23,6 +23,14 @@ void MetadataDurable::listed(const std::string& topic, std::optional<std::int32_
   topics_[topic] = {true, partitions.has_value(), partitions.value_or(0)};
 }
 
+std::vector<std::string> MetadataDurable::known_topics() const {
+  std::vector<std::string> names;
+  for (const auto& [topic, known] : topics_) {
+    if (known.certain) names.push_back(topic);
+  }
+  return names;
+}
+
 void MetadataDurable::config_seen(const std::string& topic, std::string_view key, std::string_view acknowledged,
                                   std::string_view seen, Instant when) {
   at(when).expect(seen == acknowledged, "config", {topic}, "{} of topic {} was set to {} and acknowledged, but is {}", key,

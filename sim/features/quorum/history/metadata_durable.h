@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "sim/verdict/check.h"
 
@@ -36,6 +37,7 @@ class MetadataDurable final : public Check {
   void listed_during_run(const std::string& topic, std::optional<std::int32_t> partitions, Instant when) {
     if (topics_[topic].certain) listed(topic, partitions, when);
   }
+  [[nodiscard]] std::vector<std::string> known_topics() const;
   // Whether a listing disagrees with the topic's acknowledged creation or deletion. It reports no violation.
   [[nodiscard]] bool contradicts(const std::string& topic, bool is_listed) const {
     const auto known = topics_.find(topic);

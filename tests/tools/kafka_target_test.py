@@ -62,10 +62,11 @@ class KafkaTarget(unittest.TestCase):
     def test_a_version_without_maven_or_a_network(self):
         self.add_java()
         self.rejects("Kafka 4.4.0 is not cached", "install Maven", "give its path", path="4.4.0")
-        self.add_maven(": > kafka_2.13-4.4.0.jar; echo '[ERROR] Network is unreachable'; exit 1")
+        self.add_maven(r": > kafka_2.13-4.4.0.jar; printf '\033[0m[ERROR] Network is unreachable\n[ERROR] \n'; exit 1")
         for _ in range(2):  # the part of a download is not cached
             self.rejects("Maven could not download Kafka 4.4.0: Network is unreachable", "settings.xml", path="4.4.0")
         self.rejects("Kafka 2.8.2 is not supported", path="2.8.2")
+        self.rejects("a version with three numbers, such as 3.7.0", path="3.7")
         self.assertEqual((self.folder / "downloads").read_text(), "\n\n")
 
     def test_a_version_is_downloaded_once(self):

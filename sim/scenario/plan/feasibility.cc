@@ -94,6 +94,8 @@ std::optional<std::string> dynamic_setting_error(const StepSpec& step, const std
   }
   if (key == "min.insync.replicas" && step.broker > 0) return "cannot be set for one broker; remove `broker`";
   if (is_step_setting(key)) return broker::check_value(*broker::find_dynamic_broker_config_key(key), value);
+  if (broker::find_dynamic_broker_config_key(key) != nullptr)
+    return "is dynamic, but the checks cannot follow its change during a run; put it in the `config` of a rolling_restart";
   if (broker::find_topic_config_key(key) != nullptr) return "can only be changed per topic; name the `topic`";
   if (broker::find_broker_config_key(key) != nullptr) return "needs a restart; put it in the `config` of a rolling_restart";
   for (const broker::ConfigKey& row : broker::dynamic_broker_config_keys()) {

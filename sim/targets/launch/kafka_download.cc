@@ -47,7 +47,9 @@ std::string first_maven_error(const std::filesystem::path& log) {
   std::ifstream file{log};
   std::string first;
   for (std::string line; std::getline(file, line);) {
-    if (line.starts_with(label)) return printable(without_middle(line.substr(label.size()), bytes_max));
+    // Even in batch mode, Maven may first reset the terminal's colours.
+    if (const std::size_t at = line.find(label); at != std::string::npos)
+      return printable(without_middle(line.substr(at + label.size()), bytes_max));
     if (first.empty()) first = line;
   }
   return first.empty() ? "it printed nothing" : printable(without_middle(first, bytes_max));

@@ -85,6 +85,8 @@ std::expected<std::vector<std::filesystem::path>, std::string> list_kafka_jars(c
       if (at->path().extension() == ".jar") jars.push_back(at->path());
     }
   }
+  if (const std::string name = std::filesystem::path{path}.filename(); error && is_kafka_version(name + ".0"))
+    return std::unexpected(fmt::format("\"{0}\" is neither a directory nor a version with three numbers, such as {0}.0", name));
   if (error) {
     return std::unexpected(fmt::format("cannot read \"{}\": {}; give an unpacked Kafka distribution or a directory of its jars",
                                        path, error.message()));

@@ -109,8 +109,8 @@ void show_text(const reports::ShrinkOutcome& outcome, const ShrinkArguments& arg
     fmt::print(stderr, "replay: {}\n", pasteable_command(arguments.command, "replay", arguments.bundle));
 }
 
-std::string step_text(std::string_view step, const Shrunk& shrunk, std::size_t runs) {
-  return fmt::format("{} runs: fails at {} with {}; next: {}", runs, scenarios::show_time(Instant{shrunk.failure.at}),
+std::string step_text(std::string_view step, const Shrunk& shrunk) {
+  return fmt::format("fails at {} with {}; next: {}", scenarios::show_time(Instant{shrunk.failure.at}),
                      counted(shrunk.failure.firings.size(), "fault"), step);
 }
 
@@ -199,7 +199,8 @@ int shrink_command(const ShrinkArguments& arguments) {
   std::string status = runs_programs(scenario) ? "repeating the failure" : "";
   trials.on_wait([&] {
     if (!arguments.json && !status.empty() && is_status_due())
-      show_status(fmt::format("{} ({:.0f} of {:.0f} s)", status, trials.spent() * seconds, seconds));
+      show_status(
+          fmt::format("{}: {} ({:.0f} of {:.0f} s)", counted(trials.runs(), "run"), status, trials.spent() * seconds, seconds));
   });
   const std::optional<Failure> failure =
       trials.fail(scenario, run.seed, run.branches,
@@ -219,7 +220,7 @@ int shrink_command(const ShrinkArguments& arguments) {
   const auto on_interrupt = std::signal(SIGINT, stop);
   const auto on_termination = std::signal(SIGTERM, stop);
   outcome.shrunk = shrink(scenario, *failure, trials, [&](std::string_view step, const Shrunk& shrunk) {
-    status = step_text(step, shrunk, trials.runs());
+    status = step_text(step, shrunk);
     // Runs of programs are slow, and the job may be killed. `write_out` reports an error.
     if (runs_programs(scenario) && !arguments.out.empty())
       std::ignore = write_whole(arguments.out, shrunk_text(shrunk, outcome.id, arguments));

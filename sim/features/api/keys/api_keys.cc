@@ -67,7 +67,8 @@ void add_admin_rate_key(Keys& keys, WorkloadSpec& spec) {
 
 void add_admin_keys(Keys& keys, WorkloadSpec& spec) {
   keys.under(admin_keys);
-  keys.add("topics", &spec.topics, count(1, 1'000), "4", "maximum number of own topics");
+  keys.add("topics", &spec.topics, count(1, 1'000), "4",
+           "maximum number of own topics; at the limit, create-topic deletes one");
   keys.add("topic_replication", &spec.topic_replication, count(1, 64), "3",
            "replication factor of own topics, limited to the number of brokers");
 }

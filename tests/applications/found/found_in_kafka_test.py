@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -22,9 +23,9 @@ def can_mount_image():
 
 @unittest.skipUnless((BUILD / "kafka/4.4.0/complete").exists(), "Kafka is missing: run tests/kafka/fetch_kafka.sh build/kafka 4.4.0")
 class Reproducers(unittest.TestCase):
-    def expect(self, code, text, name, *options, release="4.4.0"):
+    def expect(self, code, text, name, *options, release="4.4.0", jars=None):
         subprocess.run(["bash", ROOT / "tests/kafka/fetch_kafka.sh", BUILD / "kafka", release], timeout=1800, check=True)
-        jars = BUILD / "kafka" / release
+        jars = jars or BUILD / "kafka" / release
         folder = pathlib.Path(tempfile.mkdtemp())
         run = subprocess.run([EXAMPLES / "reproduce.sh", name, jars, *options], env=os.environ | {"TMPDIR": str(folder)},
                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
@@ -32,6 +33,16 @@ class Reproducers(unittest.TestCase):
         folder.rmdir()  # Fails if the reproducer has left a file or a mount.
         self.assertEqual(run.returncode, code)
         self.assertIn(text, run.stdout)
+
+    def jars_with_storage_plugin(self):
+        """Returns a temporary directory with the jars of Kafka 4.4.0 and the one that has LocalTieredStorage."""
+        jars = pathlib.Path(tempfile.mkdtemp())
+        self.addCleanup(shutil.rmtree, jars)
+        for jar in (BUILD / "kafka/4.4.0").glob("*.jar"):
+            (jars / jar.name).symlink_to(jar)
+        subprocess.run(["mvn", "-B", "-q", "dependency:copy", "-Dartifact=org.apache.kafka:kafka-storage:4.4.0:jar:test-fixtures",
+                        f"-DoutputDirectory={jars}"], cwd=jars, timeout=1800, check=True)
+        return jars
 
     def test_deleted_topic_keeps_config(self):
         self.expect(OCCURRED, "retention.ms=1000, and 0 records", "deleted-topic-keeps-config")
@@ -83,9 +94,16 @@ class Reproducers(unittest.TestCase):
         self.expect(OCCURRED, "After a restart, it has the voters [1, 2, 3]", "truncation-skips-voter-change")
         self.expect(CORRECT, "has a snapshot up to offset", "truncation-skips-voter-change", "--control")
 
+    def test_remote_segments_not_deleted(self):
+        name, jars = "remote-segments-not-deleted", self.jars_with_storage_plugin()
+        self.expect(OCCURRED, "invalid state, initialized: false", name, jars=jars)
+        self.expect(OCCURRED, "After the topic's deletion: 5 remote segments", name, "--stopped", jars=jars)
+        self.expect(CORRECT, "After the change: 0 remote segments", name, "--control", jars=jars)
+
     def test_failed_setup_is_not_reported_as_the_bug(self):
         self.expect(NOT_SET_UP, "usage:", "no-such-bug")
         self.expect(NOT_SET_UP, "unknown option --typo", "cancelled-move-race", "--typo")
+        self.expect(NOT_SET_UP, "LocalTieredStorage is missing", "remote-segments-not-deleted")
 
 
 if __name__ == "__main__":

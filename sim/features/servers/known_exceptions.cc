@@ -21,6 +21,8 @@ constexpr auto known_exceptions = std::to_array<KnownException>({
     {"the cleaner overfills an index", illegal_argument, "OffsetIndex.append", "Cleaner.cleanInto", true},
     {"a removed voter's late response kills the leader", illegal_argument, "LeaderState.ensureValidVoter",
      "KafkaRaftClient.handleBeginQuorumEpochResponse"},
+    {"remote segments stay after tiered storage is disabled", "java.lang.IllegalStateException",
+     "TopicBasedRemoteLogMetadataManager.ensureInitializedAndNotClosed", "RemoteLogManager.deleteRemoteLogPartition"},
     {"a cancelled move between disks throws", "java.lang.NullPointerException",
      "ReplicaAlterLogDirsThread.updateReassignmentState", "AssignmentsManager.handleAssignmentResponse"},
     {"a cancelled move races with its copy", "java.lang.NullPointerException", "ReplicaAlterLogDirsThread.reassignmentState",

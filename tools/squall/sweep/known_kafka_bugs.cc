@@ -41,6 +41,7 @@ constexpr auto known_triggers = std::to_array<std::pair<std::string_view, std::s
     {"log recovery overfills an index", "a small segment.index.bytes, and an unclean shutdown"},
     {"the cleaner overfills an index", "no fault, but a small segment.index.bytes on a compacted topic"},
     {"a removed voter's late response kills the leader", "the removal of a voter whose response is delayed"},
+    {"remote segments stay after tiered storage is disabled", "the deletion of remote segments while their leader starts"},
     {"a cancelled move between disks throws", "a cancelled move between log directories"},
     {"a cancelled move races with its copy", "a cancelled move between log directories"},
 });

@@ -67,7 +67,9 @@ class Logs(HostedTest):
         text = BASE.replace('{ name = "t" }', '{ name = "t", replication = 2 }') + "cluster = { brokers = 2, controllers = 1 }\n"
         eio = 'fault = [{ at = "100ms", disk_eio = { node = "broker-1" } }]'
         for fault, exception, code in ((eio, "org.apache.kafka.common.errors.KafkaStorageException", 0), (eio, "java.io.IOException", 1),
-                                       ("", "org.apache.kafka.common.errors.KafkaStorageException", 1)):
+                                       ("", "org.apache.kafka.common.errors.KafkaStorageException", 1),
+                                       (eio, "org.apache.kafka.common.errors.UnknownServerException", 0),
+                                       ("", "org.apache.kafka.common.errors.UnknownServerException", 1)):
             with self.subTest(fault=fault, exception=exception):
                 path = self.scenario(trace(f"{exception}: disk error", "kafka.Fetcher.fetch"), "logged.txt")
                 target = self.wrapped(f'case $PWD in */broker-2) (sleep 1.5; cat {path}) & ;; esac\nexec $broker "$@"')

@@ -56,6 +56,13 @@ fault = [{ at = "1s", crash = { node = "broker.2" } }]
 """)
         self.assertEqual(result["server_evidence"]["failures"], [])
 
+    def test_a_snapshot_of_migrated_partitions_equals_the_log(self):
+        result = self.run_on(kafka_release("3.9.1"), LOAD.replace("replication = 2", "replication = 1") + """
+cluster = { brokers = 1, controllers = 1, ensemble = 1, config = { metadata.log.max.record.bytes.between.snapshots = 300 } }
+migration = { at = "1s" }
+""")
+        self.assertGreater(next(one["compared"] for one in result["checks"] if one["name"] == "metadata_state_committed"), 0)
+
     def test_a_search_gives_tiered_storage_one_disk(self):
         for seed in range(887000001, 887000021):
             self.assertNotIn("\ndisks = 2", self.squall("fuzz", "--target", "kafka-sim:3.7.0", "--focus", "tiered", "--show", seed).stdout)

@@ -40,7 +40,7 @@ struct ServersFeature::Parts final : ServerProgramObserver {
     const bool is_trigger = run.faults.program_activity({.node = node, .source = TriggerSource::log, .name = line.text});
     lines.add(node, line, is_trigger);
     failures.logged(node, line);
-    if (line.text.contains("KeeperException$SessionExpiredException")) responses.lost_zookeeper_session(node);
+    if (line.text.contains("$SessionExpiredException")) responses.lost_zookeeper_session(node);
     if (line.text.contains("Stopping serving logs in dir ") || line.text.contains(" event=log-dir-failed ")) {
       failures.log_directory_failed(node, line);
       note_failed_directory(node);

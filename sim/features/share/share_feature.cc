@@ -270,7 +270,8 @@ class ShareFeature {
   [[nodiscard]] bool drop_removed_records(ShareGroup& group, const client::TopicPartition& name, ReadLog& log,
                                           bool is_compacted) {
     const auto again = std::make_shared<std::optional<ReadLog>>();
-    if (is_compacted) {
+    // Without server events, only a read shows what retention has deleted.
+    if (is_compacted || (cluster_.inspector == nullptr && cluster_.plan.has_retention(name.topic))) {
       with_admin(group, "share groups catch up", advancing_task_limit,
                  [again, name](ShareAdmin& admin, Instant) { *again = admin.read_log(name); });
       if (!*again) return false;

@@ -42,6 +42,17 @@ std::size_t voters_missing_from(const raft::VoterSet& set, const raft::VoterSet&
       std::ranges::count_if(all.voters(), [&](const raft::Voter& voter) { return !matches_voter(set, voter); }));
 }
 
+// Where the log has no directories, a snapshot of Apache Kafka has a zero for each replica, which means the same.
+void drop_unknown_directories(raft::Records& snapshot, const raft::MetadataImage& committed) {
+  for (auto& record : snapshot) {
+    auto* const partition = std::get_if<protocol::PartitionRecord>(&record);
+    const auto* const known = partition == nullptr ? nullptr : committed.find({partition->topic_id, partition->partition_id});
+    if (known != nullptr && known->directories.empty() &&
+        std::ranges::all_of(partition->directories, [](Uuid directory) { return directory == Uuid{}; }))
+      partition->directories.clear();
+  }
+}
+
 }  // namespace
 
 raft::VoterSetPtr voters_in(ByteView batch) {
@@ -219,13 +230,15 @@ void CommittedMetadata::compare_snapshot(std::string_view node, LogPrefix id, By
                               "{} wrote a snapshot up to {} in epoch {}, which is not committed", node, id.offset, id.epoch)) {
     return;
   }
+  const auto reference = std::ranges::lower_bound(images_, id.offset, {}, [](const auto& one) { return one->end_offset; });
   raft::ImageBuilder builder{raft::MetadataImage{}};
   raft::VoterSetPtr voters;
   bool readable = true;
   protocol::BatchCursor cursor{bytes};
   for (protocol::RecordBatchView batch; readable && cursor.next(batch);) {
     if (voters == nullptr && batch.is_control()) voters = voters_in(batch.bytes());
-    const auto records = metadata_records_in(batch);
+    auto records = metadata_records_in(batch);
+    if (records && reference != images_.end()) drop_unknown_directories(*records, **reference);
     readable = records && std::ranges::all_of(*records, [&](const auto& record) { return builder.replay(record, id.offset); });
   }
   if (!metadata_state_.expect(readable, "snapshot_unreadable", {.node = node},

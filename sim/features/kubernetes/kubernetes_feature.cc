@@ -58,6 +58,10 @@ class KubernetesFeature::Pods {
   void sample() {
     if (is_over_ || run_.stopped()) return;
     simulation_.network().bypass_names(cluster_.control);
+    // A test of the API expects the responses of the one server that it has chosen.
+    for (const auto& client : cluster_.clients) {
+      if (cluster_.plan.workloads[client->workload].tests_api()) simulation_.network().bypass_names(client->node);
+    }
     for (const ServerNode& server : cluster_.servers) {
       follow(server.node);
       if (spec_.liveness && cluster_.target.has_process(server.node)) probe(server, *spec_.liveness);

@@ -31,6 +31,15 @@ void GroupTombstones::appended(const SegmentAppend& append) {
   }
 }
 
+// Kafka may give out the new group's first generation before it has written the old group's tombstones.
+void GroupTombstones::logged(std::string_view line) {
+  constexpr std::string_view label = "[GroupId ";
+  const std::size_t start = line.find(label);
+  const std::size_t end = line.rfind("] Converted the empty consumer group to a classic group");
+  if (end != std::string_view::npos && start < end)
+    groups_.deleted(std::string{line.substr(start + label.size(), end - start - label.size())}, cluster_.now());
+}
+
 std::map<std::string, GroupTombstones::Effect> GroupTombstones::apply(Replica& replica,
                                                                       const protocol::RecordBatchView& batch) {
   std::map<std::string, Effect> effects;

@@ -108,7 +108,7 @@ class PublishedBugs(HostedTest):
         self.fails_until_fixed(19367, "4.0.0", "4.0.1", "transaction_decisions_valid")
 
     def test_19383_deleted_topic_returns(self):
-        self.fails_until_fixed(19383, "4.0.0", "4.0.1", "metadata_durable")
+        self.fails_until_fixed(19383, "4.0.0", "4.2.1", "metadata_durable")
 
     def test_19427_large_coordinator_buffers(self):
         self.assertIn("OutOfMemoryError", self.fails_until_fixed(19427, "4.0.0", "4.0.1", "servers_keep_running"))

@@ -17,7 +17,7 @@
 namespace squall::tools {
 namespace {
 
-// Of CPU time, for each kind of failure.
+// These are the usual and the maximum CPU time for one kind of failure.
 constexpr std::chrono::minutes usual_reduction_cost{6};
 constexpr std::chrono::minutes reduction_cost_max{15};
 // A trial is wasted if an earlier one fails.

@@ -75,6 +75,13 @@ class Logs(HostedTest):
                 target = self.wrapped(f'case $PWD in */broker-2) (sleep 1.5; cat {path}) & ;; esac\nexec $broker "$@"')
                 self.run_on(target, text + fault, code=code)
 
+    def test_a_disk_fault_does_not_explain_an_uncaught_error_code(self):
+        text = BASE.replace('{ name = "t" }', '{ name = "t", replication = 2 }') + "cluster = { brokers = 2, controllers = 1 }\n"
+        logged = trace("org.apache.kafka.common.errors.UnknownServerException: failed", "kafka.Scheduler.run",
+                       message="ERROR Scheduler - Uncaught exception in scheduled task")
+        target = self.wrapped(f'case $PWD in */broker-2) (sleep 1.5; cat {self.scenario(logged, "logged.txt")}) & ;; esac\nexec $broker "$@"')
+        self.run_on(target, text + 'fault = [{ at = "100ms", disk_eio = { node = "broker-1" } }]', code=1)
+
     def test_preallocation_explains_the_zeros_that_recovery_finds(self):
         logged = trace("org.apache.kafka.common.errors.CorruptRecordException: size 0", "kafka.LogSegment.recover",
                        message="WARN LogSegment - Found invalid messages in log segment t-0")

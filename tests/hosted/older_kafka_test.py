@@ -64,8 +64,12 @@ migration = { at = "1s" }
         self.assertGreater(next(one["compared"] for one in result["checks"] if one["name"] == "metadata_state_committed"), 0)
 
     def test_a_search_gives_tiered_storage_one_disk(self):
-        for seed in range(887000001, 887000021):
-            self.assertNotIn("\ndisks = 2", self.squall("fuzz", "--target", "kafka-sim:3.7.0", "--focus", "tiered", "--show", seed).stdout)
+        shown = [self.squall("fuzz", "--target", "kafka-sim:3.7.0", "--focus", "tiered", "--show", seed).stdout
+                 for seed in range(887000001, 887000021)]
+        tiered = [text for text in shown if "remote.storage.enable" in text]
+        self.assertTrue(tiered)
+        for text in tiered:
+            self.assertNotIn("\ndisks = 2", text)
 
     def test_a_search_leaves_out_newer_topic_settings(self):
         shown = [self.squall("fuzz", "--target", kafka_release(version), "--show", 856093510).stdout for version in ("3.5.1", "3.9.1")]

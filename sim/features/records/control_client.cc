@@ -344,6 +344,14 @@ void list_declared_topics(const Cluster& cluster, MetadataDurable& metadata, run
     while (end && !cluster.brokers_have_heard(*end) && world.now() < patience) world.sleep_until(world.now() + rest);
     listed = admin.list_topics(deadline);
   }
+  // The metadata offsets of server programs are unknown, so a broker that lags is asked again.
+  const auto contradicts_listing = [&](const std::string& topic) {
+    return metadata.contradicts(topic, std::ranges::count(*listed, topic, &client::TopicInfo::name) > 0);
+  };
+  while (listed && std::ranges::any_of(topics, contradicts_listing) && world.now() < patience) {
+    world.sleep_until(world.now() + std::chrono::seconds{1});
+    listed = admin.list_topics(deadline);
+  }
   if (listed) {
     for (const TopicPlan& topic : cluster.plan.topics) topics.push_back(topic.name);
     for (const std::string& topic : topics) {

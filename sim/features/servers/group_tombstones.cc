@@ -1,5 +1,6 @@
 #include "sim/features/servers/group_tombstones.h"
 
+#include <algorithm>
 #include <variant>
 
 #include "broker/config/config.h"
@@ -32,12 +33,20 @@ void GroupTombstones::appended(const SegmentAppend& append) {
 }
 
 // Kafka may give out the new group's first generation before it has written the old group's tombstones.
-void GroupTombstones::logged(std::string_view line) {
+void GroupTombstones::logged(NodeIndex server, std::string_view line) {
   constexpr std::string_view label = "[GroupId ";
   const std::size_t start = line.find(label);
   const std::size_t end = line.rfind("] Converted the empty consumer group to a classic group");
-  if (end != std::string_view::npos && start < end)
-    groups_.deleted(std::string{line.substr(start + label.size(), end - start - label.size())}, cluster_.now());
+  if (end == std::string_view::npos || start >= end) return;
+  const std::string id{line.substr(start + label.size(), end - start - label.size())};
+  const bool has_stored_members = std::ranges::any_of(replicas_, [&](const auto& replica) {
+    const auto group = replica.second.groups.find(id);
+    return replica.first.first == server && group != replica.second.groups.end() && !group->second.members.empty();
+  });
+  // The last member's departure is answered only once it is stored.
+  if (!has_stored_members || cluster_.target.server_programs()->has_pending_request(
+                                 server, protocol::ApiKey::consumer_group_heartbeat, cluster_.now()))
+    groups_.deleted(id, cluster_.now());
 }
 
 std::map<std::string, GroupTombstones::Effect> GroupTombstones::apply(Replica& replica,

@@ -26,7 +26,7 @@ class GroupTombstones {
       : scope_{scope}, cluster_{scope.cluster}, groups_{groups}, transactions_{transactions} {}
 
   void appended(const SegmentAppend& append);
-  void logged(std::string_view line);
+  void logged(NodeIndex server, std::string_view line);
 
  private:
   struct Replica {

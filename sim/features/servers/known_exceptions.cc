@@ -22,7 +22,8 @@ constexpr auto known_exceptions = std::to_array<KnownException>({
     {"a removed voter's late response kills the leader", illegal_argument, "LeaderState.ensureValidVoter",
      "KafkaRaftClient.handleBeginQuorumEpochResponse"},
     {"remote segments stay after tiered storage is disabled", "java.lang.IllegalStateException",
-     "TopicBasedRemoteLogMetadataManager.ensureInitializedAndNotClosed", "RemoteLogManager.deleteRemoteLogPartition"},
+     "TopicBasedRemoteLogMetadataManager.ensureInitializedAndNotClosed", "RemoteLogManager.deleteRemoteLogPartition", false,
+     "initialized: false close: false"},
     {"a cancelled move between disks throws", "java.lang.NullPointerException",
      "ReplicaAlterLogDirsThread.updateReassignmentState", "AssignmentsManager.handleAssignmentResponse"},
     {"a cancelled move races with its copy", "java.lang.NullPointerException", "ReplicaAlterLogDirsThread.reassignmentState",
@@ -31,11 +32,13 @@ constexpr auto known_exceptions = std::to_array<KnownException>({
 
 }  // namespace
 
+std::span<const KnownException> all_known_exceptions() { return known_exceptions; }
+
 const KnownException* find_known_exception(const LoggedException& exception) {
   constexpr std::size_t innermost_frames = 6;
   const auto* const found = std::ranges::find_if(known_exceptions, [&](const KnownException& one) {
     return exception.type == one.type && exception.passes_through(one.thrown_in, innermost_frames) &&
-           exception.passes_through(one.called_by);
+           exception.passes_through(one.called_by) && exception.message.contains(one.message);
   });
   return found == known_exceptions.end() ? nullptr : found;
 }

@@ -202,8 +202,10 @@ void ServerFailures::add_exception(NodeIndex node, const Entry& entry) {
   if (kind == ExceptionKind::routine && !is_uncaught && !is_metadata_fault) return;
   std::string_view explained_by = kind == ExceptionKind::storage ? entry.explanations.of_storage : entry.explanations.of_any;
   // An error code in a response becomes such an exception, without a cause. The server that sent it logs the cause.
+  const bool is_handled_error_code =
+      entry.exception.type.ends_with(".UnknownServerException") && !is_uncaught && !is_metadata_fault;
   if (explained_by.empty() && entry.explanations.has_disk_error_anywhere &&
-      (entry.exception.type.ends_with(".KafkaStorageException") || entry.exception.type.ends_with(".UnknownServerException")))
+      (entry.exception.type.ends_with(".KafkaStorageException") || is_handled_error_code))
     explained_by = "another server's disk had a fault";
   ServerFailure added =
       failure(node, is_uncaught ? "uncaught" : "unexpected", "logged " + entry.text.text(), explained_by, entry.exception);

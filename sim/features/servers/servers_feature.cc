@@ -39,7 +39,7 @@ struct ServersFeature::Parts final : ServerProgramObserver {
     if (on_output) on_output({.at = run.cluster.now(), .node = run.cluster.node_names[node], .text = std::string{line.text}});
     const bool is_trigger = run.faults.program_activity({.node = node, .source = TriggerSource::log, .name = line.text});
     lines.add(node, line, is_trigger);
-    tombstones.logged(line.text);
+    tombstones.logged(node, line.text);
     failures.logged(node, line);
     if (line.text.contains("$SessionExpiredException")) responses.lost_zookeeper_session(node);
     if (line.text.contains("Stopping serving logs in dir ") || line.text.contains(" event=log-dir-failed ")) {

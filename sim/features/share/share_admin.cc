@@ -29,6 +29,14 @@ ShareAdmin::Outcome outcome_of_admin_call(const Result& result) {
 
 }  // namespace
 
+void ReadLog::drop_removed(std::int64_t permitted_start, const ReadLog* compacted) {
+  log_start = std::max(log_start, permitted_start);
+  std::erase_if(records, [&](const SeenRecord& one) {
+    return one.offset < log_start ||
+           (compacted != nullptr && !std::ranges::binary_search(compacted->records, one.offset, {}, &SeenRecord::offset));
+  });
+}
+
 ShareAdmin::ShareAdmin(Cluster& cluster, ShareGroup& group, runtime::World& world, const client::ClusterOptions& options)
     : cluster_{cluster}, group_{group}, world_{world}, options_{options} {}
 

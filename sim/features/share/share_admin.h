@@ -15,6 +15,9 @@ namespace squall::scenarios::share {
 struct ReadLog {
   std::int64_t log_start = 0;
   std::vector<SeenRecord> records{};
+
+  // Drops the records below `permitted_start`, and those that a later read of a compacted log lacks. `compacted` may be null.
+  void drop_removed(std::int64_t permitted_start, const ReadLog* compacted);
 };
 
 class ShareAdmin {

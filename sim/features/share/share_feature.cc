@@ -276,12 +276,9 @@ class ShareFeature {
                  [again, name](ShareAdmin& admin, Instant) { *again = admin.read_log(name); });
       if (!*again) return false;
     }
-    log.log_start =
-        std::max(log.log_start, setup_.impact.log_start(model_.history.partition_id(name.topic, name.partition.value())));
-    std::erase_if(log.records, [&](const SeenRecord& one) {
-      return one.offset < log.log_start ||
-             (*again && !std::ranges::binary_search((*again)->records, one.offset, {}, &SeenRecord::offset));
-    });
+    const PartitionId id = model_.history.partition_id(name.topic, name.partition.value());
+    if (*again) setup_.impact.saw_log_start(id, (*again)->log_start);  // as far as the scenario permits
+    log.drop_removed(setup_.impact.log_start(id), is_compacted ? &**again : nullptr);
     return true;
   }
 

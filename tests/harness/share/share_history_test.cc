@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "sim/features/share/share_admin.h"
 #include "sim/features/share/share_waivers.h"
 #include "sim/model/cluster_model.h"
 #include "sim/scenario/plan/plan.h"
@@ -58,6 +59,15 @@ TEST_F(ShareChecks, ALockIsExclusiveUntilItsEnd) {
   EXPECT_EQ(violations("share_locks_exclusive"), 0U);
   deliver("c", 2);
   EXPECT_EQ(violations("share_locks_exclusive"), 1U);
+}
+
+TEST_F(ShareChecks, RetentionExplainsOnlyRecordsBelowThePermittedStart) {
+  for (const std::int64_t permitted_start : {1, 0}) {
+    ReadLog read{.records = log};
+    read.drop_removed(permitted_start, nullptr);
+    history.judge_finished(read.records);
+    EXPECT_EQ(Check(list, share_finished_check).violations(), permitted_start == 0 ? 1U : 0U);
+  }
 }
 
 TEST_F(ShareChecks, AReleaseRaisesTheCountUpToTheLimit) {

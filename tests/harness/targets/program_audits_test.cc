@@ -136,8 +136,9 @@ TEST(OutsideWaiver, candidacy_resumed) {
 }
 
 // The first server logs an expired session, and `later` gets a request that fails.
-std::string violations_after_lost_session(const std::string& faults, milliseconds later) {
+std::string violations_after_lost_session(const std::string& faults, milliseconds later, milliseconds before = {}) {
   AuditedRun test{{.faults = faults}};
+  test.pass(before);
   test.responses.lost_zookeeper_session(0);
   test.pass(later);
   test.exchange(protocol::BrokerHeartbeatRequest{},
@@ -152,6 +153,15 @@ TEST(InsideWaiver, zookeeper_session_lost) { EXPECT_EQ(violations_after_lost_ses
 TEST(OutsideWaiver, zookeeper_session_lost) {
   EXPECT_THAT(violations_after_lost_session(early_pause, milliseconds{1}), HasSubstr("UNKNOWN_SERVER_ERROR"));
   EXPECT_THAT(violations_after_lost_session("", {}), HasSubstr("UNKNOWN_SERVER_ERROR"));
+  EXPECT_THAT(violations_after_lost_session(early_pause, {}, std::chrono::seconds{19}), HasSubstr("UNKNOWN_SERVER_ERROR"));
+}
+
+TEST(DivergentAppend, IsPermittedOnlyAtTheLogStartOrAfterCompaction) {
+  const std::vector<StoredBatch> stored{{Offset{0}, Offset{4}}};
+  EXPECT_TRUE(may_have_dropped_previous_batch({}, Offset{0}, Offset{4}, false));
+  EXPECT_TRUE(may_have_dropped_previous_batch(stored, Offset{0}, Offset{5}, true));
+  EXPECT_FALSE(may_have_dropped_previous_batch(stored, Offset{0}, Offset{4}, true));
+  EXPECT_FALSE(may_have_dropped_previous_batch(stored, Offset{0}, Offset{5}, false));
 }
 
 TEST_F(ProgramAudits, AControllerRejectsAnOldBrokerEpoch) {

@@ -48,6 +48,10 @@ constexpr auto known_triggers = std::to_array<std::pair<std::string_view, std::s
 
 }  // namespace
 
+static_assert(std::ranges::all_of(known_kafka_bugs, [](const KnownKafkaBug& bug) {
+  return std::ranges::count(known_triggers, bug.name, [](const auto& one) { return one.first; }) == 1;
+}));
+
 std::string_view resembled_kafka_bug(JsonView report) {
   const std::vector<JsonView> findings = report["findings"].elements();
   const JsonView evidence = report["server_evidence"];

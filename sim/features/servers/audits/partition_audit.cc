@@ -8,6 +8,10 @@
 
 namespace squall::scenarios {
 
+bool may_have_dropped_previous_batch(const std::vector<StoredBatch>& stored, Offset start, Offset base, bool is_compacted) {
+  return stored.empty() || start >= base || (is_compacted && std::ranges::count(stored, base, &StoredBatch::end) == 0);
+}
+
 void PartitionAudit::appended(const SegmentAppend& append) {
   Subject subject = log_subject(append.log);
   const ServerNode* const server = scope_.cluster.server_at(append.server);
@@ -20,9 +24,9 @@ void PartitionAudit::appended(const SegmentAppend& append) {
   subject.server = server->plan->id;
   const Check check{scope_.checks, logs_never_diverge_check};
   if (append.follows->epoch == batch.previous->epoch) return check.pass("append", subject);
-  // The follower may have truncated that batch, and go on at the log start or after a gap that the cleaner has left.
   const auto files = SegmentFiles::read(scope_.cluster, *server, append.log);
-  if (!files || std::ranges::count(files->batches(), batch.base, &StoredBatch::end) == 0) return;
+  const bool is_compacted = subject.topic.starts_with("__") || scope_.cluster.plan.may_be_compacted(subject.topic);
+  if (!files || may_have_dropped_previous_batch(files->batches(), files->start(), batch.base, is_compacted)) return;
   check.fail(
       "append", subject,
       fmt::format(

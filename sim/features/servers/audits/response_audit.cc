@@ -91,9 +91,11 @@ bool ResponseAudit::is_permitted(const Exchange& exchange, const ResponsePart& e
     scope_.checks.waivers().open(candidacy_resumed_waiver, {.node = candidate}, {cluster.now(), candidate + " has restarted"});
     return responses_.skips("resumed_candidacy", {.node = candidate});
   }
-  if (const auto lost = sessions_lost_.find(exchange.server); error.code == unknown_server_error &&
-                                                              lost != sessions_lost_.end() && lost->second >= exchange.sent &&
-                                                              !faults.injected_kinds().empty()) {
+  if (const auto lost = sessions_lost_.find(exchange.server);
+      error.code == unknown_server_error && lost != sessions_lost_.end() && lost->second >= exchange.sent &&
+      !faults.injected_kinds().empty() &&
+      lost->second - cluster.server_at(exchange.server)->config->milliseconds("zookeeper.session.timeout.ms") <=
+          faults.disturbed_until()) {
     const Subject server{.server = cluster.server_at(exchange.server)->plan->id};
     scope_.checks.waivers().open(zookeeper_session_lost_waiver, server,
                                  {lost->second, "its ZooKeeper session expired after a fault"});

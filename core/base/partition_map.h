@@ -1,6 +1,7 @@
 // A map by partition, in the order of topics and then of numbers, for what a broker holds by the hundred thousand.
 //
-// Neighbours share a row of sixty-four, and only rows are searched for. A default value (null, zero) stands for none.
+// A row covers 512 partition numbers and stores only those that have a value, because one broker or one fetch session has few
+// of a topic's partitions. A default value (null, zero) stands for none.
 // References are good until something is set or erased.
 #pragma once
 
@@ -25,16 +26,15 @@ class PartitionMap {
   [[nodiscard]] const Value& get(const Topic& topic, PartitionIndex partition) const {
     const auto row = rows_.find(Sought{topic, row_of(partition)});
     if (row == rows_.end()) return none_;
-    const auto& values = row->second.values;
-    const std::size_t place = place_of(partition);
-    return place < values.size() ? values[place] : none_;
+    const std::size_t at = row->second.position_of(place_of(partition));
+    return row->second.has(at, place_of(partition)) ? row->second.values[at] : none_;
   }
   [[nodiscard]] bool contains(const Topic& topic, PartitionIndex partition) const { return get(topic, partition) != none_; }
   // That of some partition of the topic.
   [[nodiscard]] const Value& any_of(const Topic& topic) const {
     const auto row = rows_.lower_bound(Sought{topic, first_row});
     if (row == rows_.end() || row->first.topic != topic) return none_;
-    return *std::ranges::find_if(row->second.values, [](const Value& value) { return value != none_; });
+    return row->second.values.front();
   }
 
   void set(const Topic& topic, PartitionIndex partition, Value value) {
@@ -43,25 +43,26 @@ class PartitionMap {
     if (row == rows_.end() || row->first.row != row_of(partition) || row->first.topic != topic) {
       row = rows_.emplace_hint(row, Key{topic, row_of(partition)}, Row{});
     }
-    auto& [values, held] = row->second;
-    const std::size_t place = place_of(partition);
-    if (place >= values.size()) values.resize(place + 1);
-    if (values[place] == none_) {
-      ++held;
-      ++size_;
+    auto& [places, values] = row->second;
+    const std::size_t at = row->second.position_of(place_of(partition));
+    if (row->second.has(at, place_of(partition))) {
+      values[at] = std::move(value);
+      return;
     }
-    values[place] = std::move(value);
+    places.insert(places.begin() + static_cast<std::ptrdiff_t>(at), place_of(partition));
+    values.insert(values.begin() + static_cast<std::ptrdiff_t>(at), std::move(value));
+    ++size_;
   }
   void erase(const Topic& topic, PartitionIndex partition) {
     const auto row = rows_.find(Sought{topic, row_of(partition)});
-    const std::size_t place = place_of(partition);
-    if (row == rows_.end() || place >= row->second.values.size() || row->second.values[place] == none_) return;
+    if (row == rows_.end()) return;
+    auto& [places, values] = row->second;
+    const std::size_t at = row->second.position_of(place_of(partition));
+    if (!row->second.has(at, place_of(partition))) return;
     --size_;
-    if (--row->second.held == 0) {
-      rows_.erase(row);
-    } else {
-      row->second.values[place] = Value{};
-    }
+    places.erase(places.begin() + static_cast<std::ptrdiff_t>(at));
+    values.erase(values.begin() + static_cast<std::ptrdiff_t>(at));
+    if (values.empty()) rows_.erase(row);
   }
   void clear() {
     rows_.clear();
@@ -81,7 +82,7 @@ class PartitionMap {
   }
 
  private:
-  static constexpr int row_bits = 6;
+  static constexpr int row_bits = 9;
   static constexpr std::int32_t row_length = 1 << row_bits;
   static constexpr std::int32_t first_row = std::numeric_limits<std::int32_t>::min();
 
@@ -101,25 +102,37 @@ class PartitionMap {
       return order < 0 || (order == 0 && left.row < right.row);
     }
   };
-  // Invariant: `held` of the values are not none, and more than zero.
+  // Invariant: it is not empty, `places` rises, and each has its value, which is not none.
   struct Row {
+    std::vector<std::uint16_t> places{};
     std::vector<Value> values{};
-    std::int32_t held = 0;
+
+    [[nodiscard]] bool has(std::size_t at, std::uint16_t place) const { return at < places.size() && places[at] == place; }
+    // Where the place is, or would be inserted.
+    [[nodiscard]] std::size_t position_of(std::uint16_t place) const {
+      if (has(place, place)) return place;
+      if (places.empty() || places.back() < place) return places.size();
+      std::size_t first = 0;
+      for (std::size_t count = places.size(); count > 1;) {  // without a branch that depends on the data
+        const std::size_t half = count / 2;
+        first += places[first + half - 1] < place ? half : 0;
+        count -= half;
+      }
+      return first;
+    }
   };
 
   static const Value none_;  // not a function's own: then each look-up would ask first whether it has been made
 
   // Of negative numbers, too: some come from the wire.
   static std::int32_t row_of(PartitionIndex partition) { return partition.value() >> row_bits; }
-  static std::size_t place_of(PartitionIndex partition) {
-    return static_cast<std::size_t>(partition.value() & (row_length - 1));
+  static std::uint16_t place_of(PartitionIndex partition) {
+    return static_cast<std::uint16_t>(partition.value() & (row_length - 1));
   }
   template <class Visit>
   static void visit_row(const Key& key, const Row& row, Visit& visit) {
-    std::int32_t number = key.row * row_length;
-    for (const Value& value : row.values) {
-      if (value != none_) visit(key.topic, PartitionIndex{number}, value);
-      ++number;
+    for (std::size_t at = 0; at < row.places.size(); ++at) {
+      visit(key.topic, PartitionIndex{(key.row * row_length) + row.places[at]}, row.values[at]);
     }
   }
 

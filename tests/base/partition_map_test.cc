@@ -20,7 +20,7 @@ TEST(PartitionMap, DoesWhatAMapOfPairsDoes) {
   std::map<Place, int> pairs;
   for (int step = 1; step <= 5'000; ++step) {
     const std::string topic(1, static_cast<char>('a' + random.below(4)));
-    const auto number = static_cast<std::int32_t>(random.below(300)) - 10;
+    const auto number = static_cast<std::int32_t>(random.below(topic == "a" ? 20 : 1'200)) - 10;
     const PartitionIndex partition{number};
     if (random.below(5) < 3) {
       partitions.set(topic, partition, step);

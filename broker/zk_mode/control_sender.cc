@@ -64,9 +64,9 @@ bool ControlSender::State::send(const zookeeper::ControlRequest& request) {
   }
   const auto held = connection;
   return std::visit(
-      [&](auto body) {
-        body.broker_epoch = request.broker_epoch.value();
+      [&](auto& body) {
         world.charge(runtime::Cost::told_partition, partitions_told(body));
+        body.broker_epoch = request.broker_epoch.value();  // `call` encodes it before it waits
         auto answer = held->call(body);
         if (!answer || stopped) return false;
         on_answer({request.tag, std::move(*answer)});

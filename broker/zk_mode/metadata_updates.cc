@@ -58,6 +58,19 @@ bool is_news(const raft::PartitionImage* known, const PartitionRecord& record) {
   return std::pair{record.leader_epoch, record.partition_epoch} > before;
 }
 
+// A new controller repeats the state of every partition, so this case needs no record.
+template <class PartitionState>
+bool repeats_known_state(const raft::PartitionImage* known, const PartitionState& told) {
+  if (known == nullptr ||
+      std::pair{told.leader_epoch, partition_epoch_of(told)} > std::pair{known->leader_epoch.value(), known->partition_epoch})
+    return false;
+  if constexpr (requires { told.leader_recovery_state; }) {
+    return told.adding_replicas.empty() && told.removing_replicas.empty() && !known->is_reassigning() &&
+           told.leader_recovery_state == std::to_underlying(known->recovery);
+  }
+  return true;
+}
+
 // Whether a LeaderAndIsr repeats the known state, and adds the fields that an UpdateMetadata lacks.
 bool completes_known_state(const raft::PartitionImage* known, const PartitionRecord& record) {
   if (known == nullptr) return false;
@@ -99,14 +112,22 @@ void put_topic(const MetadataImage& image, const TopicState& told, raft::Records
   }
   if (gone) return;
   if (known == nullptr) records.emplace_back(protocol::TopicRecord{told.topic_name, told.topic_id});
-  std::map<std::int32_t, PartitionRecord> partitions;
-  for (const auto& partition : told.partition_states) {
-    partitions.insert_or_assign(partition.partition_index, record_of(told.topic_id, partition));
-  }
+  using PartitionState = decltype(told.partition_states)::value_type;
+  std::vector<const PartitionState*> partitions;
+  partitions.reserve(told.partition_states.size());
+  for (const auto& partition : told.partition_states) partitions.push_back(&partition);
+  const auto is_before = [](const PartitionState* left, const PartitionState* right) {
+    return std::pair{left->partition_index, left} < std::pair{right->partition_index, right};
+  };
+  if (!std::ranges::is_sorted(partitions, is_before)) std::ranges::sort(partitions, is_before);
   auto size = known == nullptr ? 0 : static_cast<std::int32_t>(known->partitions.size());
-  for (auto& [index, record] : partitions) {
+  for (std::size_t at = 0; at < partitions.size(); ++at) {
+    const std::int32_t index = partitions[at]->partition_index;
+    if (at + 1 < partitions.size() && partitions[at + 1]->partition_index == index) continue;  // the last entry counts
     for (; size < index; ++size) records.emplace_back(placeholder(told.topic_id, size));
     const raft::PartitionImage* const before = known == nullptr ? nullptr : known->partition(index);
+    if (repeats_known_state(before, *partitions[at])) continue;
+    PartitionRecord record = record_of(told.topic_id, *partitions[at]);
     if constexpr (std::is_same_v<TopicState, decltype(protocol::LeaderAndIsrRequest::topic_states)::value_type>) {
       if (!is_news(before, record) && !completes_known_state(before, record)) continue;
     } else {

@@ -9,7 +9,7 @@ namespace squall::scenarios {
 std::string PartitionHistory::name() const { return fmt::format("{}/{}", topic_, partition_); }
 
 std::uint64_t PartitionHistory::next_sequence(ClientId client, std::int64_t timestamp_ms) {
-  SentRecords& from = records_.sender(client);
+  SentRecords& from = records().sender(client);
   if (keeps_timestamps_) from.timestamps.set(from.count, from.count + 1, {timestamp_ms});
   return static_cast<std::uint64_t>(from.count++);
 }
@@ -19,22 +19,23 @@ void PartitionHistory::note(std::int64_t offset, ClientId client, std::uint64_t 
   if (count <= 0) return;
   const auto first = static_cast<std::int64_t>(sequence);
   end_ = std::max(end_, offset + count);
-  origins_.set(offset, offset + count, {first - offset, client});
-  if ((flag & Slot::acknowledged) != 0) acknowledged_.set(offset, offset + count, true);
-  if ((flag & Slot::read) != 0) read_.set(offset, offset + count, true);
-  if ((flag & Slot::swept) != 0) swept_.set(offset, offset + count, true);
+  Slots& slots = slots_.change();
+  slots.origins.set(offset, offset + count, {first - offset, client});
+  if ((flag & Slot::acknowledged) != 0) slots.acknowledged.set(offset, offset + count, true);
+  if ((flag & Slot::read) != 0) slots.read.set(offset, offset + count, true);
+  if ((flag & Slot::swept) != 0) slots.swept.set(offset, offset + count, true);
 }
 
 void PartitionHistory::note_preload(const PreloadedRecords& records, Instant at) {
   SQUALL_ASSERT(end_ == 0, "only an empty partition is preloaded");
-  preload_ = records;
-  records_.sender(preload_client).count = records.end();
+  preload_.change() = records;
+  created_records().sender(preload_client).count = records.end();
   note(0, preload_client, 0, Slot::acknowledged, records.end());
   note_acknowledged_until(at, records.end());
 }
 
 void PartitionHistory::note_verified_preload(std::int64_t from, std::int64_t to) {
-  records_.sender(preload_client).in_final_read.set(from, to, true);
+  records().sender(preload_client).in_final_read.set(from, to, true);
   // The final read decides about an offset that another record has had.
   for (std::int64_t offset = from; offset < to; offset = slot_run_end(offset)) {
     if (slot(offset).known() && slot(offset).client != preload_client) to = offset;
@@ -54,18 +55,19 @@ std::int64_t PartitionHistory::acknowledged_until(Instant at) const {
 void PartitionHistory::release(SubjectRange offsets) {
   const std::int64_t end = std::min(offsets.to, end_);
   for (std::int64_t from = first_readable(offsets.from), to = 0; from < end; from = first_readable(to)) {
-    to = std::min(acknowledged_.run_end(from), end);
+    to = std::min(slots_->acknowledged.run_end(from), end);
     for (const WaiverRecord* loss : losses_) {
       if (loss->scope.offsets.from > from) to = std::min(to, loss->scope.offsets.from);
     }
-    if (acknowledged_.at(from)) excused_records_ += static_cast<std::uint64_t>(to - from);
+    if (slots_->acknowledged.at(from)) excused_records_ += static_cast<std::uint64_t>(to - from);
   }
   if (offsets.to != INT64_MAX) return;
   floor_ = std::min(floor_, offsets.from);
   end_ = std::min(end_, offsets.from);
   if (compacted_keys_) compacted_keys_->forget_from(offsets.from);
-  origins_.clear_from(end_);
-  for (RunMap<bool>* const flags : {&acknowledged_, &read_, &swept_}) flags->clear_from(end_);
+  Slots& slots = slots_.change();
+  slots.origins.clear_from(end_);
+  for (RunMap<bool>* const flags : {&slots.acknowledged, &slots.read, &slots.swept}) flags->clear_from(end_);
   for (auto& [time, until] : acknowledgements_) until = std::min(until, offsets.from);
 }
 

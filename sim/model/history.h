@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "core/base/partition_map.h"
+#include "core/base/rare.h"
 #include "core/base/run_map.h"
 #include "core/base/time.h"
 #include "sim/model/compacted_keys.h"
@@ -60,22 +61,22 @@ class PartitionHistory {
   }
 
   // ---- what was sent ----
-  [[nodiscard]] RecordHistory& records() { return records_; }
-  [[nodiscard]] const RecordHistory& records() const { return records_; }
+  [[nodiscard]] RecordHistory& records() { return created_records(); }
+  [[nodiscard]] const RecordHistory& records() const { return created_records(); }
   // The next sequence of `client` here; the record counts as sent, with that timestamp (-1: not told).
   std::uint64_t next_sequence(ClientId client, std::int64_t timestamp_ms = -1);
   [[nodiscard]] std::uint64_t sent(ClientId client) const {
-    const SentRecords* from = records_.find(client);
+    const SentRecords* from = records_ == nullptr ? nullptr : records_->find(client);
     return from == nullptr ? 0 : static_cast<std::uint64_t>(from->count);
   }
   // The timestamp that its producer gave it; -1: not told.
   [[nodiscard]] std::int64_t timestamp_ms(ClientId client, std::uint64_t sequence) const {
     const auto index = static_cast<std::int64_t>(sequence);
-    return is_preloader(client) ? preload_.timestamp_ms(index) : records_.find(client)->timestamps.at(index).ms;
+    return is_preloader(client) ? preload_->timestamp_ms(index) : records_->find(client)->timestamps.at(index).ms;
   }
   // Saves their memory in a run that looks up no offset by time.
   void forget_timestamps() { keeps_timestamps_ = false; }
-  void set_idempotent(ClientId client) { records_.sender(client).is_ordered = true; }
+  void set_idempotent(ClientId client) { records().sender(client).is_ordered = true; }
 
   // ---- what stands where ----
   // Transaction markers take offsets at which a consumer gets no record.
@@ -94,15 +95,16 @@ class PartitionHistory {
   // Not `known` if nothing was observed there.
   [[nodiscard]] Slot slot(std::int64_t offset) const {
     if (offset < 0 || offset >= end_) return {};
-    const Origin origin = origins_.at(offset);
-    const int flags = (acknowledged_.at(offset) ? Slot::acknowledged : 0) | (read_.at(offset) ? Slot::read : 0) |
-                      (swept_.at(offset) ? Slot::swept : 0);
+    const Origin origin = slots_->origins.at(offset);
+    const int flags = (slots_->acknowledged.at(offset) ? Slot::acknowledged : 0) | (slots_->read.at(offset) ? Slot::read : 0) |
+                      (slots_->swept.at(offset) ? Slot::swept : 0);
     return {static_cast<std::uint64_t>(offset + origin.to_sequence), origin.client, static_cast<std::uint8_t>(flags)};
   }
   // The end of the slots from `offset` on that have the same flags and consecutive records of one client.
   [[nodiscard]] std::int64_t slot_run_end(std::int64_t offset) const {
     if (offset < 0) return 0;
-    return std::min({origins_.run_end(offset), acknowledged_.run_end(offset), read_.run_end(offset), swept_.run_end(offset)});
+    return std::min({slots_->origins.run_end(offset), slots_->acknowledged.run_end(offset), slots_->read.run_end(offset),
+                     slots_->swept.run_end(offset)});
   }
   [[nodiscard]] std::int64_t end() const { return end_; }
   // Indexes `count` guaranteed records with consecutive offsets and sequences.
@@ -122,13 +124,13 @@ class PartitionHistory {
 
   // ---- existing data; it counts as acknowledged ----
   void note_preload(const PreloadedRecords& records, Instant at);
-  [[nodiscard]] const PreloadedRecords& preload() const { return preload_; }
-  [[nodiscard]] bool is_preloader(ClientId client) const { return client == preload_client && preload_.batches > 0; }
+  [[nodiscard]] const PreloadedRecords& preload() const { return *preload_; }
+  [[nodiscard]] bool is_preloader(ClientId client) const { return client == preload_client && preload_->batches > 0; }
   // After the heal, the leader's log has the preloaded batches in [from, to).
   void note_verified_preload(std::int64_t from, std::int64_t to);
   [[nodiscard]] std::int64_t first_unverified(std::int64_t offset) const {
     if (offset < inherited_preload_end()) return inherited_preload_end();
-    return swept_.at(offset) ? swept_.run_end(offset) : offset;
+    return slots_->swept.at(offset) ? slots_->swept.run_end(offset) : offset;
   }
 
   // The records below `end` come from another cluster, where those below `preloaded_end` were preloaded. The link's checks
@@ -155,12 +157,12 @@ class PartitionHistory {
     Instant acknowledged{};
   };
   void note_deletion(const Deletion& deletion) {
-    if (deletion.below > deletion_.below) deletion_ = deletion;
+    if (deletion.below > deletion_->below) deletion_.change() = deletion;
   }
   // Whether a read that was asked for at `begun` must not show `offset` any more.
   [[nodiscard]] bool deleted(Instant begun, std::int64_t offset) const {
-    return offset < deletion_.below && begun > deletion_.acknowledged &&
-           (deletion_.below <= std::min(floor_, deletion_floor_) || deletion_.sent > excused_until());
+    return offset < deletion_->below && begun > deletion_->acknowledged &&
+           (deletion_->below <= std::min(floor_, deletion_floor_) || deletion_->sent > excused_until());
   }
 
   // ---- what a fault may have cost ----
@@ -199,23 +201,31 @@ class PartitionHistory {
     bool operator==(const Origin&) const = default;
   };
   void release(SubjectRange offsets);
+  RecordHistory& created_records() const {
+    if (records_ == nullptr) records_ = std::make_unique<RecordHistory>();
+    return *records_;
+  }
 
   std::string topic_;
   std::int32_t partition_;
-  RecordHistory records_;
-  // By offset. Each flag has its own map, so that every change is near the end of one.
-  RunMap<Origin> origins_;
-  RunMap<bool> acknowledged_;
-  RunMap<bool> read_;
-  RunMap<bool> swept_;
+  // Most partitions of a large cluster get no record.
+  mutable std::unique_ptr<RecordHistory> records_;
+  struct Slots {
+    // By offset. Each flag has its own map, so that every change is near the end of one.
+    RunMap<Origin> origins;
+    RunMap<bool> acknowledged;
+    RunMap<bool> read;
+    RunMap<bool> swept;
+  };
+  Rare<Slots> slots_;
   std::int64_t end_ = 0;
-  PreloadedRecords preload_;
+  Rare<PreloadedRecords> preload_;
   bool keeps_timestamps_ = true;
   std::vector<std::pair<Instant, std::int64_t>> acknowledgements_;  // unordered: a client may report late
   std::vector<std::pair<Instant, std::int32_t>> leaders_;           // by time
   std::int64_t deletable_below_ = 0;
   std::int64_t highest_log_start_ = 0;
-  Deletion deletion_;
+  Rare<Deletion> deletion_;
   std::int64_t floor_ = INT64_MAX;  // the lowest that was ever excused
   std::int64_t deletion_floor_ = INT64_MAX;
   std::vector<WaiverRecord*> losses_;

@@ -1,8 +1,9 @@
 // The bytes of one chunk of a file. What nobody has touched for long may be packed: a cluster's servers hold the same logs and
-// snapshots many times over, and seldom look back.
+// snapshots many times over, and seldom look back. Equal packed chunks usually share their memory.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
 #include "core/base/bytes.h"
 
@@ -10,14 +11,12 @@ namespace squall::sim {
 
 class Chunk {
  public:
-  [[nodiscard]] std::size_t size() const { return packed_from_ != 0 ? packed_from_ : bytes_.size(); }
+  [[nodiscard]] std::size_t size() const { return packed_ != nullptr ? packed_->unpacked_size : bytes_.size(); }
+  // A packed chunk stays packed, and the result is then valid until the next call for another chunk.
+  [[nodiscard]] const ByteBuffer& bytes() const { return packed_ != nullptr ? unpacked() : bytes_; }
   // Unpacks them.
-  [[nodiscard]] const ByteBuffer& bytes() const {
-    if (packed_from_ != 0) unpack();
-    return bytes_;
-  }
   [[nodiscard]] ByteBuffer& bytes() {
-    if (packed_from_ != 0) unpack();
+    if (packed_ != nullptr) unpack();
     return bytes_;
   }
   // Unless it would save little.
@@ -26,10 +25,17 @@ class Chunk {
   std::uint32_t residency = 0;  // its place in the page cache; 0: none
 
  private:
-  void unpack() const;
+  struct Packed {
+    std::uint64_t id = 0;  // unique in the process
+    std::size_t unpacked_size = 0;
+    ByteBuffer bytes;
+  };
 
-  mutable ByteBuffer bytes_;               // shorter than a chunk where the rest is zeros
-  mutable std::uint32_t packed_from_ = 0;  // so many bytes are packed in `bytes_`; 0: they are not
+  void unpack();
+  [[nodiscard]] const ByteBuffer& unpacked() const;
+
+  ByteBuffer bytes_;                      // shorter than a chunk where the rest is zeros; empty while they are packed
+  std::shared_ptr<const Packed> packed_;  // null unless they are
 };
 
 }  // namespace squall::sim

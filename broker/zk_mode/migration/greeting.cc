@@ -113,13 +113,13 @@ void Migration::greet(const raft::MetadataImage& mirrored) {
     }
     return false;
   }));
-  std::shared_ptr<const zookeeper::ControlBody> body;
+  std::shared_ptr<zookeeper::ControlBody> body;
   std::vector<zookeeper::ControlRequest> requests = recovering_leader_requests(cluster_, sender(), everything, arrived);
   for (const NodeId id : arrived) {
     const LiveBroker& broker = brokers_.at(id);
     greeted_.emplace(id, broker.epoch);
     if (body == nullptr) {
-      body = std::make_shared<const zookeeper::ControlBody>(
+      body = std::make_shared<zookeeper::ControlBody>(
           update_metadata(cluster_, sender(), everything, zookeeper::MetadataScope::everything));
       batch_.publish_brokers();
     }

@@ -76,7 +76,7 @@ void Controller::welcome(const FoundBrokers& brokers) {
 
 void Controller::publish_to(const Nodes& brokers, const std::vector<PartitionRef>& partitions, MetadataScope scope) {
   const ControlSender sender{.controller = settings_.node_id, .epoch = term_->epoch, .listener = settings_.listener};
-  const auto body = std::make_shared<const ControlBody>(update_metadata(cluster_, sender, partitions, scope));
+  const auto body = std::make_shared<ControlBody>(update_metadata(cluster_, sender, partitions, scope));
   std::vector<ControlRequest> requests = recovering_leader_requests(cluster_, sender, partitions, brokers);
   for (const NodeId broker : brokers) {
     requests.push_back({.tag = {}, .broker = broker, .broker_epoch = cluster_.brokers.at(broker).epoch, .body = body});

@@ -77,8 +77,8 @@ protocol::StopReplicaRequest stop_replica(const Cluster& cluster, const ControlS
 }
 
 template <class Body>
-std::shared_ptr<const ControlBody> shared(Body body) {
-  return std::make_shared<const ControlBody>(std::move(body));
+std::shared_ptr<ControlBody> shared(Body body) {
+  return std::make_shared<ControlBody>(std::move(body));
 }
 
 }  // namespace
@@ -93,7 +93,7 @@ void ControlBatch::stop(PartitionRef partition, NodeId replica, bool remove) { s
 std::vector<ControlRequest> ControlBatch::take(const Cluster& cluster, const ControlSender& sender) {
   ControlBatch batch = std::exchange(*this, {});
   std::vector<ControlRequest> requests;
-  const auto send = [&](NodeId to, const std::shared_ptr<const ControlBody>& body) {
+  const auto send = [&](NodeId to, const std::shared_ptr<ControlBody>& body) {
     requests.push_back({.tag = {}, .broker = to, .broker_epoch = cluster.brokers.at(to).epoch, .body = body});
   };
   const auto send_all = [&](const std::vector<PartitionRef>& partitions, MetadataScope scope) {

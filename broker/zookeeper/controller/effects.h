@@ -102,7 +102,8 @@ struct ControlRequest {
   ControlTag tag;
   NodeId broker;
   Zxid broker_epoch;
-  std::shared_ptr<const ControlBody> body;
+  // Brokers share it, so its broker epoch is set just before each encoding.
+  std::shared_ptr<ControlBody> body;
 };
 // What is queued for that life of a broker is dropped.
 struct BrokerGone {

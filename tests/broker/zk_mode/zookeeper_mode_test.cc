@@ -570,7 +570,7 @@ TEST(ControlSender, EndsAtOnceThoughItsBrokerCannotBeReached) {
     sender->send({.tag = {},
                   .broker = NodeId{1},
                   .broker_epoch = {},
-                  .body = std::make_shared<const zookeeper::ControlBody>(protocol::UpdateMetadataRequest{})});
+                  .body = std::make_shared<zookeeper::ControlBody>(protocol::UpdateMetadataRequest{})});
     runtime::sleep_for(world, 1s);
     const Instant begun = world.now();
     sender.reset();

@@ -12,6 +12,22 @@ const std::vector<Acl>& open_acl() {
   return acl;
 }
 
+// The servers of a simulated ensemble apply the same transactions at about the same time, and so can share their znodes.
+// `Tree::change` copies a shared znode first, so no server can tell.
+void share_if_equal(std::shared_ptr<Znode>& znode, Zxid changed_in) {
+  constexpr std::size_t slots = 4093;
+  thread_local std::vector<std::weak_ptr<Znode>> recent(slots);  // allowed: only saves memory
+  std::weak_ptr<Znode>& slot =
+      recent[((static_cast<std::size_t>(changed_in.value()) * 2) + (znode->stat.children == 0 ? 0 : 1)) % slots];
+  const std::shared_ptr<Znode> other = slot.lock();
+  if (other != nullptr && other->stat == znode->stat && other->path == znode->path && other->data == znode->data &&
+      other->acl == znode->acl) {
+    znode = other;
+  } else {
+    slot = znode;
+  }
+}
+
 }  // namespace
 
 AccessList access_list(std::vector<Acl> acl) {
@@ -65,11 +81,11 @@ const Znode* Tree::find(std::string_view path) const {
   return found == znodes_.end() ? nullptr : found->znode.get();
 }
 
-Znode& Tree::change(std::string_view path) {
+std::shared_ptr<Znode>& Tree::change(std::string_view path) {
   const auto found = znodes_.find(place_of(path));
   SQUALL_ASSERT(found != znodes_.end(), "a transaction changes what is there");
   if (found->znode.use_count() > 1) found->znode = std::make_shared<Znode>(*found->znode);
-  return *found->znode;
+  return found->znode;
 }
 
 std::vector<std::string> Tree::children(std::string_view path) const {
@@ -110,13 +126,15 @@ Stat Tree::apply(Zxid zxid, std::int64_t time_ms, const CreateZnode& create, App
   znode->stat.created_ms = znode->stat.modified_ms = time_ms;
   znode->stat.ephemeral_owner = create.owner;
   const Stat stat = znode->stat;
+  share_if_equal(znode, zxid);
   add(std::move(znode));
   if (create.owner != no_session) ephemerals_[create.owner].insert(create.path);
 
   const std::string parent_path{parent_of(create.path)};
-  Znode& parent = change(parent_path);
-  parent.count(parent.stat.children + 1, create.parent_creates);
-  parent.stat.children_zxid = zxid;
+  std::shared_ptr<Znode>& parent = change(parent_path);
+  parent->count(parent->stat.children + 1, create.parent_creates);
+  parent->stat.children_zxid = zxid;
+  if (parent->stat.children == 1) share_if_equal(parent, zxid);  // one with more children is likely to change again
   applied.events.push_back({EventType::node_created, create.path});
   applied.events.push_back({EventType::node_children_changed, parent_path});
   return stat;
@@ -133,7 +151,7 @@ void Tree::remove(Zxid zxid, const std::string& path, Applied& applied) {
   }
   znodes_.erase(found);
   const std::string parent_path{parent_of(path)};
-  Znode& parent = change(parent_path);
+  Znode& parent = *change(parent_path);
   parent.count(parent.stat.children - 1, parent.creates());
   parent.stat.children_zxid = zxid;
   applied.events.push_back({EventType::node_deleted, path});
@@ -146,17 +164,19 @@ Stat Tree::apply(Zxid zxid, std::int64_t /*time_ms*/, const DeleteZnode& deletio
 }
 
 Stat Tree::apply(Zxid zxid, std::int64_t time_ms, const SetZnodeData& set, Applied& applied) {
-  Znode& znode = change(set.path);
+  std::shared_ptr<Znode>& held = change(set.path);
+  Znode& znode = *held;
   znode.hold(set.data);
   znode.stat.version = set.version;
   znode.stat.modified_zxid = zxid;
   znode.stat.modified_ms = time_ms;
   applied.events.push_back({EventType::node_data_changed, set.path});
-  return znode.stat;
+  share_if_equal(held, zxid);
+  return held->stat;
 }
 
 Stat Tree::apply(Zxid /*zxid*/, std::int64_t /*time_ms*/, const SetZnodeAcl& set, Applied& /*applied*/) {
-  Znode& znode = change(set.path);
+  Znode& znode = *change(set.path);
   znode.acl = access_list(set.acl);
   znode.stat.acl_version = set.version;
   return znode.stat;

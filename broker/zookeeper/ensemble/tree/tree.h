@@ -93,7 +93,7 @@ class Tree {
   };
 
   // The znode, for a change; it must be there.
-  Znode& change(std::string_view path);
+  std::shared_ptr<Znode>& change(std::string_view path);
   void add(std::shared_ptr<Znode> znode);
   void remove(Zxid zxid, const std::string& path, Applied& applied);
 

@@ -13,6 +13,11 @@ constexpr std::size_t entry_bytes = 64;
 }  // namespace
 
 std::deque<Entry>::const_iterator History::above(Zxid zxid) const {
+  if (entries_.empty() || zxid >= entries_.back().zxid) return entries_.end();
+  // Within an epoch, zxids are consecutive.
+  if (const std::int64_t later = entries_.back().zxid.value() - zxid.value(); later < std::ssize(entries_)) {
+    if (const auto guess = entries_.end() - later; std::prev(guess)->zxid == zxid) return guess;
+  }
   return std::ranges::upper_bound(entries_, zxid, {}, &Entry::zxid);
 }
 

@@ -62,9 +62,9 @@ void HighWatermarkMonotonic::truncated(std::uint32_t node, std::string_view node
 }
 
 void HighWatermarkMonotonic::leader_started(std::string_view partition, LeaderEpoch epoch, Offset log_end) {
-  Commits& commits = commits_[std::string{partition}];
   // In the first epoch, any earlier commits are those of a deleted topic with the same name.
-  if (epoch != LeaderEpoch{0} && log_end < commits.peak) commits.had_short_leader = true;
+  const auto commits = epoch == LeaderEpoch{0} ? commits_.end() : commits_.find(std::string{partition});
+  if (commits != commits_.end() && log_end < commits->second.peak) commits->second.had_short_leader = true;
 }
 
 bool HighWatermarkMonotonic::has_lost_commits(std::string_view partition) const {

@@ -9,6 +9,7 @@
 #include "broker/storage/old_format_check.h"
 #include "broker/storage/repair_metadata.h"
 #include "core/base/reached.h"
+#include "core/log/directory/log_dir.h"
 #include "core/runtime/events.h"
 #include "raft/metadata/metadata_topic.h"
 #include "raft/quorum/quorum.h"
@@ -93,7 +94,7 @@ std::vector<Broker::ReplicaStanding> Broker::replicas() const {
                    .log_start = log.log_start_offset(),
                    .high_watermark = log.high_watermark(),
                    .log_end = log.log_end_offset(),
-                   .path = log.path()});
+                   .path = log.idle() != nullptr ? log.dir().path() + "/" + log::directory_name(log.partition()) : log.path()});
   }
   return all;
 }

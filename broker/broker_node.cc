@@ -54,7 +54,10 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
       forwarded_{world, metrics_, *control_, forwardable_apis_},
       monitor_{{world, config_, status_, identity_, applied_, storage_, partitions_, *control_, member_, coordinators_.groups,
                 coordinators_.transactions, metrics_}} {
-  coordinators_.producer_ids.skip_used_ids([this](std::int64_t end) { return highest_producer_id(partitions_.table(), end); });
+  coordinators_.producer_ids.skip_used_ids([this](std::int64_t end) {
+    const bool are_open = partitions_.table().closed().wait_until_empty(runtime::deadline_in(world_, std::chrono::seconds{5}));
+    return are_open ? highest_producer_id(partitions_.table(), end) : end - 1;
+  });
   auto settings = authorizer_settings(config_);
   SQUALL_ASSERT(settings.has_value(), "the configuration was checked");
   if (settings->enabled) authorizer_ = std::make_unique<Authorizer>(world_, std::move(*settings));
@@ -180,6 +183,7 @@ void BrokerNode::stop() {
   control_->begin_stop();
   // Fetches no longer wait, so clients would spin on an open connection while a coordinator finishes a slow write.
   broker_server_->begin_stop();
+  replication_.stop_opening();
   links_.stop();
   if (remote_reader_ != nullptr) remote_reader_->stop();
   if (tiered_ != nullptr) tiered_->stop();
@@ -287,6 +291,14 @@ void BrokerNode::load_partitions(UnassignedLogs unassigned) {
   apply_settings(applied_.image(), {.topics = {}, .brokers = true, .all = true});
   partitions_.set_loaded(replication_.load(storage_.logs(), unassigned, observer_,
                                            [this](const std::function<bool()>& change) { change_damaged_replicas(change); }));
+  partitions_.table().on_opened = [this](Partition& partition) {
+    const PartitionImage* const state = applied_.image().find({partition.topic_id(), partition.name().partition.value()});
+    const Uuid assigned = state == nullptr ? Uuid{} : state->directory_of(config_.node_id).value_or(Uuid{});
+    // The reporter looks at the whole topic.
+    if (assigned != partition.directory() && (!assigned.is_zero() || config_.log_dirs.size() > 1))
+      member_.directories().replica_moved(partition.name().topic);
+    if (!partition.online() || log::damage_of(partition.log())) replication_.repair();
+  };
   coordinators_.groups.follow(applied_.image(), partitions_.table());
   coordinators_.transactions.follow(applied_.image(), partitions_.table());
   shares_.follow(applied_.image(), partitions_.table());

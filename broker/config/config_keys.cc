@@ -389,6 +389,10 @@ constexpr ConfigKey broker_table[] = {
     only(on_broker,
          flag("squall.log.skip.missing.start.enable", "true",
               "Whether a partition continues without its oldest segments if no replica has them; false: it stays offline.")),
+    only(on_broker,
+         number("squall.log.start.open.max", int32, "100", -1, int_max,
+                "How many of the busiest logs in each log directory a start opens before the broker serves. It opens "
+                "the others on demand and in the background. -1: all, as in Kafka.")),
     number("squall.metrics.port", int32, "0", 0, 65535, "Port of the Prometheus metrics endpoint; 0: disabled."),
     only(with_metrics_port, text("squall.metrics.host", "127.0.0.1", "Bind address of the metrics endpoint.")),
     number("squall.log.reserve.bytes", int64, none, 0, long_max,

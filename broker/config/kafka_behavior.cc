@@ -99,6 +99,7 @@ constexpr auto kafka_behavior_table = [] {
       {"squall.log.scrub.bytes.per.second", "0"},
       {"squall.remote.scrub.bytes.per.second", "0"},
       {"squall.log.reserve.bytes", "0"},
+      {"squall.log.start.open.max", "-1"},
       {"socket.send.buffer.bytes", "102400"},
       {"socket.receive.buffer.bytes", "102400"},
       {"replica.socket.receive.buffer.bytes", "65536"},

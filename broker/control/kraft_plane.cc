@@ -53,9 +53,28 @@ void KRaftPlane::follow_in_old_session() {
   }
 }
 
+// A clean registration keeps this broker in the ISRs and ELRs (KIP-966), so those logs are checked first.
+void KRaftPlane::check_electable_logs() {
+  log::LogManager& logs = setup_.storage.logs();
+  if (logs.unopened_count() == 0 || !logs.was_clean_shutdown()) return;
+  const Instant deadline = runtime::deadline_in(setup_.world, setup_.config.milliseconds("broker.heartbeat.interval.ms"));
+  const bool is_current = member_.loader().wait_until_current(setup_.world.now(), deadline);
+  if (setup_.status.is_stop_requested()) return;
+  std::vector<log::TopicPartition> names = logs.unopened_logs();
+  std::erase_if(names, [&](const log::TopicPartition& name) {
+    const MetadataImage::Topic topic = is_current ? image()->find(name.topic) : nullptr;
+    const PartitionImage* const state = topic == nullptr ? nullptr : topic->partition(name.partition.value());
+    return state != nullptr && may_stay_closed(*state, setup_.config.node_id);
+  });
+  if (!names.empty()) reached<"broker: electable logs are checked before a clean registration">();
+  logs.open_logs(names);
+}
+
 // The broker loads its partitions from metadata that is at least as new as its registration, and only then asks to be unfenced.
 std::expected<void, StartError> KRaftPlane::register_broker() {
   const NodeStatus& status = setup_.status;
+  check_electable_logs();
+  if (status.is_stop_requested() || status.failure()) return status.start_aborted();
   member_.open_lifecycle();
   BrokerLifecycle& lifecycle = *member_.lifecycle();
   lifecycle.start();

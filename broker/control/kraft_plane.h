@@ -52,6 +52,7 @@ class KRaftPlane final : public ManagedControlPlane {
 
  private:
   [[nodiscard]] std::expected<void, StartError> register_broker();
+  void check_electable_logs();
   void follow_in_old_session();
 
   ControlPlaneSetup setup_;

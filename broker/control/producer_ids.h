@@ -28,6 +28,7 @@ class ProducerIds {
 
   // `highest_used` returns the highest id below its argument that this broker's logs know, or -1. The controller gives such ids
   // again after its metadata was restored from a backup, and a log would take the new producer's batches for duplicates.
+  // It may wait. The whole block is skipped if it returns the last id.
   void skip_used_ids(std::function<std::int64_t(std::int64_t)> highest_used) { highest_used_ = std::move(highest_used); }
 
   // May wait: for a new block, if this one is used up.

@@ -225,7 +225,7 @@ std::expected<std::shared_ptr<log::Log>, StartError> open_log(const ControlPlane
                                     (*opened)->path(), state.config.metadata_log_dir));
   }
   const bool others =
-      state.storage.logs().has_skipped_logs() ||
+      state.storage.logs().has_skipped_logs() || state.storage.logs().unopened_count() > 0 ||
       std::ranges::any_of(state.storage.logs().logs(), [&](const auto& held) { return held->partition() != name; });
   const bool empty = (*opened)->log_end_offset() == Offset{0} && !(*opened)->quarantined();
   if (state.config.is_controller && empty && others && !has_repair_marker(state)) {

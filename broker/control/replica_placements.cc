@@ -89,6 +89,7 @@ void ReplicaPlacements::check(const raft::MetadataImage& image, PlacementRecord 
     marked_.insert(id);
     log::mark_lost_directory(setup_.world, logs, id);
   }
+  open_compared_logs(image);
   std::vector<std::shared_ptr<log::Log>> next_leaders;
   const bool was_clean = logs.was_clean_shutdown() && newly_missing_.empty();
   for (const auto& [name, topic] : image.topics) {
@@ -123,6 +124,21 @@ void ReplicaPlacements::check(const raft::MetadataImage& image, PlacementRecord 
     if (dir.online && !holds_record) record_.directories[dir.directory_id] = dir.path;
   }
   store();
+}
+
+// The log of a replica that is in its place, and that no election depends on, need not be open.
+void ReplicaPlacements::open_compared_logs(const raft::MetadataImage& image) {
+  log::LogManager& logs = setup_.storage.logs();
+  std::vector<log::TopicPartition> names = logs.unopened_logs();
+  std::erase_if(names, [&](const log::TopicPartition& name) {
+    const MetadataImage::Topic topic = image.find(name.topic);
+    const PartitionImage* const state = topic == nullptr ? nullptr : topic->partition(name.partition.value());
+    if (state == nullptr || !newly_missing_.empty() || record_.replicas.contains({topic->id, name.partition.value()}))
+      return false;
+    const Uuid directory = assigned_directory(*state, setup_.config.node_id);
+    return (directory.is_zero() || logs.is_online(directory)) && may_stay_closed(*state, setup_.config.node_id);
+  });
+  logs.open_logs(names);
 }
 
 void ReplicaPlacements::check_replica(raft::PartitionKey key, const log::TopicPartition& name,
@@ -190,7 +206,8 @@ void ReplicaPlacements::note_new_replicas(const raft::MetadataImage& image, cons
   const auto wanted = image.find(topic);
   for (std::size_t i = 0; wanted != nullptr && i < wanted->partitions.size(); ++i) {
     const raft::PartitionKey key{wanted->id, static_cast<std::int32_t>(i)};
-    const bool is_new = setup_.partitions.table().find(key.topic, key.partition) == nullptr;
+    const bool is_new = setup_.partitions.table().find(key.topic, key.partition) == nullptr &&
+                        !setup_.partitions.table().closed().contains({topic, PartitionIndex{key.partition}});
     if (is_new && wanted->partitions[i].replicas.contains(setup_.config.node_id)) record_.replicas[key] = {};
   }
 }

@@ -44,6 +44,7 @@ class ReplicaPlacements {
   void update(const raft::MetadataImage& image);
 
  private:
+  void open_compared_logs(const raft::MetadataImage& image);
   void check_replica(raft::PartitionKey key, const log::TopicPartition& name, const raft::PartitionImage& state);
   void report_absent_directory(const log::Log& log, Uuid directory) const;
   void report_restarted_leaders(const raft::MetadataImage& image);

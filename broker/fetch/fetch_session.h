@@ -78,13 +78,13 @@ struct FetchPartitionState final : WatchLink {
       : session{&its_session}, request{its_request} {}
 
   FetchSession* session;
-  FetchPartition request;
+  [[no_unique_address]] FetchPartition request;  // `place` fits in its padding
+  enum class Place : std::uint8_t { quiet, due, taken } place = Place::quiet;
   Offset told_high_watermark = no_offset;
   Offset told_log_start = no_offset;
   Offset told_last_stable = no_offset;
   std::uint64_t turn = 0;           // its place in the order of service
   std::optional<std::size_t> slot;  // for the fetch that has taken it
-  enum class Place : std::uint8_t { quiet, due, taken } place = Place::quiet;
   FetchPartitionState* previous = nullptr;
   FetchPartitionState* next = nullptr;
 

@@ -110,6 +110,20 @@ void append_one(ProduceCall& call, std::string_view topic, Uuid topic_id, const 
   call.queue.stage(std::move(partition), call.context.writable(data.records.bytes), rules, answer);
 }
 
+void await_closed_replicas(const ProduceCall& call, const std::vector<ErrorCode>& denials) {
+  ReplicaWait closed{call.partitions};
+  if (!closed.is_needed()) return;
+  call.context.pipeline->execute();  // earlier requests need not wait
+  for (std::size_t i = 0; i < call.request.topic_data.size(); ++i) {
+    if (!denials.empty() && denials[i] != ErrorCode::none) continue;
+    const auto& topic = call.request.topic_data[i];
+    for (const PartitionData& data : topic.partition_data)
+      closed.add(naming_of(call.context), topic.name, topic.topic_id, data.index);
+  }
+  const Duration timeout = std::chrono::milliseconds{call.request.timeout_ms};
+  closed.wait_until(call.context.world.now() + std::max(timeout, ReplicaWait::patience));
+}
+
 Disposition handle(RequestContext& context, const PartitionLookup& partitions, TransactionVerifier& verifier,
                    const std::shared_ptr<ProduceShared>& shared) {
   std::unique_ptr<DeferredRequests>& deferred = context.pipeline->deferred();
@@ -123,6 +137,7 @@ Disposition handle(RequestContext& context, const PartitionLookup& partitions, T
   std::vector<ErrorCode> denials;  // by topic; empty if there is none
   if (has_authorizer(context)) denials = produce_denials(context, partitions.metadata, naming_of(context), call.request);
   // The connection reads no further request meanwhile, so pipelined batches keep their order.
+  await_closed_replicas(call, denials);
   if (acks_known && call.request.transactional_id) {
     if (call.queue.opens_transaction()) context.pipeline->execute();  // then the coordinator need not be asked again
     call.verification.run(context, partitions, naming_of(context), verifier, call.request, denials);

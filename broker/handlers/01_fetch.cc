@@ -289,7 +289,7 @@ void count_sent(const FetchCall& call, Partition& partition, std::uint64_t bytes
                           is_adding_replica(*call.control.image(), partition, replica);
     return call.context.metrics.sent_to_follower(partition.name().topic, bytes, is_added);
   }
-  partition.traffic().fetched_bytes += bytes;
+  if (bytes > 0) partition.change_traffic().fetched_bytes += bytes;
   call.context.metrics.sent_to_consumer(partition.name().topic, bytes);
 }
 
@@ -456,6 +456,12 @@ Disposition handle(RequestContext& context, FetchService& fetch, NodeStatus& sta
     call.limits.acl_version = acl_version(context);
   }
   context.metrics.set_api(call.limits.from_replica() ? follower_fetch_slot : consumer_fetch_slot);
+  if (ReplicaWait closed{fetch.partitions}; closed.is_needed()) {
+    for (const auto& topic : call.request.topics) {
+      for (const auto& one : topic.partitions) closed.add(call.limits.naming, topic.topic, topic.topic_id, one.partition);
+    }
+    closed.wait_until(context.world.now() + ReplicaWait::patience);
+  }
   if (const ErrorCode error = enter_session(call); error != ErrorCode::none) {
     call.response.responses.clear();
     call.response.error_code = wire(error);

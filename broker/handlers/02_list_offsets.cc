@@ -200,6 +200,12 @@ Lookup lookup_for(const RequestContext& context, const protocol::ListOffsetsRequ
 Disposition handle(RequestContext& context, FetchService& fetch) {
   protocol::ListOffsetsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
+  if (ReplicaWait closed{fetch.partitions}; closed.is_needed()) {
+    for (const auto& topic : request.topics) {
+      for (const auto& one : topic.partitions) closed.add(TopicNaming::by_name, topic.name, {}, one.partition_index);
+    }
+    closed.wait_until(context.world.now() + ReplicaWait::patience);
+  }
   const Lookup lookup = lookup_for(context, request, fetch.remote);
   protocol::ListOffsetsResponse response;
   std::map<std::pair<std::string_view, std::int32_t>, Position> positions;  // of each partition's result

@@ -21,6 +21,7 @@ ErrorCode place(const PartitionLookup& partitions, log::LogManager& logs, Replic
   if (dir == nullptr) return ErrorCode::log_dir_not_found;
   if (!dir->online) return ErrorCode::kafka_storage_error;
   if (dir->cordoned) return ErrorCode::invalid_replica_assignment;
+  partitions.local.table().closed().await({&name, 1}, end_of_time);
   const FoundPartition found = find_partition(partitions, TopicNaming::by_name, name.topic, {}, name.partition.value());
   if (found.error == ErrorCode::not_leader_or_follower) {
     // Kafka's reassignment tool repeats the request until the replica exists.

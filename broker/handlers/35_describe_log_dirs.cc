@@ -52,6 +52,9 @@ void describe_futures(const protocol::DescribeLogDirsRequest& request, const Rep
 Disposition handle(RequestContext& context, const NodeStorage& storage, const ReplicaMover& mover) {
   protocol::DescribeLogDirsRequest request;
   if (!context.decode_body(request)) return Disposition::close;
+  std::vector<log::TopicPartition> unopened = storage.logs().unopened_logs();  // their sizes are not known yet
+  std::erase_if(unopened, [&](const log::TopicPartition& name) { return !is_wanted(request, name); });
+  storage.logs().open_logs(unopened);
   protocol::DescribeLogDirsResponse response;
   for (const log::LogDirInfo& dir : storage.logs().dirs()) {
     Result& result = response.results.emplace_back();

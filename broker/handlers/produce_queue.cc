@@ -252,7 +252,7 @@ void ProduceQueue::append(std::span<StagedBatch> batches, log::AppendGroup& grou
 void ProduceQueue::count_append(const StagedBatch& batch, const log::AppendInfo& appended) {
   if (appended.duplicate) return metrics_.duplicate_batch();
   const auto records = static_cast<std::uint64_t>(appended.end_offset() - appended.first_offset);
-  batch.partition->traffic().produced_bytes += batch.bytes.size();
+  batch.partition->change_traffic().produced_bytes += batch.bytes.size();
   metrics_.produced(batch.partition->name().topic,
                     {.bytes = batch.bytes.size(), .records = records, .acks = batch.request->acks});
 }

@@ -177,6 +177,8 @@ constexpr MetricFamily replication_families[] = {
      "kafka.server:type=ReplicaManager,name=AtMinIsrPartitionCount"},
     {"squall_broker_offline_replicas", gauge_type, "", "Replicas in a failed directory, or with a corrupt log.",
      "kafka.server:type=ReplicaManager,name=OfflineReplicaCount"},
+    {"squall_broker_unopened_logs", gauge_type, "",
+     "Logs that the broker has not opened since its start. The other partition metrics omit them.", ""},
     {"squall_broker_log_directory_offline", gauge_type, "dir", "1 if the log directory has failed, otherwise 0.",
      "kafka.log:type=LogManager,name=LogDirectoryOffline"},
     {"squall_broker_isr_shrinks_total", counter_type, "", "Changes that made the ISR of a led partition smaller.",

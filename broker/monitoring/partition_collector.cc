@@ -216,6 +216,7 @@ void collect_partitions(const MonitoredNode& node, runtime::MetricPage& page) {
   }
   collector.add_totals();
   if (!node.storage.is_open()) return;
+  page.family("squall_broker_unopened_logs").add(Labels{}, std::uint64_t{node.storage.logs().unopened_count()});
   for (const log::LogDirInfo& dir : node.storage.logs().dirs()) {
     page.family("squall_broker_log_directory_offline").add(Labels{}.with("dir", dir.path), !dir.online);
   }

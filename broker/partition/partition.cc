@@ -16,7 +16,6 @@ using runtime::EventName;
 Partition::Partition(runtime::World& world, log::TopicPartition name, Uuid topic_id, std::shared_ptr<log::Log> log,
                      const PartitionSetup& setup)
     : world_{world},
-      name_{std::move(name)},
       topic_id_{topic_id},
       log_{std::move(log)},
       host_{setup.host},
@@ -25,7 +24,9 @@ Partition::Partition(runtime::World& world, log::TopicPartition name, Uuid topic
       self_{setup.self},
       min_in_sync_{setup.replication.min_in_sync},
       repairs_log_{setup.repairs_logs},
-      settled_{world} {}
+      settled_{world} {
+  if (log_ == nullptr) seldom_.change().name = std::move(name);
+}
 
 void Partition::fail() {
   if (std::exchange(failed_, true)) return;
@@ -57,8 +58,8 @@ void Partition::configure(const TopicConfig& config) {
   configure_mirror(config.mirror);
   compression_ = config.compression;
   compression_level_ = config.compression_level;
-  throttled_as_leader_ = config.throttled_leaders.contains(name_.partition, self_);
-  const bool throttled = config.throttled_followers.contains(name_.partition, self_);
+  throttled_as_leader_ = config.throttled_leaders.contains(name().partition, self_);
+  const bool throttled = config.throttled_followers.contains(name().partition, self_);
   const bool fetched_otherwise = std::exchange(throttled_as_follower_, throttled) != throttled;
   // The cleaner of a topic that becomes compacted gets the replicas from the host.
   const bool is_cleaned = config.log.cleanup_compact && online() && (leads_ || core_.follower() != nullptr);
@@ -164,7 +165,7 @@ bool Partition::begin_epoch(const EpochBegin& begin) {
   world_.metrics().counter("squall_broker_leader_elections_total").add();
   if (core_.registration().recovery == RecoveryState::recovering)
     world_.metrics().counter("squall_broker_unclean_leader_elections_total").add();
-  world_.emit(EventName::leader_elected, {{"partition", log::directory_name(name_)},
+  world_.emit(EventName::leader_elected, {{"partition", log::directory_name(name())},
                                           {"leader", self_.value()},
                                           {"epoch", begin.epoch.value()},
                                           {"topic_id", topic_id_.to_string()},
@@ -193,7 +194,7 @@ void Partition::tell_isr(const std::vector<NodeId>& before) const {
   if (after == before.size()) return;
   world_.metrics().counter(after > before.size() ? "squall_broker_isr_expands_total" : "squall_broker_isr_shrinks_total").add();
   world_.emit(after > before.size() ? EventName::isr_expanded : EventName::isr_shrunk,
-              {{"partition", log::directory_name(name_)},
+              {{"partition", log::directory_name(name())},
                {"leader", self_.value()},
                {"epoch", leader_epoch().value()},
                {"in_sync", static_cast<std::int64_t>(after)}});

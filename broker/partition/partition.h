@@ -25,6 +25,7 @@
 #include "broker/node/node_observer.h"
 #include "broker/partition/core/partition_core.h"
 #include "broker/partition/record_deletion.h"
+#include "core/base/rare.h"
 #include "core/base/types.h"
 #include "core/base/uuid.h"
 #include "core/log/log.h"
@@ -75,9 +76,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   Partition(const Partition&) = delete;
   Partition& operator=(const Partition&) = delete;
 
-  [[nodiscard]] const log::TopicPartition& name() const { return name_; }
+  [[nodiscard]] const log::TopicPartition& name() const { return log_ != nullptr ? log_->partition() : seldom_->name; }
   [[nodiscard]] Uuid topic_id() const { return topic_id_; }
-  [[nodiscard]] ReplicaKey key() const { return {topic_id_, name_.partition}; }
+  [[nodiscard]] ReplicaKey key() const { return {topic_id_, name().partition}; }
   [[nodiscard]] bool online() const { return log_ != nullptr && !failed_ && !log_->is_offline() && !removed_; }
   // Its directory failed: it leads and follows nothing any more; wakes all waiters.
   void fail();
@@ -188,8 +189,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // ---- as a mirror (docs/internals/mirroring.md) ----
   void configure_mirror(const MirrorConfig& config);
   // Only a cluster link writes to it, and its batches have the source's leader epochs. This changes only with the leader epoch.
-  [[nodiscard]] bool is_mirrored_epoch(LeaderEpoch epoch) const { return epoch < mirror_end_.first_local_epoch; }
-  [[nodiscard]] bool is_mirror() const { return leader_epoch() < mirror_end_.first_local_epoch; }
+  [[nodiscard]] bool is_mirrored_epoch(LeaderEpoch epoch) const { return epoch < seldom_->mirror_end.first_local_epoch; }
+  [[nodiscard]] bool is_mirror() const { return leader_epoch() < seldom_->mirror_end.first_local_epoch; }
   // The response to a client's write.
   [[nodiscard]] protocol::ErrorCode mirror_write_error() const;
   // As Log::end_offset_for_epoch, for followers and consumers.
@@ -214,8 +215,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
                                                        std::vector<log::EpochStart> epochs, ByteView producer_snapshot);
   // This leader has moved the log start offset to `end`. Ignored on a broker without tiered storage.
   void note_deletion(Offset end, DeletionCause cause);
-  [[nodiscard]] bool has_unrecorded_deletion() const { return unrecorded_deletion_.end != no_offset; }
-  [[nodiscard]] RecordDeletion unrecorded_deletion() const { return unrecorded_deletion_; }
+  [[nodiscard]] bool has_unrecorded_deletion() const { return seldom_->unrecorded_deletion.end != no_offset; }
+  [[nodiscard]] RecordDeletion unrecorded_deletion() const { return seldom_->unrecorded_deletion; }
   // Wakes the low watermark's watchers.
   void deletion_recorded(const RecordDeletion& deletion);
 
@@ -224,8 +225,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
     std::uint64_t produced_bytes = 0;
     std::uint64_t fetched_bytes = 0;
   };
-  [[nodiscard]] Traffic& traffic() { return traffic_; }
-  [[nodiscard]] const Traffic& traffic() const { return traffic_; }
+  [[nodiscard]] Traffic& change_traffic() { return seldom_.change().traffic; }
+  [[nodiscard]] const Traffic& traffic() const { return seldom_->traffic; }
 
   // ---- waiting ----
   [[nodiscard]] Offset high_watermark() const { return log_->high_watermark(); }
@@ -260,14 +261,19 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void end_mirror();
 
   runtime::World& world_;
-  log::TopicPartition name_;
   Uuid topic_id_;
   std::shared_ptr<log::Log> log_;
   PartitionHost* host_;
   NodeObserver* observer_;
   PartitionCore core_;
-  raft::MirrorEnd mirror_end_;
-  RecordDeletion unrecorded_deletion_;
+  // What an idle partition does not need.
+  struct Seldom {
+    log::TopicPartition name;  // only without a log
+    raft::MirrorEnd mirror_end;
+    RecordDeletion unrecorded_deletion;
+    Traffic traffic;
+  };
+  Rare<Seldom> seldom_;
   // The small ones together: a cluster may have a million partitions.
   NodeId self_;
   std::int32_t min_in_sync_;
@@ -289,7 +295,6 @@ class Partition : public std::enable_shared_from_this<Partition> {
   bool is_log_reported_ = false;
   LeaderEpoch copied_in_ = no_epoch;
   std::uint64_t leaderships_ended_ = 0;
-  Traffic traffic_;
   runtime::WaitQueue settled_;
   WatchList watchers_;
   WatchList replica_watchers_;

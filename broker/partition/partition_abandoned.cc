@@ -27,7 +27,7 @@ std::expected<void, log::LogError> Partition::abort_abandoned(const log::Produce
 void Partition::report_abandoned(const log::ProducerEntry& aborted) const {
   world_.metrics().counter("squall_broker_possible_losses_total").add();
   world_.emit(runtime::EventName::loss_possible,
-              {{"partition", log::directory_name(name_)},
+              {{"partition", log::directory_name(name())},
                {"from", aborted.current_txn_first_offset.value()},
                {"reason", "marker-missing"},
                {"remedy", fmt::format("a transaction of producer {} is open here but not at its coordinator, so the broker "

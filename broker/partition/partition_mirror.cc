@@ -36,7 +36,8 @@ bool has_mirror_end(const log::Log& log, const raft::MirrorEnd& end) {
 }  // namespace
 
 void Partition::configure_mirror(const MirrorConfig& config) {
-  mirror_end_ = config.end_of(name_.partition.value());
+  if (const raft::MirrorEnd end = config.end_of(name().partition.value()); end != seldom_->mirror_end)
+    seldom_.change().mirror_end = end;
   mirror_is_stopping_ = config.is_stopping;
 }
 
@@ -80,8 +81,8 @@ std::expected<void, log::LogError> Partition::restart_mirror_at(Offset offset) {
 
 // Called while the role changes, so no client's batch comes first.
 void Partition::end_mirror() {
-  if (is_mirror() || mirror_end_.first_local_epoch == no_epoch || has_mirror_end(*log_, mirror_end_)) return;
-  if (leader_epoch() > mirror_end_.first_local_epoch) reached<"mirror: a later leader writes the end of the mirror">();
+  if (is_mirror() || seldom_->mirror_end.first_local_epoch == no_epoch || has_mirror_end(*log_, seldom_->mirror_end)) return;
+  if (leader_epoch() > seldom_->mirror_end.first_local_epoch) reached<"mirror: a later leader writes the end of the mirror">();
   std::vector<std::pair<ProducerId, ProducerEpoch>> open;
   for (const auto& [id, producer] : log_->producers().producers()) {
     if (producer.current_txn_first_offset != no_offset) open.emplace_back(id, producer.producer_epoch);
@@ -95,7 +96,7 @@ void Partition::end_mirror() {
     const std::string reason = fmt::format("aborts the open transaction of producer {} from offset {}", id.value(),
                                            log_->producers().find(id)->current_txn_first_offset.value());
     world_.emit(runtime::EventName::link_incomplete,
-                {{"subject", log::directory_name(name_)},
+                {{"subject", log::directory_name(name())},
                  {"reason", reason},
                  {"remedy", std::string_view{"if the source committed it, compare the other partitions that it wrote to"}}});
     builder.start({.transactional = true, .control = true, .producer_id = id, .producer_epoch = epoch});
@@ -104,7 +105,7 @@ void Partition::end_mirror() {
   }
   if (!log_->append(log::build_producer_reset(builder, now_ms), leader_epoch(), log::AppendOrigin::coordinator)) return fail();
   world_.emit(runtime::EventName::mirror_stopped,
-              {{"partition", log::directory_name(name_)}, {"offset", offset.value()}, {"aborted", std::ssize(open)}});
+              {{"partition", log::directory_name(name())}, {"offset", offset.value()}, {"aborted", std::ssize(open)}});
   carry_out(core_.leader()->step(world_.now(), LocalLogMoved{.leader_epoch = leader_epoch(), .log = local_log()}));
 }
 

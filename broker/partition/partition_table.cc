@@ -95,6 +95,36 @@ void PartitionTable::load(const MetadataImage& image) {
   know_brokers(image);
   know_defaults(image);
   for (const auto& [name, topic] : image.topics) put(topic, log::PartitionAge::known);
+  // The callers handle the logs of no replica, which must be open for that.
+  std::vector<log::TopicPartition> unassigned = logs_.unopened_logs();
+  std::erase_if(unassigned, [this](const log::TopicPartition& name) { return closed_.contains(name); });
+  logs_.open_logs(unassigned);
+}
+
+void PartitionTable::open_closed(std::span<const log::TopicPartition> names) {
+  std::size_t next = 0;
+  runtime::together(world_, "partition-opener", names.size(), [&] {
+    const log::TopicPartition& name = names[next++];
+    if (!closed_.contains(name)) return;
+    const TopicRef held = ordered_.at(name.topic);
+    put(*held, *held->applied, static_cast<std::size_t>(name.partition.value()), log::PartitionAge::known);
+  });
+}
+
+bool PartitionTable::keeps_closed(const Topic& held, const TopicImage& topic, std::size_t index) {
+  if (logs_.unopened_count() == 0 && closed_.empty()) return false;
+  const log::TopicPartition name{topic.name, PartitionIndex{static_cast<std::int32_t>(index)}};
+  const PartitionImage& state = topic.partitions[index];
+  if (!holds(state, setup_.self)) {
+    if (!closed_.contains(name)) return false;
+    closed_.remove(name);
+    (void)logs_.remove_log(name);
+    return true;
+  }
+  const bool has_been_mirror = held.config.mirror != MirrorConfig{};
+  if (!logs_.is_unopened(name, topic.id) || !may_stay_closed(state, setup_.self) || has_been_mirror) return false;
+  closed_.add(name);
+  return true;
 }
 
 std::vector<PartitionRef> PartitionTable::open_followers(const MetadataImage& image) {
@@ -125,13 +155,16 @@ std::vector<PartitionRef> PartitionTable::open_followers(const MetadataImage& im
 }
 
 void PartitionTable::set_strays_aside() {
+  const auto is_replica = [this](const log::TopicPartition& name) {
+    return find(name.topic, name.partition.value()) != nullptr || closed_.contains(name);
+  };
   for (const auto& log : logs_.logs()) {
     const log::TopicPartition name = log->partition();
-    if (name.topic == raft::metadata_topic_name || find(name.topic, name.partition.value()) != nullptr) continue;
+    if (name.topic == raft::metadata_topic_name || is_replica(name)) continue;
     reached<"broker: a start sets aside a log that is not to be here">();
     (void)logs_.set_aside(name);
   }
-  logs_.retain_damage([&](const log::TopicPartition& name) { return find(name.topic, name.partition.value()) != nullptr; });
+  logs_.retain_damage(is_replica);
 }
 
 // By the same words by which a broker that is there lets go of them. A partition without replicas has not been told of yet.
@@ -180,7 +213,7 @@ void PartitionTable::put(const MetadataImage::Topic& topic, log::PartitionAge ag
   const std::size_t before = held->partitions.size();
   const auto known = std::exchange(held->applied, topic);
   std::vector<std::size_t> changed;
-  topic->partitions.visit_unshared(known == nullptr ? raft::PersistentVector<PartitionImage>{} : known->partitions,
+  topic->partitions.visit_unshared(known == nullptr ? raft::PartitionList{} : known->partitions,
                                    [&](std::size_t index) { changed.push_back(index); });
   held->partitions.resize(std::max(before, topic->partitions.size()));
   put_all(*held, *topic, changed, age);
@@ -248,8 +281,10 @@ void PartitionTable::put(Topic& held, const TopicImage& topic, std::size_t index
   const PartitionImage& wanted = topic.partitions[index];
   PartitionRef partition = index < held.partitions.size() ? held.partitions[index] : nullptr;
   const bool ours = holds(wanted, setup_.self);
+  if (partition == nullptr && keeps_closed(held, topic, index)) return;
   if (partition == nullptr && ours) {
     partition = opened(topic, index, age);
+    if (closed_.contains(partition->name()) && on_opened) on_opened(*partition);
     partition->configure(held.config);
     const auto in_doubt = partition->online() ? log::take_doubtful_tail(partition->log()) : std::nullopt;
     if (in_doubt) doubtful_tails_[partition->name()] = {.topic_id = topic.id, .from = *in_doubt};
@@ -270,6 +305,11 @@ void PartitionTable::put(Topic& held, const TopicImage& topic, std::size_t index
     partition->remove();
     (void)logs_.remove_log(partition->name());
     partition = nullptr;
+  }
+  if (partition != nullptr && closed_.contains(partition->name())) {
+    closed_.remove(partition->name());
+    // A controller in ZooKeeper mode then asks about every replica, so it is notified only once.
+    if (closed_.empty() && !logs_.all_usable()) withdrawal_changes_.insert(topic.name);
   }
   held.partitions[index] = std::move(partition);
 }
@@ -315,6 +355,10 @@ void PartitionTable::remove(std::string_view name) {
     partition->remove();
     (void)logs_.remove_log(partition->name());
   }
+  const std::vector<log::TopicPartition> closed = closed_.of_topic(topic->name);
+  for (const log::TopicPartition& one : closed) closed_.remove(one);
+  logs_.open_logs(closed);
+  for (const log::TopicPartition& one : closed) (void)logs_.remove_log(one);
   world_.emit(runtime::EventName::topic_deleted, {{"topic", topic->name}});
 }
 

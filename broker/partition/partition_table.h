@@ -8,12 +8,14 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
+#include "broker/partition/closed_replicas.h"
 #include "broker/partition/core/repair_state.h"
 #include "broker/partition/core/resignation.h"
 #include "broker/partition/partition.h"
@@ -52,7 +54,7 @@ class PartitionTable {
   PartitionTable(const PartitionTable&) = delete;
   PartitionTable& operator=(const PartitionTable&) = delete;
 
-  // Null if there is none.
+  // Null if there is none, or it is closed.
   [[nodiscard]] const PartitionRef& find(std::string_view topic, std::int32_t index) const;
   [[nodiscard]] const PartitionRef& find(Uuid topic, std::int32_t index) const;
   [[nodiscard]] bool knows(Uuid topic) const;
@@ -73,6 +75,13 @@ class PartitionTable {
   void set_strays_aside();
   // Logs that others have now, of topics that were loaded, are removed: this broker was away when they moved. May wait.
   void remove_moved();
+
+  [[nodiscard]] ClosedReplicas& closed() { return closed_; }
+  [[nodiscard]] const ClosedReplicas& closed() const { return closed_; }
+  // Gives their roles to the closed replicas among these, whose logs are open. May wait; takes turns with `apply`.
+  void open_closed(std::span<const log::TopicPartition> names);
+  // Called for each closed replica when it is opened, before it has a role. May be empty, and must not wait.
+  std::function<void(Partition&)> on_opened;
 
   // A damaged replica. The table decides its next step, and the repairer carries that out.
   struct Repair {
@@ -148,6 +157,8 @@ class PartitionTable {
   void put_all(Topic& held, const raft::TopicImage& topic, const std::vector<std::size_t>& indexes, log::PartitionAge age);
   [[nodiscard]] bool is_long(const Topic& held, const raft::TopicImage& topic, std::size_t index) const;
   void put(Topic& held, const raft::TopicImage& topic, std::size_t index, log::PartitionAge age);
+  // Handles a replica without a Partition. False if it is not closed, or must now be opened.
+  [[nodiscard]] bool keeps_closed(const Topic& held, const raft::TopicImage& topic, std::size_t index);
   void configure(Topic& held);
   void configure_deferred();
   // The replica that takes the role: `partition`, whose log is damaged, or its replacement.
@@ -167,6 +178,7 @@ class PartitionTable {
   std::map<std::string, TopicRef, std::less<>> ordered_;
   std::map<log::TopicPartition, std::shared_ptr<Repair>> repairs_;
   std::set<std::string> withdrawal_changes_;
+  ClosedReplicas closed_{world_};
   std::deque<std::string> deleted_topics_;  // the latest ones, whose producers may still be running
   std::map<log::TopicPartition, DoubtfulTail> doubtful_tails_;
   std::vector<TopicRef> deferred_;    // their partitions get the new settings once they have their new roles

@@ -32,7 +32,8 @@ std::expected<void, log::LogError> abort_transactions_without_marker(log::Log& l
 // An empty log may belong to a restored topic.
 // A mirror gets its records from its source again, at the same offsets.
 bool Partition::may_lack_remote_records(const PartitionRegistration& next) const {
-  if (next.leader != self_ || !log_->config().remote_storage || next.leader_epoch < mirror_end_.first_local_epoch) return false;
+  if (next.leader != self_ || !log_->config().remote_storage || next.leader_epoch < seldom_->mirror_end.first_local_epoch)
+    return false;
   if (awaits_store_ || log_->log_end_offset() == Offset{0} || next.recovery == RecoveryState::recovering) return true;
   if (core_.registration().replicas.empty()) return true;  // its first role
   const std::vector<NodeId>& in_sync = core_.registration().in_sync;
@@ -72,12 +73,12 @@ std::expected<void, log::LogError> Partition::lead_after_remote(Offset log_start
 
 void Partition::note_deletion(Offset end, DeletionCause cause) {
   if (!online() || !log_->config().may_be_tiered) return;
-  if (end <= unrecorded_deletion_.end && leader_epoch() == unrecorded_deletion_.epoch) return;
-  unrecorded_deletion_ = {.end = end, .epoch = leader_epoch(), .cause = cause};
+  if (end <= seldom_->unrecorded_deletion.end && leader_epoch() == seldom_->unrecorded_deletion.epoch) return;
+  seldom_.change().unrecorded_deletion = {.end = end, .epoch = leader_epoch(), .cause = cause};
 }
 
 void Partition::deletion_recorded(const RecordDeletion& deletion) {
-  if (unrecorded_deletion_ == deletion) unrecorded_deletion_ = {};
+  if (seldom_->unrecorded_deletion == deletion) seldom_.change().unrecorded_deletion = {};
   low_watermark_watchers_.notify();
 }
 

@@ -32,7 +32,7 @@ ErrorCode error_code_of(log::LogError error) {
 FoundPartition find_partition(const PartitionLookup& partitions, TopicNaming naming, std::string_view topic, Uuid topic_id,
                               std::int32_t index) {
   const bool by_id = naming == TopicNaming::by_id;
-  const PartitionTable& table = partitions.local.table();
+  PartitionTable& table = partitions.local.table();
   const PartitionRef& partition = by_id ? table.find(topic_id, index) : table.find(topic, index);
   if (partition != nullptr && !partition->removed()) {
     if (!partition->online()) return {nullptr, ErrorCode::kafka_storage_error};
@@ -41,9 +41,16 @@ FoundPartition find_partition(const PartitionLookup& partitions, TopicNaming nam
   const MetadataImage& image = *partitions.metadata.image();
   const MetadataImage::Topic known = by_id ? image.find(topic_id) : image.find(topic);
   if (known != nullptr && index >= 0 && static_cast<std::size_t>(index) < known->partitions.size()) {
+    if (!table.closed().empty()) table.closed().demand({known->name, PartitionIndex{index}});
     return {nullptr, ErrorCode::not_leader_or_follower};
   }
   return {nullptr, by_id && known == nullptr ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition};
+}
+
+void ReplicaWait::add(TopicNaming naming, std::string_view topic, Uuid topic_id, std::int32_t index) {
+  const MetadataImage& image = *partitions_.metadata.image();
+  const MetadataImage::Topic known = naming == TopicNaming::by_id ? image.find(topic_id) : image.find(topic);
+  if (known != nullptr) names_.push_back({known->name, PartitionIndex{index}});
 }
 
 ErrorCode check_leader_epoch(const Partition& partition, std::int32_t current_leader_epoch) {

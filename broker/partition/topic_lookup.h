@@ -35,6 +35,23 @@ enum class TopicNaming : std::uint8_t { by_name, by_id };
 [[nodiscard]] FoundPartition find_partition(const PartitionLookup& partitions, TopicNaming naming, std::string_view topic,
                                             Uuid topic_id, std::int32_t index);
 
+// Lets a request wait for those of its replicas that are still closed. `find_partition` would give NOT_LEADER_OR_FOLLOWER.
+class ReplicaWait {
+ public:
+  // For requests without a timeout of their own.
+  static constexpr Duration patience = std::chrono::seconds{1};
+
+  explicit ReplicaWait(const PartitionLookup& partitions) : partitions_{partitions} {}
+
+  [[nodiscard]] bool is_needed() const { return !partitions_.local.table().closed().empty(); }
+  void add(TopicNaming naming, std::string_view topic, Uuid topic_id, std::int32_t index);
+  void wait_until(Instant deadline) { partitions_.local.table().closed().await(names_, deadline); }
+
+ private:
+  const PartitionLookup& partitions_;
+  std::vector<log::TopicPartition> names_;
+};
+
 // A tool that reads with this replica id, such as Kafka's replica verification, may read from a follower.
 inline constexpr std::int32_t debugging_replica_id = -2;
 

@@ -7,6 +7,7 @@
 
 #include "broker/partition/topic_lookup.h"
 #include "broker/replication/repairer.h"
+#include "broker/replication/replica_opener.h"
 #include "broker/replication/scrubber.h"
 
 namespace squall::broker {
@@ -140,6 +141,7 @@ std::unique_ptr<PartitionTable> ReplicationService::load(log::LogManager& logs, 
     partitions->set_strays_aside();
   }
   scrubber_ = std::make_unique<Scrubber>(world_, config_, metadata_, logs);
+  if (!partitions->closed().empty()) opener_ = std::make_unique<ReplicaOpener>(world_, *partitions, with_table);
   repairer_ = std::make_unique<Repairer>(world_, config_, metadata_, *partitions, fetch_.remote, manager_->follower_throttle(),
                                          std::move(with_table));
   mover_.start(logs);
@@ -166,7 +168,13 @@ void ReplicationService::repair() {
   if (repairer_) repairer_->wake();
 }
 
+void ReplicationService::stop_opening() {
+  if (opener_) opener_->stop();
+  opener_.reset();
+}
+
 void ReplicationService::stop() {
+  stop_opening();  // in ZooKeeper mode, a request may have loaded the partitions since the last call
   if (scrubber_) scrubber_->stop();
   if (repairer_) repairer_->stop();
   mover_.stop();

@@ -16,6 +16,7 @@
 namespace squall::broker {
 
 class Repairer;
+class ReplicaOpener;
 class Scrubber;
 
 class ReplicationService final : private AlterPartitionSender {
@@ -33,6 +34,8 @@ class ReplicationService final : private AlterPartitionSender {
   void follow_during(log::LogManager& logs, NodeObserver* observer, const std::function<void()>& wait);
   // Takes the throttle rates from the applied image.
   void update_throttles();
+  // Ends the waits of requests for closed replicas. May wait.
+  void stop_opening();
   // Both do nothing before `load`. `stop` may wait.
   void start();
   void stop();
@@ -57,6 +60,7 @@ class ReplicationService final : private AlterPartitionSender {
   std::shared_ptr<ReplicaManager> manager_;  // null before `load`
   std::unique_ptr<Repairer> repairer_;       // likewise
   std::unique_ptr<Scrubber> scrubber_;       // likewise
+  std::unique_ptr<ReplicaOpener> opener_;    // null unless `load` has left replicas closed
   ReplicaMover mover_;
 };
 

@@ -127,6 +127,9 @@ log::LogManagerOptions NodeStorage::manager_options(const std::vector<std::strin
   options.producer_id_expiration_ms = config_.integer("producer.id.expiration.ms");
   options.producer_id_expiration_check_interval_ms = config_.integer("producer.id.expiration.check.interval.ms");
   options.recovery_fibers_per_dir = static_cast<std::int32_t>(config_.integer("num.recovery.threads.per.data.dir"));
+  // Tiered storage takes a replica without a Partition for a removed one.
+  if (const std::int64_t logs = config_.integer("squall.log.start.open.max"); logs >= 0 && config_.object_store == nullptr)
+    options.start_logs_max = static_cast<std::size_t>(logs);
   if (metadata_only_) options.only_topic = raft::metadata_topic_name;
   options.reserve_bytes =
       static_cast<std::uint64_t>(config_.optional_integer("squall.log.reserve.bytes").value_or(std::int64_t{64} << 20U));

@@ -32,6 +32,7 @@
 #include "core/log/file_range.h"
 #include "core/log/log_config.h"
 #include "core/log/log_error.h"
+#include "core/log/partition/idle_log.h"
 #include "core/log/producers/producer_state.h"
 #include "core/log/topic_partition.h"
 
@@ -102,6 +103,7 @@ struct AbortedTransaction {
 class Log : public std::enable_shared_from_this<Log> {
  public:
   explicit Log(std::unique_ptr<LogState> state);  // by LogManager
+  Log(TopicPartition partition, IdleLog idle);    // likewise
   ~Log();
   Log(const Log&) = delete;
   Log& operator=(const Log&) = delete;
@@ -206,11 +208,21 @@ class Log : public std::enable_shared_from_this<Log> {
                                     // See ProducerStateManager::begin_verification. Pass the result to `append`.
   [[nodiscard]] std::expected<VerificationGuard, LogError> begin_verification(const ProducerBatch& batch, bool bumps_epoch);
 
-  [[nodiscard]] LogState& state() { return *state_; }
-  [[nodiscard]] const LogState& state() const { return *state_; }
+  // Both end the log's idle form. Code that runs for every log should therefore ask `idle` first.
+  [[nodiscard]] LogState& state() { return state_ != nullptr ? *state_ : create_state(); }
+  [[nodiscard]] const LogState& state() const { return state_ != nullptr ? *state_ : create_state(); }
+  // Null once the log has a state.
+  [[nodiscard]] IdleLog* idle() { return state_ == nullptr ? &idle_ : nullptr; }
+  [[nodiscard]] const IdleLog* idle() const { return state_ == nullptr ? &idle_ : nullptr; }
+  [[nodiscard]] LogDir& dir() const;
 
  private:
-  std::unique_ptr<LogState> state_;
+  LogState& create_state() const;
+  [[nodiscard]] std::expected<void, LogError> idle_usable() const;
+
+  mutable std::unique_ptr<LogState> state_;
+  TopicPartition partition_;
+  IdleLog idle_;
 };
 
 // The files that the first append to each of `logs` would make, many at a time: one after the other they take a few syncs each.

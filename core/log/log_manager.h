@@ -16,6 +16,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -56,6 +57,8 @@ struct LogManagerOptions {
   std::int64_t producer_id_expiration_check_interval_ms = 600'000;  // producer.id.expiration.check.interval.ms
   std::int32_t recovery_fibers_per_dir = 2;                         // num.recovery.threads.per.data.dir
   std::vector<std::string> unreadable_dirs{};  // they go offline, because the caller got an I/O error in listing them
+  // `open` loads this many of each directory's busiest logs, and those that cannot wait. The others stay unopened.
+  std::size_t start_logs_max = SIZE_MAX;
 };
 
 // Why `open` gave up: no directory is usable, or one belongs to another cluster or node.
@@ -70,7 +73,7 @@ struct LogDirInfo {
   Uuid directory_id;
   bool online = true;
   std::string failure{};                   // what failed and why, if it is not online
-  std::vector<std::shared_ptr<Log>> logs;  // by partition
+  std::vector<std::shared_ptr<Log>> logs;  // the open ones, by partition
   bool cordoned = false;
   bool are_inodes_scarce = false;
 };
@@ -95,9 +98,9 @@ class LogManager {
   LogManager& operator=(const LogManager&) = delete;
 
   // Locks the directories, reads or writes meta.properties, removes the clean-shutdown marks (KAFKA-10471), loads and recovers
-  // every log. A directory that fails goes offline; an error only when none is left or a directory is somebody else's.
-  // It ends with a commit of what recovery has changed. A log with offset gaps needs its topic's configuration for that, so
-  // `create_log` checks and commits it.
+  // the logs (see `start_logs_max`). A directory that fails goes offline; an error only when none is left or a directory is
+  // somebody else's. It ends with a commit of what recovery has changed. A log with offset gaps needs its topic's configuration
+  // for that, so `create_log` checks and commits it.
   std::expected<void, OpenError> open();
   // Starts the background fibers.
   void start();
@@ -105,9 +108,15 @@ class LogManager {
   // appends afterwards.
   void shutdown(std::int64_t broker_epoch = -1);
 
-  // Null if there is none. A log in a failed directory is found, and refuses.
+  [[nodiscard]] std::size_t unopened_count() const;
+  [[nodiscard]] bool is_unopened(const TopicPartition& partition, Uuid topic_id) const;
+  [[nodiscard]] std::vector<TopicPartition> unopened_logs() const;  // the busiest first
+  // Loads, recovers and commits those that are unopened. Creating, removing and retention do so themselves. May wait.
+  void open_logs(std::span<const TopicPartition> partitions);
+
+  // Null if there is none, or it is unopened. A log in a failed directory is found, and refuses.
   [[nodiscard]] std::shared_ptr<Log> find(const TopicPartition& partition) const;
-  [[nodiscard]] std::vector<std::shared_ptr<Log>> logs() const;  // sorted by partition
+  [[nodiscard]] std::vector<std::shared_ptr<Log>> logs() const;  // the open ones, sorted by partition
   // The existing log, or a new empty one in the online directory with the fewest logs; durable when it returns. Partition
   // metadata of another topic id means a stray of a deleted topic: it is set aside first (KAFKA-14616). The log of a known
   // partition may be in a directory that is offline: while there is one, storage_error instead of a second, empty log. Calls

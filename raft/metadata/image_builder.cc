@@ -135,7 +135,7 @@ void ImageBuilder::put(TopicImage& topic, std::int32_t number, PartitionImage pa
     return;
   }
   reindex(key, topic.partitions[at], partition);
-  topic.partitions.change(at) = std::move(partition);
+  topic.partitions.set(at, std::move(partition));
 }
 
 bool ImageBuilder::apply(const protocol::TopicRecord& record) {
@@ -166,10 +166,16 @@ bool ImageBuilder::apply(const protocol::PartitionRecord& record) {
   return true;
 }
 
+// A miss costs only memory, so the builders of all nodes in a process can use one cache.
 const DirectoryList& ImageBuilder::shared(const std::vector<Uuid>& directories) {
-  const auto [known, fresh] = directories_.try_emplace(directories);
-  if (fresh) known->second = DirectoryList{directories};
-  return known->second;
+  constexpr unsigned hash_bits = 14;
+  thread_local std::vector<DirectoryList> cache(std::size_t{1} << hash_bits);  // allowed: only saves memory
+  std::uint64_t hash = 0;
+  for (const Uuid& id : directories)
+    hash = (hash + static_cast<std::uint64_t>(id.least_significant) + 1) * 0x9E37'79B9'7F4A'7C15;
+  DirectoryList& known = cache[hash >> (64U - hash_bits)];
+  if (known.ids() != directories) known = DirectoryList{directories};
+  return known;
 }
 
 bool ImageBuilder::apply(const protocol::PartitionChangeRecord& record) {

@@ -34,8 +34,8 @@ class ImageBuilder {
   // Takes `partition` in, in place of the one that was there.
   void put(TopicImage& topic, std::int32_t number, PartitionImage partition);
   void clear_eligible_replicas(Uuid topic);
-  // The same list for all that have the same.
-  const DirectoryList& shared(const std::vector<Uuid>& directories);
+  // Usually the same list for all that have the same. It is valid until the next call.
+  static const DirectoryList& shared(const std::vector<Uuid>& directories);
 
   bool apply(const protocol::RegisterBrokerRecord& record, Offset offset);
   bool apply(const protocol::UnregisterBrokerRecord& record);
@@ -68,7 +68,6 @@ class ImageBuilder {
   std::map<Uuid, std::shared_ptr<TopicImage>> changed_;
   std::set<std::string> touched_;
   std::vector<PartitionKey> touched_partitions_;  // as they came
-  std::map<std::vector<Uuid>, DirectoryList> directories_;
 };
 
 // A record's `leader` that changes neither the leader nor its epoch.

@@ -23,6 +23,7 @@
 #include "core/protocol/messages/metadata_records.h"
 #include "raft/metadata/directory_list.h"
 #include "raft/metadata/node_list.h"
+#include "raft/metadata/partition_image.h"
 #include "raft/metadata/partition_index.h"
 #include "raft/metadata/persistent_map.h"
 #include "raft/metadata/persistent_vector.h"
@@ -31,47 +32,11 @@ namespace squall::raft {
 
 using ConfigValues = std::map<std::string, std::string, std::less<>>;
 
-// What a partition's leader still has to do after an unclean election; values are those of the records.
-enum class LeaderRecovery : std::int8_t { recovered = 0, recovering = 1 };
-
-struct PartitionImage {
-  // What is empty for nearly all partitions.
-  struct Seldom {
-    NodeList removing_replicas;
-    NodeList adding_replicas;
-    NodeList eligible_leader_replicas;  // KIP-966
-    NodeList last_known_leaders;        // the last leader of a partition without one (the field is named last_known_elr)
-    bool operator==(const Seldom&) const = default;
-  };
-
-  NodeList replicas;
-  NodeList in_sync_replicas;
-  Rare<Seldom> seldom;
-  DirectoryList directories;  // beside `replicas`, or empty
-  NodeId leader = no_node;
-  LeaderEpoch leader_epoch{0};
-  std::int32_t partition_epoch = 0;
-  LeaderRecovery recovery = LeaderRecovery::recovered;
-
-  [[nodiscard]] const NodeList& removing_replicas() const { return seldom->removing_replicas; }
-  [[nodiscard]] const NodeList& adding_replicas() const { return seldom->adding_replicas; }
-  [[nodiscard]] const NodeList& eligible_leader_replicas() const { return seldom->eligible_leader_replicas; }
-  [[nodiscard]] const NodeList& last_known_leaders() const { return seldom->last_known_leaders; }
-  void set(NodeList Seldom::* list, NodeList nodes) {
-    if (seldom.operator->()->*list != nodes) seldom.change().*list = std::move(nodes);
-  }
-  [[nodiscard]] bool is_reassigning() const { return !removing_replicas().empty() || !adding_replicas().empty(); }
-  [[nodiscard]] bool has_preferred_leader() const { return !replicas.empty() && leader == replicas.front(); }
-  // In which of its directories `broker` has its replica: zero if that is not known; nothing if it has none.
-  [[nodiscard]] std::optional<Uuid> directory_of(NodeId broker) const;
-  bool operator==(const PartitionImage&) const = default;
-};
-
 // Invariant: partitions are numbered from 0 without gaps once the records of one operation are replayed.
 struct TopicImage {
   std::string name;
   Uuid id;
-  PersistentVector<PartitionImage> partitions;
+  PartitionList partitions;
 
   // Null if there is none.
   [[nodiscard]] const PartitionImage* partition(std::int32_t index) const {

@@ -25,16 +25,15 @@ void ServeCheck::look(Seen& seen, const raft::MetadataImage::Topic& topic, std::
   if (!grown) seen.lacking.clear();
   if (topic == nullptr) return;
   const auto is_live = [&](NodeId node) { return std::ranges::binary_search(up_, node); };
-  topic->partitions.visit_unshared(
-      grown ? before->partitions : raft::PersistentVector<raft::PartitionImage>{}, [&](std::size_t index) {
-        const raft::NodeList& in_sync = topic->partitions[index].in_sync_replicas;
-        const std::size_t needed = std::min<std::size_t>(wanted, topic->partitions[index].replicas.size());
-        if (std::cmp_less(std::ranges::count_if(in_sync, is_live), needed)) {
-          seen.lacking.insert(index);
-        } else {
-          seen.lacking.erase(index);
-        }
-      });
+  topic->partitions.visit_unshared(grown ? before->partitions : raft::PartitionList{}, [&](std::size_t index) {
+    const raft::NodeList& in_sync = topic->partitions[index].in_sync_replicas;
+    const std::size_t needed = std::min<std::size_t>(wanted, topic->partitions[index].replicas.size());
+    if (std::cmp_less(std::ranges::count_if(in_sync, is_live), needed)) {
+      seen.lacking.insert(index);
+    } else {
+      seen.lacking.erase(index);
+    }
+  });
 }
 
 }  // namespace squall::scenarios

@@ -297,6 +297,11 @@ constexpr Row rows[] = {
        return run.hit("log: a first sequence above 0 on a partition that was never written") &&
               run.had(FaultKind::power_cut, FaultKind::wipe) && !run.plan.disables("squall.restart.sequence.check.enable");
      }},
+    {{"own-log-opening", "Kafka",
+      "A broker opened logs on demand. Kafka opens all of them before it serves, so its start takes longer. Set "
+      "cluster.emulate = \"kafka\" to predict Kafka."},
+     Part::broker,
+     [](const RunFacts& run) { return run.hit("log: a log is opened after the start"); }},
     {{"own-transaction-hold", "Kafka",
       "A request waited for the previous transaction's markers. Kafka returns CONCURRENT_TRANSACTIONS, and the retry makes "
       "transactions slower. Set cluster.emulate = \"kafka\" to predict Kafka."},

@@ -54,6 +54,30 @@ def timed_restart(broker, program, name, partitions):
             f"idle stop with {name}, s": time.monotonic() - started, f"idle stop with {name}, CPU s": cpu - start_cpu}
 
 
+def time_first_write(broker: Broker, program: pathlib.Path, partitions: int) -> dict[str, float]:
+    """Writes to the partition that is opened last, after a clean stop and after a kill."""
+    name = max(f"load{first}" for first in range(0, partitions, 1000))
+    data = [{"name": name, "partition_data": [{"index": 0, "records": batch(timestamp=int(time.time() * 1000))}]}]
+
+    def is_written() -> bool:
+        with contextlib.suppress(OSError), contextlib.closing(Client(broker.port, MESSAGES)) as client:
+            return not client.call("Produce", 9, acks=-1, timeout_ms=60_000, topic_data=data)["responses"][0]["partition_responses"][0]["error_code"]
+        return False
+
+    figures = {}
+    for start, end in (("a clean stop", broker.kill), ("a kill", lambda: broker.stop(3600))):
+        begun = time.monotonic()
+        broker.launch(program)
+        while not is_written():
+            assert broker.process.poll() is None, broker.output()
+            time.sleep(0.005)
+        figures[f"first write after {start}, s"] = time.monotonic() - begun
+        figures[f"first write after {start}, CPU s"] = cpu_seconds(broker.process.pid)[0]
+        figures[f"first write after {start}, MiB"] = broker.memory_kib() / 1024
+        end()
+    return figures
+
+
 @contextlib.contextmanager
 def new_broker(program, **properties):
     with tempfile.TemporaryDirectory(prefix="squall-release-") as directory, Broker(directory, **properties) as broker:
@@ -110,6 +134,9 @@ def compare_restarts(options: argparse.Namespace, programs: list[pathlib.Path], 
     with new_broker(programs[0]) as first, new_broker(programs[1]) as second:
         for broker in (first, second):
             (fill_segments if part == "segments" else fill_partitions)(broker, getattr(options, part))
+        if part == "first-write":
+            compare(options.rounds, lambda side: time_first_write((first, second)[side], programs[side], partitions))
+            return
         compare(options.rounds, lambda side: timed_restart((first, second)[side], programs[side], f"many {part}", partitions))
 
 
@@ -137,7 +164,7 @@ def main():
     parser.add_argument("--groups", type=int, default=100_000)
     parser.add_argument("--offsets-partitions", type=int, default=50)
     parser.add_argument("--producers", type=int, default=1_000_000)
-    parser.add_argument("--parts", nargs="+", choices=["throughput", "segments", "partitions", "groups", "producers"],
+    parser.add_argument("--parts", nargs="+", choices=["throughput", "segments", "partitions", "first-write", "groups", "producers"],
                         default=["throughput", "segments"], help="what to compare (throughput segments)")
     options = parser.parse_args()
     programs = [options.program.resolve(), options.baseline.resolve()]

@@ -28,6 +28,7 @@ GROUP and CASE are shell patterns, such as 'tiered/*' 'remove:*.log'.
   --no-pairs   skip the pairs of files
   --no-cuts    skip the power cuts
   --mixed      also give the two files of a pair different kinds of damage
+  --on-demand  open no log at a start that can wait, as a broker with many logs does
   --verbose    print the outcome of every case
   --events     print the servers' events during each case; twice: also before the damage
 )";
@@ -40,6 +41,7 @@ struct Options {
   bool pairs = true;
   bool cuts = true;
   bool mixed = false;
+  bool on_demand = false;
   bool verbose = false;
   int events = 0;
 };
@@ -105,6 +107,7 @@ std::optional<Options> parse_options(int argc, char** argv) {
                                                 {"no-pairs", no_argument, nullptr, 'p'},
                                                 {"no-cuts", no_argument, nullptr, 'c'},
                                                 {"mixed", no_argument, nullptr, 'm'},
+                                                {"on-demand", no_argument, nullptr, 'o'},
                                                 {"verbose", no_argument, nullptr, 'v'},
                                                 {"events", no_argument, nullptr, 'e'},
                                                 {}});
@@ -116,6 +119,7 @@ std::optional<Options> parse_options(int argc, char** argv) {
       case 'p': options.pairs = false; break;
       case 'c': options.cuts = false; break;
       case 'm': options.mixed = true; break;
+      case 'o': options.on_demand = true; break;
       case 'v': options.verbose = true; break;
       case 'e': ++options.events; break;
       case -1: break;
@@ -132,7 +136,8 @@ int run_matrix(const Options& options) {
   void* const shared = ::mmap(nullptr, sizeof(Tally), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
   SQUALL_ASSERT(shared != MAP_FAILED, "the test can map a page");
   Tally& tally = *new (shared) Tally{};
-  for (const Group& group : all_groups()) {
+  for (Group& group : all_groups()) {
+    group.opens_on_demand = options.on_demand;
     if (matches(options.groups, group.name)) run_forked(group.name, tally, [&] { run_group(group, options, tally); });
   }
   for (std::size_t at = 0; at < outcome_names.size(); ++at) fmt::print("{} {}, ", tally.passed.at(at), outcome_names.at(at));

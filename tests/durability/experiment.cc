@@ -40,6 +40,7 @@ broker::ConfigValues server_settings(const Group& group) {
     values[std::string{topic} + "min.isr"] = is_alone ? "1" : "2";
   }
   values["offsets.topic.num.partitions"] = "1";
+  if (group.opens_on_demand) values["squall.log.start.open.max"] = "0";
   if (!group.repairs) values["squall.log.repair.enable"] = "false";
   // Nothing else in the broker reads these logs.
   const bool needs_scrubber =

@@ -39,6 +39,7 @@ struct Group {
   PeerDamage peer_damage = PeerDamage::none;
   bool repairs = true;           // squall.log.repair.enable
   bool restores_backup = false;  // its only case puts back segments from before their last cleaning
+  bool opens_on_demand = false;  // squall.log.start.open.max is 0
 
   [[nodiscard]] bool is_live() const { return state != VictimState::stopped && state != VictimState::killed; }
   [[nodiscard]] bool has_coordinator() const { return topic == consumer_offsets || topic == transaction_state; }

@@ -20,7 +20,7 @@ raft::MetadataImage with(raft::MetadataImage before, std::size_t count, const ra
     partition.replicas = everybody;
     partition.in_sync_replicas = in_sync;
     if (index < topic.partitions.size()) {
-      topic.partitions.change(index) = std::move(partition);
+      topic.partitions.set(index, std::move(partition));
     } else {
       topic.partitions.push_back(std::move(partition));
     }

@@ -139,6 +139,7 @@ class LogFixture : public testing::Test {
     options.log_dirs = dirs_;
     options.cluster_id = cluster_id_;
     options.node_id = NodeId{1};
+    options.start_logs_max = start_logs_max_;
     options.config_of = [this](std::string_view) { return config_; };
     options.on_dir_failed = [this](const std::string& dir) { failed_dirs_.push_back(dir); };
     return options;
@@ -174,6 +175,7 @@ class LogFixture : public testing::Test {
   std::vector<std::string> dirs_{"/d1"};
   std::string cluster_id_ = "MkU3OEVBNTcwNTJENDM2Qg";
   LogConfig config_;
+  std::size_t start_logs_max_ = SIZE_MAX;
   std::unique_ptr<tests::DiskWorld> world_;
   LogManager* booted_ = nullptr;  // during `boot`
   std::optional<OpenError> open_error_;

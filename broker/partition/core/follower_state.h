@@ -187,10 +187,10 @@ class FollowerState {
   FollowerStage stage_ = FollowerStage::leaderless;
   bool has_appended_ = false;  // in this leader epoch
   std::uint32_t generation_ = 0;
+  LeaderEpoch last_fetched_epoch_ = no_epoch;
   Offset log_start_{0};
   Offset log_end_{0};
   Offset high_watermark_{0};
-  LeaderEpoch last_fetched_epoch_ = no_epoch;
   Instant ready_at_{};
   Instant reached_high_watermark_at_ = end_of_time;  // the last time in this leader epoch; end_of_time: never
   Duration behind_backoff_ = behind_backoff_min;     // the next one from a leader that is behind

@@ -211,7 +211,7 @@ protocol::ShareFetchResponse respond_to_share_fetch(RequestContext& context, con
     if (one == nullptr || one->acquired.empty()) continue;
     for (const StateBatch& batch : one->acquired) data.acquired_records.push_back({batch.first, batch.last, batch.deliveries});
     Partition& source = *one->share->partition();
-    source.traffic().fetched_bytes += one->records.bytes;
+    source.change_traffic().fetched_bytes += one->records.bytes;
     context.metrics.sent_to_consumer(source.name().topic, one->records.bytes);
     context.metrics.node().records_bytes_out->add(one->records.bytes);
     data.records = protocol::Records::external(one->records.bytes);

@@ -78,7 +78,9 @@ void Cleaner::configure(const CleanerSettings& settings) {
 
 void Cleaner::start() {
   is_started_ = true;
-  if (std::ranges::any_of(manager_.all(), [](const auto& log) { return needs_cleaner(log->state()); })) activate();
+  if (std::ranges::any_of(manager_.all(),
+                          [](const auto& log) { return log->idle() == nullptr && needs_cleaner(log->state()); }))
+    activate();
 }
 
 void Cleaner::activate() {
@@ -135,7 +137,7 @@ bool Cleaner::is_available(const std::shared_ptr<Log>& log) const {
 std::vector<std::weak_ptr<Log>> Cleaner::due_logs() {
   std::vector<std::weak_ptr<Log>> compacted;
   manager_.logs.for_each([&](const std::string&, PartitionIndex, const std::shared_ptr<Log>& log) {
-    if (needs_cleaner(log->state())) compacted.emplace_back(log);
+    if (log->idle() == nullptr && needs_cleaner(log->state())) compacted.emplace_back(log);
   });
   constexpr std::size_t logs_per_slice = 256;
   std::multimap<std::int64_t, std::weak_ptr<Log>, std::greater<>> by_ratio;

@@ -83,6 +83,7 @@ bool may_be_cleaned_at(LogState& log, Offset from, Offset own_start) {
 }  // namespace
 
 std::expected<ReadResult, LogError> read_for_consumer(Log& log, Offset from, const ReadLimits& limits, Offset own_start) {
+  if (log.idle() != nullptr) return log.read(from, limits);
   LogState& state = log.state();
   for (ByteBuffer skipped;;) {
     const std::uint64_t truncations = state.truncations;

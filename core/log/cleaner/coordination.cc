@@ -19,10 +19,12 @@ CompactionState& compaction_of(LogState& log) {
   return *log.compaction;
 }
 
-const CompactionState* find_compaction(const Log& log) { return log.state().compaction.get(); }
+const CompactionState* find_compaction(const Log& log) {
+  return log.idle() != nullptr ? nullptr : log.state().compaction.get();
+}
 
 bool has_compaction(const Log& log) {
-  return log.config().cleanup_compact || log.state().dir->cleaned_end(log.partition()).has_value();
+  return log.config().cleanup_compact || log.dir().cleaned_end(log.partition()).has_value();
 }
 
 void set_compaction_peers(Log& log, std::span<const NodeId> peers, std::function<void()> poll) {

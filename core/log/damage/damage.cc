@@ -114,7 +114,7 @@ bool RetiredLogs::contains(const TopicPartition& partition) const {
       retired_kinds, [&](std::string_view kind) { return names_.contains(retired_directory_name(partition, Uuid{}, kind)); });
 }
 
-std::optional<Damage> damage_of(const Log& log) { return log.state().dir->damage_of(log.partition()); }
+std::optional<Damage> damage_of(const Log& log) { return log.dir().damage_of(log.partition()); }
 
 void list_damage(Log& log, const Damage& damage) {
   LogDir& dir = *log.state().dir;
@@ -146,6 +146,7 @@ void report_repaired(const Log& log, const Damage& damage) {
 }
 
 void report_unflushed_loss(Log& self, bool leads) {
+  if (self.idle() != nullptr) return;
   LogState& log = self.state();
   if (std::exchange(log.unflushed_end, no_offset) <= log.log_end || !leads) return;
   log.world.metrics().counter("squall_broker_possible_losses_total").add();

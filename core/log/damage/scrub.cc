@@ -89,6 +89,7 @@ void scrub_unsent(std::span<const std::shared_ptr<Log>> logs, std::span<const Fi
     if (runtime::pread_full(*range.file, records, range.position).value_or(0) == range.bytes) continue;
     for (const std::shared_ptr<Log>& log : logs) {
       // A truncation by the broker also shortens the segment.
+      if (log->idle() != nullptr) continue;
       const auto found = std::ranges::find_if(log->state().segments, [&](const auto& one) {
         return one->file() == range.file && one->size() >= range.position + range.bytes;
       });

@@ -8,6 +8,7 @@ namespace squall::log {
 
 // Fetches get the batches of earlier runs unchecked, like those that this process has written.
 inline void skip_read_checks(Log& log) {
+  if (log.idle() != nullptr) return;
   for (const auto& segment : log.state().segments) {
     if (segment->integrity.trust != SegmentTrust::unverified) continue;
     segment->integrity.checked = {.from = {0, segment->base_offset()},

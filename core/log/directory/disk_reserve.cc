@@ -78,13 +78,13 @@ void ManagerState::start_reclaiming() {
 void ManagerState::reclaim_space() {
   for (const auto& log : all()) {
     if (stopping_) return;
-    if (!log->state().dir->started_full) continue;
+    if (!log->dir().started_full) continue;
     // Without its topic's settings, a log has the broker's default retention, which may be shorter.
     if (!options.knows_topic || !options.knows_topic(log->partition().topic)) continue;
     log->set_config(std::make_shared<const LogConfig>(options.config_of(log->partition().topic)));
     const Offset before = log->log_start_offset();
     (void)log->delete_old_segments();
-    log->state().dir->expedite_deletions();
+    log->dir().expedite_deletions();
     if (log->log_start_offset() != before && options.on_log_start_moved) options.on_log_start_moved(log->partition());
   }
 }

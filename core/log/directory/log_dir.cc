@@ -25,9 +25,11 @@ LogDir::LogDir(runtime::World& world, std::string path, std::function<void(const
       on_failed_{std::move(on_failed)},
       names_turn_{world},
       checkpointing_{world},
-      recovery_points_{recovery_point_checkpoint_name, [](const LogState& log) { return log.durable_point(); }},
-      log_starts_{log_start_checkpoint_name, [](const LogState& log) { return log.log_start; }},
-      high_watermarks_{high_watermark_checkpoint_name, [](const LogState& log) { return log.high_watermark; }},
+      recovery_points_{recovery_point_checkpoint_name, [](const LogState& log) { return log.durable_point(); },
+                       &UnopenedLog::recovery_point},
+      log_starts_{log_start_checkpoint_name, [](const LogState& log) { return log.log_start; }, &UnopenedLog::log_start},
+      high_watermarks_{high_watermark_checkpoint_name, [](const LogState& log) { return log.high_watermark; },
+                       &UnopenedLog::high_watermark},
       gate_{world},
       deletions_changed_{world},
       stopped_{world} {}
@@ -162,10 +164,7 @@ std::expected<void, LogError> LogDir::write_in_turn(Checkpoint& checkpoint, Shor
   const std::set<TopicPartition> departed = checkpoint.departed;
   const std::uint64_t stale = has_recovery_points ? stale_recovery_points_ : 0;
   const std::set<TopicPartition> listed = has_recovery_points ? unlisted_ : std::set<TopicPartition>{};
-  std::string text = own_checkpoint_header(logs_.size());
-  logs_.for_each([&](const std::string&, PartitionIndex, const LogState* log) {
-    append_offset(text, log->partition, checkpoint.value(*log));
-  });
+  const std::string text = checkpoint_text(checkpoint);
   const std::string path = path_ + "/" + std::string{checkpoint.name};
   if (done && has_recovery_points) done = write_manifest(manifest_text());
   if (done) done = write_file_atomically(world_, path, as_bytes(text));
@@ -189,6 +188,18 @@ std::expected<void, LogError> LogDir::write_in_turn(Checkpoint& checkpoint, Shor
   return {};
 }
 
+std::string LogDir::checkpoint_text(const Checkpoint& checkpoint) const {
+  const auto has_value = [&](const auto& entry) { return (entry.second.*checkpoint.unopened_value).has_value(); };
+  std::string text = own_checkpoint_header(logs_.size() + static_cast<std::size_t>(std::ranges::count_if(unopened, has_value)));
+  logs_.for_each([&](const std::string&, PartitionIndex, const LogState* log) {
+    append_offset(text, log->partition, checkpoint.value(*log));
+  });
+  for (const auto& [partition, log] : unopened) {
+    if (const std::optional<Offset>& value = log.*checkpoint.unopened_value) append_offset(text, partition, *value);
+  }
+  return text;
+}
+
 // The metadata log has its own evidence of a loss, and is replaced without this class.
 std::string LogDir::manifest_text() const {
   DirectoryManifest manifest{.damage = damage_};
@@ -203,6 +214,7 @@ std::string LogDir::manifest_text() const {
                                          .last_epoch = log->epochs.at(flushed - 1)};
     manifest.logs.emplace_hint(manifest.logs.end(), log->partition, entry);
   });
+  for (const auto& [partition, log] : unopened) manifest.logs.emplace(partition, log.listed);
   if (!manifest.logs.empty()) manifest.shutdown_epoch = shutdown_epoch;
   return to_text(manifest);
 }

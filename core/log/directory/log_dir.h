@@ -19,7 +19,9 @@
 #include "core/log/damage/damage.h"
 #include "core/log/directory/inode_reserve.h"
 #include "core/log/directory/space_guard.h"
+#include "core/log/directory/unopened_log.h"
 #include "core/log/log_error.h"
+#include "core/log/partition/idle_log.h"
 #include "core/log/topic_partition.h"
 #include "core/protocol/compression.h"
 #include "core/runtime/condition.h"
@@ -30,7 +32,6 @@
 
 namespace squall::log {
 
-struct DirectoryManifest;
 struct LogState;
 
 inline constexpr std::string_view recovery_point_checkpoint_name = "recovery-point-offset-checkpoint";
@@ -60,7 +61,7 @@ class LogDir {
   // The logs that live here; the checkpoints are taken from them.
   void add(LogState& log);
   void remove(const LogState& log);
-  [[nodiscard]] std::size_t size() const { return logs_.size(); }
+  [[nodiscard]] std::size_t size() const { return logs_.size() + unopened.size(); }
   // The logs go, and nothing more is written of them.
   void forget_logs() { logs_.clear(); }
   // Logs that are being made here: they count where the next one is placed.
@@ -146,6 +147,8 @@ class LogDir {
   [[nodiscard]] runtime::World& world() const { return world_; }
 
   Uuid directory_id;
+  std::weak_ptr<const IdleLog::Topic> last_idle_topic;  // see `shared_idle_topic`
+  std::map<TopicPartition, UnopenedLog> unopened;
   std::function<void()> on_cleanable;          // see Cleaner::activate; may be empty
   std::function<void()> on_damage;             // a repair may be due; may be empty, and must not wait
   std::optional<std::int64_t> shutdown_epoch;  // set for the last checkpoints of a clean shutdown
@@ -166,6 +169,7 @@ class LogDir {
   struct Checkpoint {
     std::string_view name;
     Offset (*value)(const LogState&);
+    std::optional<Offset> UnopenedLog::* unopened_value;
     std::set<TopicPartition> departed{};  // logs that the file may tell of though they are not here
   };
   std::expected<void, LogError> write(Checkpoint& checkpoint, Shortage shortage);
@@ -173,6 +177,7 @@ class LogDir {
   std::expected<void, LogError> write_cleaned_ends(Shortage shortage);
   runtime::Result<void> write_damage_list();
   runtime::Result<void> drop_used_acceptances();
+  [[nodiscard]] std::string checkpoint_text(const Checkpoint& checkpoint) const;
   [[nodiscard]] std::string manifest_text() const;
   runtime::Result<void> write_manifest(const std::string& text);
   runtime::Result<void> delete_path(const std::string& path);

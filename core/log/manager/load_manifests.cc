@@ -45,24 +45,31 @@ runtime::Result<void> set_misplaced_log_aside(LogDir& dir, const TopicPartition&
 
 }  // namespace
 
-std::expected<StoredManifests, LogError> load_manifests(LogDir& dir, std::span<const TopicPartition> logs, Random& ids) {
-  auto stored = read_manifests(dir.world(), dir.path(), logs, dir.shutdown_marker);
+std::expected<StoredManifests, LogError> load_directory_manifest(LogDir& dir) {
+  auto stored = read_directory_manifest(dir.world(), dir.path());
   if (!stored) return std::unexpected(dir.fail(stored.error(), "read manifests"));
-  dir.has_foreign_checkpoint = stored->has_foreign_checkpoint;
-  if (stored->is_directory_manifest_lost)
+  return *std::move(stored);
+}
+
+std::expected<StoredManifests, LogError> load_manifests(LogDir& dir, StoredManifests stored,
+                                                        std::span<const TopicPartition> logs, Random& ids) {
+  if (const auto added = add_log_manifests(dir.world(), dir.path(), logs, dir.shutdown_marker, stored); !added)
+    return std::unexpected(dir.fail(added.error(), "read manifests"));
+  dir.has_foreign_checkpoint = stored.has_foreign_checkpoint;
+  if (stored.is_directory_manifest_lost)
     dir.world().emit(runtime::EventName::checkpoint_ignored,
                      {{"dir", dir.path()},
                       {"file", directory_manifest_name},
                       {"reason",
                        "it is missing or corrupt, so the loss of a whole partition before this start may go unnoticed, and so "
                        "may a loss in a compacted log that has no manifest"}});
-  if (const auto removed = remove_superseded_manifests(dir, *stored); !removed)
+  if (const auto removed = remove_superseded_manifests(dir, stored); !removed)
     return std::unexpected(dir.fail(removed.error(), "adopt logs"));
-  for (const auto& [partition, owner] : stored->misplaced) {
+  for (const auto& [partition, owner] : stored.misplaced) {
     if (const auto renamed = set_misplaced_log_aside(dir, partition, owner, ids); !renamed)
       return std::unexpected(dir.fail(renamed.error(), "set log aside"));
   }
-  return *std::move(stored);
+  return stored;
 }
 
 }  // namespace squall::log

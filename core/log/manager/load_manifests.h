@@ -10,8 +10,11 @@
 
 namespace squall::log {
 
+// The first step of `load_manifests`. An error takes the directory offline. May wait.
+[[nodiscard]] std::expected<StoredManifests, LogError> load_directory_manifest(LogDir& dir);
+
 // Deletes the superseded manifests, and renames the misplaced logs to strays. An error fails the directory. May wait.
-[[nodiscard]] std::expected<StoredManifests, LogError> load_manifests(LogDir& dir, std::span<const TopicPartition> logs,
-                                                                      Random& ids);
+[[nodiscard]] std::expected<StoredManifests, LogError> load_manifests(LogDir& dir, StoredManifests stored,
+                                                                      std::span<const TopicPartition> logs, Random& ids);
 
 }  // namespace squall::log

@@ -138,9 +138,10 @@ void ManagerState::stop() {
 }
 
 void ManagerState::run_retention(const LogDir* only_in) {
+  if (!stopping_) open_logs(unopened_logs(SIZE_MAX, only_in));
   for (const auto& log : all()) {
     if (stopping_) return;
-    if (only_in != nullptr && log->state().dir.get() != only_in) continue;
+    if (only_in != nullptr && &log->dir() != only_in) continue;
     const Offset before = log->log_start_offset();
     (void)log->delete_old_segments();
     if (log->log_start_offset() != before && options.on_log_start_moved) options.on_log_start_moved(log->partition());
@@ -159,7 +160,8 @@ void ManagerState::expire_producers() {
   const std::int64_t now_ms = to_ms(world.wall_now());
   runtime::Pacer pacer{world};
   for (const auto& log : all()) {
-    if (remove_expired_producers(pacer, log->state().producers, now_ms, options.producer_id_expiration_ms))
+    if (log->idle() == nullptr &&
+        remove_expired_producers(pacer, log->state().producers, now_ms, options.producer_id_expiration_ms))
       reached<"log: the state of a producer has expired">();
   }
 }
@@ -174,6 +176,10 @@ std::vector<std::shared_ptr<LogDir>> ManagerState::close_logs() {
   const auto work = [&] {
     while (next < open.size()) {
       const std::shared_ptr<Log>& held = open[next++];
+      if (IdleLog* const idle = held->idle()) {
+        idle->is_closed = true;
+        continue;
+      }
       LogState& log = held->state();
       log.background.close_and_wait();
       // The topic's cleanup policy never became known. Only a start without the marker finds the gap again.
@@ -189,6 +195,7 @@ std::vector<std::shared_ptr<LogDir>> ManagerState::close_logs() {
 void ManagerState::shutdown(std::int64_t broker_epoch) {
   if (stopping_) return;
   stop();
+  open_unrecovered_logs();
   cleaner.join();
   gate_.close_and_wait();
   for (const auto& dir : dirs) dir->gate().close_and_wait();
@@ -215,40 +222,18 @@ LogConfigRef ManagerState::config_for(const std::string& topic) const {
 std::expected<std::shared_ptr<Log>, LogError> ManagerState::make_log(const std::shared_ptr<LogDir>& dir,
                                                                      const TopicPartition& partition, Uuid topic_id,
                                                                      LogFiles files) {
-  auto state = std::make_unique<LogState>(world, dir, partition, dir->path() + "/" + directory_name(partition),
-                                          config_for(partition.topic));
-  state->topic_id = topic_id;
-  state->lacks_files = true;
+  auto log = std::make_shared<Log>(partition, IdleLog{shared_idle_topic({dir, topic_id, config_for(partition.topic)})});
   if (files == LogFiles::at_once || dirs.size() > 1) {
-    if (auto made = state->make_files(); !made) return std::unexpected(made.error());
+    if (auto made = log->state().make_files(); !made) return std::unexpected(made.error());
   }
-  return std::make_shared<Log>(std::move(state));
+  return log;
 }
-
-// While one fiber makes the log of a partition, others wait who want it, too. Shared, for a fiber of a node that died may be
-// the last one that has the manager.
-class ManagerState::CreationTurn {
- public:
-  CreationTurn(std::shared_ptr<ManagerState> manager, const TopicPartition& partition)
-      : manager_{std::move(manager)}, partition_{partition} {
-    while (!manager_->creating_.insert(partition_).second) manager_->created_.wait();
-  }
-  CreationTurn(const CreationTurn&) = delete;
-  CreationTurn& operator=(const CreationTurn&) = delete;
-  ~CreationTurn() {
-    manager_->creating_.erase(partition_);
-    manager_->created_.notify_all();
-  }
-
- private:
-  std::shared_ptr<ManagerState> manager_;
-  const TopicPartition partition_;
-};
 
 std::expected<std::shared_ptr<Log>, LogError> ManagerState::create_log(const TopicPartition& partition, Uuid topic_id,
                                                                        PartitionAge age, std::string_view only_in,
                                                                        LogFiles files) {
   if (is_partition_log(partition)) online_dirs_.store();
+  open_logs({&partition, 1});
   choose_log(partition, topic_id);
   if (std::shared_ptr<Log> log = find(partition); log != nullptr && log->topic_id() == topic_id) return log;
   const CreationTurn turn{shared_from_this(), partition};
@@ -339,7 +324,11 @@ std::expected<std::string, LogError> ManagerState::retire(LogState& state, std::
 LogManager::LogManager(runtime::World& world, LogManagerOptions options)
     : state_{std::make_shared<ManagerState>(world, std::move(options))} {}
 
-LogManager::~LogManager() { state_->stop(); }
+LogManager::~LogManager() {
+  if (state_->unopened_count() > 0 && state_->dirs.front()->lock != nullptr)
+    reached<"log: a node dies before all its logs are open">();
+  state_->stop();
+}
 
 std::expected<void, OpenError> LogManager::open() { return state_->open(); }
 void LogManager::start() { state_->start(); }
@@ -357,6 +346,7 @@ std::expected<std::shared_ptr<Log>, LogError> LogManager::create_log(const Topic
 }
 
 std::expected<void, LogError> LogManager::remove_log(const TopicPartition& partition) {
+  open_logs({&partition, 1});
   const std::shared_ptr<Log> log = find(partition);
   if (log == nullptr) return std::unexpected(LogError::not_found);
   auto path = state_->take_out(partition, "delete");
@@ -372,9 +362,19 @@ std::expected<void, LogError> LogManager::remove_log(const TopicPartition& parti
 }
 
 std::expected<void, LogError> LogManager::set_aside(const TopicPartition& partition) {
+  open_logs({&partition, 1});
   auto path = state_->take_out(partition, "stray");
   if (!path) return std::unexpected(path.error());
   return {};
+}
+
+std::size_t LogManager::unopened_count() const { return state_->unopened_count(); }
+std::vector<TopicPartition> LogManager::unopened_logs() const { return state_->unopened_logs(); }
+void LogManager::open_logs(std::span<const TopicPartition> partitions) { state_->open_logs(partitions); }
+
+bool LogManager::is_unopened(const TopicPartition& partition, Uuid topic_id) const {
+  const std::shared_ptr<LogDir> dir = state_->unopened_in(partition);
+  return dir != nullptr && dir->unopened.at(partition).listed.topic_id == topic_id;
 }
 
 bool LogManager::has_skipped_logs() const { return !state_->skipped.empty(); }
@@ -460,7 +460,7 @@ std::vector<LogDirInfo> LogManager::dirs() const {
                     .logs = {},
                     .are_inodes_scarce = dir->inode_reserve.are_inodes_scarce()};
     state_->logs.for_each([&](const std::string&, PartitionIndex, const std::shared_ptr<Log>& log) {
-      if (log->state().dir == dir) info.logs.push_back(log);
+      if (&log->dir() == dir.get()) info.logs.push_back(log);
     });
     info.cordoned = state_->cordoned_dirs.contains(info.path);
     all.push_back(std::move(info));

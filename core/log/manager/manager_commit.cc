@@ -43,7 +43,7 @@ void ManagerState::commit_recovered_logs(LogDir& dir) const {
 }
 
 void ManagerState::check_gaps(Log& log) const {
-  if (!log.state().has_unchecked_gaps()) return;
+  if (log.idle() != nullptr || !log.state().has_unchecked_gaps()) return;
   const TopicPartition& name = log.partition();
   if (is_partition_log(name) && options.knows_topic && !options.knows_topic(name.topic)) return;
   if (const LogConfig config = options.config_of(name.topic); config != log.config())
@@ -57,8 +57,8 @@ void ManagerState::commit_progress(const LogDir& dir) const {
   constexpr std::size_t fibers_max = 8;
   std::vector<std::shared_ptr<Log>> due;
   logs.for_each([&](const std::string&, PartitionIndex, const std::shared_ptr<Log>& log) {
+    if (log->idle() != nullptr || &log->dir() != &dir) return;
     const LogState& state = log->state();
-    if (state.dir.get() != &dir) return;
     if (state.manifest.has_changed() || std::ranges::any_of(state.segments, has_unwritten_rebuilt_index)) due.push_back(log);
   });
   std::size_t next = 0;

@@ -110,16 +110,17 @@ void ManagerState::revise_damage(LogDir& dir) const {
   }
 }
 
+void ManagerState::load_suspect_indexes(LogState& log) {
+  for (const Offset base : std::vector{*log.suspects}) {
+    const std::shared_ptr<Segment> segment = log.segment_of(base);
+    if (segment != nullptr && !segment->is_damaged() && log.usable()) (void)load_transaction_index(log, segment);
+  }
+}
+
 void ManagerState::settle_damage() {
   note_absent_logs();
   // Not during the load, because a rebuild may list damage, which writes the checkpoints.
-  for (const auto& log : all()) {
-    LogState& state = log->state();
-    for (const Offset base : *state.suspects) {
-      const std::shared_ptr<Segment> segment = state.segment_of(base);
-      if (segment != nullptr && !segment->is_damaged() && state.usable()) (void)load_transaction_index(state, segment);
-    }
-  }
+  for (const auto& log : all()) load_suspect_indexes(log->state());
   for (const auto& dir : dirs) {
     if (dir->online()) revise_damage(*dir);
   }

@@ -14,10 +14,10 @@
 #include "core/log/manager/load_manifests.h"
 #include "core/log/manager/manager_state.h"
 #include "core/log/manager/replaced_logs.h"
+#include "core/log/manager/stored_log.h"
 #include "core/log/manifest/stored_manifests.h"
 #include "core/log/partition/log_state.h"
 #include "core/log/recovery/recovery.h"
-#include "core/runtime/cost.h"
 #include "core/runtime/events.h"
 #include "core/runtime/semaphore.h"
 #include "core/runtime/together.h"
@@ -33,10 +33,6 @@ constexpr std::string_view delete_kind = "-delete";
 
 OpenError wrong(const LogDir& dir, std::string reason) { return {dir.path(), std::move(reason)}; }
 OpenError wrong_identity(const LogDir& dir, std::string reason) { return {dir.path(), std::move(reason), true}; }
-
-struct Checkpoints {
-  OffsetCheckpoint recovery_points, log_starts, high_watermarks;
-};
 
 // A checkpoint that is missing is empty; one that makes no sense is ignored.
 std::expected<OffsetCheckpoint, LogError> read_checkpoint(LogDir& dir, std::string_view name) {
@@ -68,23 +64,6 @@ std::expected<OffsetCheckpoint, LogError> read_cleaner_checkpoint(LogDir& dir,
   return offsets;
 }
 
-std::optional<Offset> entry_of(const OffsetCheckpoint& offsets, const TopicPartition& partition) {
-  const auto found = offsets.find(partition);
-  return found == offsets.end() ? std::nullopt : std::optional{found->second};
-}
-
-// The id in `partition.metadata`; zero if there is none that can be read.
-std::expected<Uuid, LogError> read_topic_id(LogState& log) {
-  const auto bytes = read_file(log.world, log.path + "/" + std::string{partition_metadata_name});
-  if (!bytes) return std::unexpected(log.failed(bytes.error(), partition_metadata_name).error());
-  if (!*bytes) return Uuid{};
-  const auto text = parse_partition_metadata(as_text(**bytes));
-  const auto id = text ? Uuid::parse(*text) : std::nullopt;
-  if (id) return *id;
-  log.world.emit(EventName::checkpoint_ignored, {{"partition", log.name()}, {"file", partition_metadata_name}});
-  return Uuid{};
-}
-
 // The logs that should be in the directory, and what each has flushed.
 OffsetCheckpoint listed_logs(const Checkpoints& checkpoints, const StoredManifests& manifests) {
   OffsetCheckpoint listed = checkpoints.recovery_points;
@@ -99,49 +78,11 @@ void note_departed_logs(LogDir& dir, const OffsetCheckpoint& checkpoint, const s
   }
 }
 
-Damage damage_of_absent_log(const LogDir& dir, const TopicPartition& partition, Offset flushed, const Checkpoints& checkpoints,
-                            const DirectoryManifest::Entry* entry) {
-  const Offset start = entry != nullptr ? entry->start : entry_of(checkpoints.log_starts, partition).value_or(Offset{0});
-  return {.kind = DamageKind::directory_missing,
-          .from = std::min(start, flushed),
-          .to = known_end(flushed, entry_of(checkpoints.high_watermarks, partition)),
-          .last_epoch = entry != nullptr ? entry->last_epoch : no_epoch,
-          .may_end_later = !dir.was_clean};
-}
-
-// If it fails, the directory is offline, and the log says so.
-void load_stored_log(LogState& log, const Checkpoints& checkpoints, StoredManifests& manifests) {
-  const auto id = read_topic_id(log);
-  if (!id) return;
-  StoredLogManifest& stored = manifests.logs.at(log.partition);
-  LoadInput input{.clean = log.dir->was_clean,
-                  .recovery_point = entry_of(checkpoints.recovery_points, log.partition),
-                  .log_start = entry_of(checkpoints.log_starts, log.partition),
-                  .high_watermark = entry_of(checkpoints.high_watermarks, log.partition),
-                  .manifest = std::move(stored.manifest),
-                  .superseded_start = stored.superseded_start,
-                  .has_both_manifests = stored.is_first_intact && stored.is_copy_intact && stored.has_marker};
-  const DirectoryManifest::Entry* const listed = manifests.entry_of(log.partition);
-  input.is_new = manifests.directory && !input.manifest && (listed == nullptr || listed->generation == 0);
-  // The first commit migrates a manifest of version 1, which does not name its partition.
-  if (input.manifest && !input.manifest->partition) input.has_both_manifests = false;
-  log.topic_id = input.manifest && !input.manifest->topic_id.is_zero() ? input.manifest->topic_id : *id;
-  if (log.topic_id != *id && !log.write_topic_id(log.topic_id)) return;
-  const DirectoryManifest::Entry* const entry = manifests.entry_of(log.partition);
-  if (entry != nullptr && (entry->topic_id == log.topic_id || log.topic_id.is_zero())) input.listed = *entry;
-  const std::int64_t listed_generation = input.listed ? input.listed->generation : 0;
-  if (!stored.is_first_intact && (input.manifest || listed_generation > 0)) {
-    log.world.emit(EventName::checkpoint_ignored, {{"partition", log.name()}, {"file", log_manifest_name}});
-  }
-  const auto report = load_log(log, input);
-  if (!report) return;
-  note_load_damage(log, input, *report);
-  if (log.quarantined) return;
-  log.dir->compare_offsets(log,
-                           std::max(entry_of(checkpoints.recovery_points, log.partition),
-                                    input.listed.transform([](const auto& listed) { return listed.flushed; })),
-                           entry_of(checkpoints.log_starts, log.partition),
-                           entry_of(checkpoints.high_watermarks, log.partition));
+// The last process may not have synced a new log's name, or the checkpoints that no longer list a removed log.
+bool sync_after_crash(LogDir& dir) {
+  const auto synced = dir.world().sync_dir(dir.path());
+  if (!synced) (void)dir.fail(synced.error(), "recover");
+  return synced.has_value();
 }
 
 // Either the recovery point has rotted or the log was rolled back. The start then counts as unclean, so that the replicas
@@ -159,13 +100,6 @@ bool overrules_recovery_point(LogDir& dir, const Log* log, const Checkpoints& ch
 std::size_t loading_fibers(const LogDir& dir, const StoredManifests& manifests, std::size_t threads) {
   const std::size_t logs = manifests.logs.size();
   return std::min(logs, std::max(threads, reading_fibers(dir.was_clean && manifests.directory ? logs : 0)));
-}
-
-// In the simulator, num.recovery.threads.per.data.dir limits the cores that loading uses.
-void charge_opening(runtime::World& world, runtime::Semaphore& cores) {
-  cores.acquire();
-  const runtime::SemaphoreUnits core{cores, 1};
-  world.charge(runtime::Cost::opened_log, 1);
 }
 
 // It is written before the first log is made, so a directory with logs had one.
@@ -380,7 +314,7 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
     if (entry.name.ends_with(delete_kind)) dir->delete_later({dir->path() + "/" + entry.name}, 0);
     const auto partition = parse_directory_name(entry.name);
     if (!partition) continue;
-    const bool has_copy = find(*partition) != nullptr || skipped.contains(*partition);
+    const bool has_copy = find(*partition) != nullptr || skipped.contains(*partition) || unopened_in(*partition) != nullptr;
     if ((has_copy && !other_topic_logs_.contains(*partition)) || !here.insert(*partition).second) {
       return std::unexpected(
           wrong(*dir, fmt::format("{} also exists in another log directory; move one of the copies away", entry.name)));
@@ -393,7 +327,10 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
   }
   const auto cleaned_ends = read_cleaner_checkpoint(*dir, *entries);
   if (!cleaned_ends) return {};
-  auto manifests = load_manifests(*dir, found, ids_);
+  auto stored = load_directory_manifest(*dir);
+  if (!stored) return {};
+  defer_logs(*dir, *stored, *checkpoints, found);
+  auto manifests = load_manifests(*dir, *std::move(stored), found, ids_);
   if (!manifests) return {};
   std::erase_if(found, [&](const TopicPartition& name) { return manifests->misplaced.contains(name) && here.erase(name) > 0; });
   const OffsetCheckpoint listed = listed_logs(*checkpoints, *manifests);
@@ -415,13 +352,7 @@ std::expected<void, OpenError> ManagerState::load_dir(const std::shared_ptr<LogD
     was_clean = false;  // the list had entries, whatever they were
     previous_broker_epoch = -1;
   }
-  if (!dir->was_clean && (!found.empty() || manifests->directory)) {
-    // The last process may not have synced a new log's name, or the checkpoints that no longer list a removed log.
-    if (auto synced = world.sync_dir(dir->path()); !synced) {
-      (void)dir->fail(synced.error(), "recover");
-      return {};
-    }
-  }
+  if (!dir->was_clean && (!found.empty() || manifests->directory) && !sync_after_crash(*dir)) return {};
   std::size_t next = 0;
   std::map<std::string, LogConfigRef> configs;  // by topic: to work one out costs more than to load an empty log
   const auto config_of = [&](const std::string& topic) {
@@ -486,6 +417,7 @@ std::expected<void, OpenError> ManagerState::open() {
     if (!dir->online()) continue;
     if (auto loaded = load_dir(dir); !loaded) return loaded;
   }
+  if (needs_all_logs()) load_unopened(unopened_logs(), LoadTime::during_open);
   settle_damage();
   resolve_futures();
   for (const auto& dir : dirs) commit_recovered_logs(*dir);

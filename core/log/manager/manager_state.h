@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "core/log/directory/meta_properties.h"
 #include "core/log/directory/online_dirs.h"
 #include "core/log/log_manager.h"
+#include "core/log/manager/stored_log.h"
 #include "core/log/move/log_move.h"
 #include "core/runtime/condition.h"
 #include "core/runtime/gate.h"
@@ -32,6 +34,14 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
 
   // ---- opening: manager_open.cc ----
   std::expected<void, OpenError> open();
+
+  // ---- opening on demand: manager_on_demand.cc ----
+  // Null unless the partition has a log that is not open yet.
+  [[nodiscard]] std::shared_ptr<LogDir> unopened_in(const TopicPartition& partition) const;
+  [[nodiscard]] std::size_t unopened_count() const;
+  [[nodiscard]] std::vector<TopicPartition> unopened_logs(std::size_t count_max = SIZE_MAX,
+                                                          const LogDir* only_in = nullptr) const;
+  void open_logs(std::span<const TopicPartition> partitions);
 
   // ---- background ----
   void start();
@@ -71,7 +81,25 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   Cleaner cleaner{*this};
 
  private:
-  class CreationTurn;
+  // While one fiber makes or loads the log of a partition, others wait who want it, too. Shared, for a fiber of a node that
+  // died may be the last one that has the manager.
+  class CreationTurn {
+   public:
+    CreationTurn(std::shared_ptr<ManagerState> manager, const TopicPartition& partition)
+        : manager_{std::move(manager)}, partition_{partition} {
+      while (!manager_->creating_.insert(partition_).second) manager_->created_.wait();
+    }
+    CreationTurn(const CreationTurn&) = delete;
+    CreationTurn& operator=(const CreationTurn&) = delete;
+    ~CreationTurn() {
+      manager_->creating_.erase(partition_);
+      manager_->created_.notify_all();
+    }
+
+   private:
+    std::shared_ptr<ManagerState> manager_;
+    const TopicPartition partition_;
+  };
   // A log that a directory's checkpoint lists, and that is not in that directory.
   struct AbsentLog {
     LogDir* dir = nullptr;
@@ -89,12 +117,25 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   std::expected<void, OpenError> take_clean_mark(LogDir& dir);
   std::expected<void, OpenError> load_dir(const std::shared_ptr<LogDir>& dir);
   void resolve_duplicates(bool are_switches_resolved = false);
+  // manager_on_demand.cc. The first moves the logs that can wait from `found` to the directory's unopened logs.
+  void defer_logs(LogDir& dir, const StoredManifests& manifests, const Checkpoints& checkpoints,
+                  std::vector<TopicPartition>& found) const;
+  [[nodiscard]] bool needs_all_logs() const;
+  // During `open`, no checkpoint may be written yet, and `settle_damage` follows.
+  enum class LoadTime : std::uint8_t { during_open, after_open };
+  // Both return what they have loaded, which is not committed yet.
+  std::vector<std::shared_ptr<Log>> load_unopened(std::span<const TopicPartition> partitions, LoadTime time);
+  std::shared_ptr<Log> load_unopened(const TopicPartition& partition, LoadTime time);
+  void report_late_damage(LogDir& dir, const TopicPartition& partition);
+  void open_batch(std::span<const TopicPartition> partitions);
+  void open_unrecovered_logs();
   // manager_moves.cc; the first before the logs are loaded, the second after.
   void resolve_switch(LogDir& dir, const std::string& marker);
   void resolve_futures();
   // manager_damage.cc; once all directories are loaded.
   void settle_damage();
   void note_absent_logs();
+  static void load_suspect_indexes(LogState& log);
   void revise_damage(LogDir& dir) const;
   // manager_commit.cc
   void commit_recovered_logs(LogDir& dir) const;  // except those that `check_gaps` commits later
@@ -124,6 +165,8 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   runtime::Condition created_;
   runtime::Condition stopped_;
   runtime::Gate gate_;
+  runtime::Semaphore opening_cores_{world,
+                                    options.log_dirs.size() * static_cast<std::uint64_t>(options.recovery_fibers_per_dir)};
   bool stopping_ = false;
   // Further logs of a partition in `logs`, from other topics of the same name, until `choose_log`.
   std::map<TopicPartition, std::vector<std::shared_ptr<Log>>> other_topic_logs_;

@@ -137,6 +137,14 @@ const DirectoryManifest::Entry* StoredManifests::entry_of(const TopicPartition& 
 
 runtime::Result<StoredManifests> read_manifests(runtime::World& world, const std::string& dir,
                                                 std::span<const TopicPartition> logs, std::string_view shutdown_marker) {
+  auto stored = read_directory_manifest(world, dir);
+  if (!stored) return stored;
+  if (const auto added = add_log_manifests(world, dir, logs, shutdown_marker, *stored); !added)
+    return std::unexpected(added.error());
+  return stored;
+}
+
+runtime::Result<StoredManifests> read_directory_manifest(runtime::World& world, const std::string& dir) {
   StoredManifests stored;
   const auto read = read_file(world, fmt::format("{}/{}", dir, directory_manifest_name));
   if (!read) return std::unexpected(read.error());
@@ -146,6 +154,12 @@ runtime::Result<StoredManifests> read_manifests(runtime::World& world, const std
   }
   const auto has_checkpoint = inspect_checkpoints(world, dir, stored);
   if (!has_checkpoint) return std::unexpected(has_checkpoint.error());
+  stored.has_checkpoint = *has_checkpoint;
+  return stored;
+}
+
+runtime::Result<void> add_log_manifests(runtime::World& world, const std::string& dir, std::span<const TopicPartition> logs,
+                                        std::string_view shutdown_marker, StoredManifests& stored) {
   std::optional<runtime::IoError> error;
   for_each_log(world, logs.size(), [&](std::size_t index) {
     auto log = read_log_manifest(world, dir, logs[index], stored.entry_of(logs[index]));
@@ -161,11 +175,10 @@ runtime::Result<StoredManifests> read_manifests(runtime::World& world, const std
   const auto has_flushed = [](const auto& log) {
     return is_partition_log(log.first) && (!log.second.manifest || log.second.manifest->flushed > Offset{0});
   };
-  if (!stored.directory && !*has_checkpoint && std::ranges::any_of(stored.logs, has_flushed))
+  if (!stored.directory && !stored.has_checkpoint && std::ranges::any_of(stored.logs, has_flushed))
     stored.is_directory_manifest_lost = true;
   leave_out_superseded(world, dir, shutdown_marker, stored);
-  if (const auto checked = leave_out_misplaced(world, dir, stored); !checked) return std::unexpected(checked.error());
-  return stored;
+  return leave_out_misplaced(world, dir, stored);
 }
 
 std::string describe_owner(const LogOwner& owner) {

@@ -34,6 +34,7 @@ struct StoredManifests {
   std::vector<std::string> superseded{};
   std::map<TopicPartition, LogOwner> misplaced{};  // `logs` leaves these out too
   bool has_superseded_partitions = false;
+  bool has_checkpoint = false;
   bool has_foreign_checkpoint = false;      // see `is_foreign_checkpoint`
   bool is_directory_manifest_lost = false;  // it is corrupt, or missing although this release has written the checkpoints
 
@@ -44,6 +45,12 @@ struct StoredManifests {
 [[nodiscard]] runtime::Result<StoredManifests> read_manifests(runtime::World& world, const std::string& dir,
                                                               std::span<const TopicPartition> logs,
                                                               std::string_view shutdown_marker);
+
+// The two steps of `read_manifests`.
+[[nodiscard]] runtime::Result<StoredManifests> read_directory_manifest(runtime::World& world, const std::string& dir);
+[[nodiscard]] runtime::Result<void> add_log_manifests(runtime::World& world, const std::string& dir,
+                                                      std::span<const TopicPartition> logs, std::string_view shutdown_marker,
+                                                      StoredManifests& stored);
 
 // For the operator: what is wrong with a misplaced log.
 [[nodiscard]] std::string describe_owner(const LogOwner& owner);

@@ -410,7 +410,9 @@ void append_group_in_turn(Log& self, AppendGroup& group, LeaderEpoch epoch) {
 
 }  // namespace
 
-void use_exclusive_flushes(Log& log) { log.state().flushes_exclusively = true; }
+void use_exclusive_flushes(Log& log) {
+  (log.idle() != nullptr ? log.idle()->flushes_exclusively : log.state().flushes_exclusively) = true;
+}
 
 void wait_for_exclusive_flush(Log& self) {
   LogState& log = self.state();
@@ -434,7 +436,7 @@ void append_group(Log& self, AppendGroup& group, LeaderEpoch epoch) {
 }
 
 std::expected<VerificationGuard, LogError> Log::begin_verification(const ProducerBatch& batch, bool bumps_epoch) {
-  return state_->producers.begin_verification(batch, bumps_epoch, to_ms(state_->world.wall_now()));
+  return state().producers.begin_verification(batch, bumps_epoch, to_ms(state().world.wall_now()));
 }
 
 std::expected<AppendInfo, AppendError> Log::append(MutableBytes batches, LeaderEpoch epoch, AppendOrigin origin,
@@ -446,7 +448,7 @@ std::expected<AppendInfo, AppendError> Log::append(MutableBytes batches, LeaderE
 }
 
 std::expected<void, LogError> Log::roll() {
-  LogState& log = *state_;
+  LogState& log = state();
   std::lock_guard turn{log.writing};
   if (const auto usable = log.usable(); !usable) return usable;
   if (log.lacks_files || log.active().size() == 0) return {};

@@ -205,19 +205,24 @@ void LogState::arm_flush_timer(const std::shared_ptr<Log>& self) {
 }
 
 std::expected<void, LogError> Log::flush() {
-  if (const auto usable = state_->usable(); !usable) return usable;
-  if (auto flushed = state_->flush_until(state_->log_end); !flushed) return flushed;
-  state_->policy_end = std::max(state_->policy_end, std::min(state_->recovery_point, state_->log_end));
+  if (const auto usable = state().usable(); !usable) return usable;
+  if (auto flushed = state().flush_until(state().log_end); !flushed) return flushed;
+  state().policy_end = std::max(state().policy_end, std::min(state().recovery_point, state().log_end));
   return {};
 }
 
 std::expected<void, LogError> Log::checkpoint_recovery_point() {
-  if (const auto usable = state_->usable(); !usable) return usable;
-  return state_->dir->checkpoint_recovery_points(Shortage::keeps_old);
+  if (const auto usable = state().usable(); !usable) return usable;
+  return state().dir->checkpoint_recovery_points(Shortage::keeps_old);
 }
 
 std::expected<void, LogError> Log::assign_epoch_start(LeaderEpoch epoch, Offset start) {
-  LogState& log = *state_;
+  if (idle() != nullptr && start == Offset{0} && idle_usable()) {
+    SQUALL_ASSERT(epoch >= LeaderEpoch{0}, "an epoch that begins is not 'none'");
+    idle_.epoch = epoch;
+    return {};
+  }
+  LogState& log = state();
   std::lock_guard turn{log.writing};
   if (const auto usable = log.usable(); !usable) return usable;
   const auto known = log.epochs.entries();

@@ -305,20 +305,22 @@ auto between_swaps(LogState& log, Search search) {
 }  // namespace
 
 std::expected<ReadResult, LogError> Log::read(Offset from, const ReadLimits& limits) {
-  return between_swaps(*state_, [&] { return read_range(*state_, from, limits); });
+  if (idle() != nullptr && from == Offset{0} && idle_usable())
+    return ReadResult{.range = {}, .log_start_offset = from, .high_watermark = from, .last_stable_offset = from};
+  return between_swaps(state(), [&] { return read_range(state(), from, limits); });
 }
 
 std::expected<std::optional<TimestampOffset>, LogError> Log::offset_for_timestamp(std::int64_t timestamp_ms,
                                                                                   Offset upper_bound) {
-  return between_swaps(*state_, [&] { return find_timestamp_offset(*state_, timestamp_ms, upper_bound); });
+  return between_swaps(state(), [&] { return find_timestamp_offset(state(), timestamp_ms, upper_bound); });
 }
 
 std::expected<std::optional<TimestampOffset>, LogError> Log::offset_of_max_timestamp() {
-  return between_swaps(*state_, [&] { return find_max_timestamp(*state_); });
+  return between_swaps(state(), [&] { return find_max_timestamp(state()); });
 }
 
 std::expected<std::vector<AbortedTransaction>, LogError> Log::aborted_transactions(Offset from, Offset upper_bound) {
-  return between_swaps(*state_, [&] { return collect_aborted(*state_, from, upper_bound); });
+  return between_swaps(state(), [&] { return collect_aborted(state(), from, upper_bound); });
 }
 
 }  // namespace squall::log

@@ -112,7 +112,7 @@ void tell_truncated(LogState& log, Offset end, const Bounds& before) {
 }  // namespace
 
 std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
-  LogState& log = *state_;
+  LogState& log = state();
   std::unique_lock turn{log.writing};
   if (const auto usable = log.usable(); !usable) return std::unexpected(usable.error());
   if (offset >= log.log_end) {
@@ -210,7 +210,7 @@ std::expected<Offset, LogError> Log::truncate_to(Offset offset) {
 }
 
 std::expected<void, LogError> Log::truncate_fully_and_start_at(Offset offset) {
-  LogState& log = *state_;
+  LogState& log = state();
   std::lock_guard turn{log.writing};
   const std::lock_guard no_swap{log.swapping};
   if (const auto usable = log.usable(); !usable) return usable;
@@ -295,12 +295,12 @@ std::expected<void, LogError> empty_log(LogState& log, Offset offset) {
 }
 
 std::expected<void, LogError> Log::delete_records_before(Offset offset) {
-  if (const auto usable = state_->usable(); !usable) return usable;
-  if (offset > state_->high_watermark) return std::unexpected(LogError::offset_out_of_range);
-  if (offset > state_->first_offset()) return advance_log_start(offset);
+  if (const auto usable = state().usable(); !usable) return usable;
+  if (offset > state().high_watermark) return std::unexpected(LogError::offset_out_of_range);
+  if (offset > state().first_offset()) return advance_log_start(offset);
   // The writer that moved the log start may still be making it durable.
-  const std::lock_guard turn{state_->writing};
-  return state_->usable();
+  const std::lock_guard turn{state().writing};
+  return state().usable();
 }
 
 std::expected<void, LogError> Log::advance_log_start(Offset offset) {

@@ -80,7 +80,8 @@ std::size_t below_log_start(const LogState& log) {
 }  // namespace
 
 std::expected<std::size_t, LogError> Log::delete_old_segments() {
-  LogState& log = *state_;
+  if (idle() != nullptr && idle_usable()) return 0;
+  LogState& log = state();
   prepare_segment_ages(log);
   // Waits for a swap first, so that appends do not.
   log.swapping.lock();

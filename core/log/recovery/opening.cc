@@ -54,6 +54,8 @@ void finish_opening(LogState& log) {
   (void)log.commit(edit::Correction{}, Shortage::returns_error);
 }
 
-std::optional<Offset> take_doubtful_tail(Log& log) { return std::exchange(log.state().doubtful_from, std::nullopt); }
+std::optional<Offset> take_doubtful_tail(Log& log) {
+  return log.idle() != nullptr ? std::nullopt : std::exchange(log.state().doubtful_from, std::nullopt);
+}
 
 }  // namespace squall::log

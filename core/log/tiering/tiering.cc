@@ -238,9 +238,9 @@ std::expected<std::size_t, LogError> delete_copied_segments(Log& self, std::size
   return expiry->count;
 }
 
-Offset Log::local_log_start_offset() const { return state_->log_start; }
-Offset Log::copied_end() const { return std::max(state_->copied_end, state_->log_start); }
-void Log::set_copied_end(Offset offset) { state_->copied_end = std::min(offset, state_->log_end); }
+void Log::set_copied_end(Offset offset) {
+  if (state_) state_->copied_end = std::min(offset, state_->log_end);
+}
 
 // The manifest commits the change. Until then recovery finds an empty log at `log_start`, and removes the rest.
 std::expected<void, LogError> Log::restart_after_remote(Offset log_start, Offset local_start, std::vector<EpochStart> epochs,
@@ -254,7 +254,7 @@ std::expected<void, LogError> Log::restart_after_remote(Offset log_start, Offset
   (void)history.truncate_from_end(local_start);
   (void)history.truncate_from_start(log_start);
 
-  LogState& log = *state_;
+  LogState& log = state();
   const std::lock_guard turn{log.writing};
   const std::lock_guard no_swap{log.swapping};
   if (const auto usable = log.usable(); !usable) return usable;

@@ -15,7 +15,7 @@ void LaggingReplicas::update(std::shared_ptr<const raft::MetadataImage> image) {
 
 void LaggingReplicas::update_topic(const std::string& name, const raft::TopicImage* before, const raft::TopicImage* after) {
   if (before == after) return;
-  const raft::PersistentVector<raft::PartitionImage> none;
+  const raft::PartitionList none;
   const auto& old_partitions = before == nullptr ? none : before->partitions;
   const auto& new_partitions = after == nullptr ? none : after->partitions;
   const auto for_each_lagging = [&](const auto& partitions, const auto& others, const auto& change) {

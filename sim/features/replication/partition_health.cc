@@ -69,16 +69,14 @@ void PartitionHealth::take(Topic& topic, const raft::MetadataImage::Topic& image
   topic.partitions.resize(kept);
   if (image == nullptr) return;
   topic.partitions.resize(image->partitions.size());
-  image->partitions.visit_unshared(same ? before->partitions : raft::PersistentVector<raft::PartitionImage>{},
-                                   [&](std::size_t index) {
-                                     const raft::PartitionImage& now_is = image->partitions[index];
-                                     Partition& partition = topic.partitions[index];
-                                     partition.leader = now_is.leader;
-                                     if (index < kept)
-                                       follow_new_replicas(before->partitions[index], now_is, partition.joining);
-                                     update_clocks(topic, index, now);
-                                     judge(partition, now);
-                                   });
+  image->partitions.visit_unshared(same ? before->partitions : raft::PartitionList{}, [&](std::size_t index) {
+    const raft::PartitionImage& now_is = image->partitions[index];
+    Partition& partition = topic.partitions[index];
+    partition.leader = now_is.leader;
+    if (index < kept) follow_new_replicas(before->partitions[index], now_is, partition.joining);
+    update_clocks(topic, index, now);
+    judge(partition, now);
+  });
 }
 
 void PartitionHealth::take_min_isr(Topic& topic, const raft::MetadataImage& image, Instant now) {

@@ -49,7 +49,7 @@ void MergedMetadata::merge_topic(const raft::TopicImage& topic, const Report& pr
     if (index == merged.partitions.size()) {
       merged.partitions.push_back(partition);
     } else if (is_news && partition.leader_epoch >= merged.partitions[index].leader_epoch) {
-      merged.partitions.change(index) = partition;
+      merged.partitions.set(index, partition);
     }
   }
   if (merged != *known) into.topics.set(topic.name, std::make_shared<const raft::TopicImage>(std::move(merged)));

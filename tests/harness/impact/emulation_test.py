@@ -91,6 +91,11 @@ class Emulation(unittest.TestCase):
         own, kafka = self.both("own-first-sequence", '{ at = "1s", power_cut = { node = "all.brokers", for = "2s", kept = 0, torn = 0 } }')
         self.assertIn("OUT_OF_ORDER_SEQUENCE_NUMBER", errors(own) - errors(kafka))
 
+    def test_logs_that_are_opened_on_demand_are_named(self):
+        restart = '{ at = "1s", restart = { node = "broker.1", for = "200ms" } }'
+        self.assertIn("own-log-opening", differences(run(restart, cluster='brokers = 3, config.squall.log.start.open.max = 0')))
+        self.assertNotIn("own-log-opening", differences(run(restart)))
+
     def test_next_transaction_meets_the_markers_of_the_last(self):
         own, kafka = self.both("own-transaction-hold", "", cluster='brokers = 3, transaction_version = 0, costs.network_hop = "2ms"',
                                workloads='{ transactions = "orders", rate = "200/s" }', seconds=2)

@@ -466,7 +466,8 @@ void ServerObserver::note_committed(Replica& replica, Offset end) {
 void ServerObserver::role_applied(const broker::Partition& partition) {
   if (!is_checked() || !partition.online() || !is_observed(partition, Resume::if_repaired)) return;
   const log::Log& log = partition.log();
-  if (recovered_logs_.erase(log.path()) > 0) claims_.starts_using(machine_.disk(log.path()), log.path());
+  if (log.idle() == nullptr && recovered_logs_.erase(log.path()) > 0)
+    claims_.starts_using(machine_.disk(log.path()), log.path());
   Replica* replica = find(partition);
   if (replica == nullptr) {
     if (log.log_end_offset() == Offset{0} && cluster_.find(partition_key_of(partition)) == nullptr) return;

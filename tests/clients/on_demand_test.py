@@ -1,0 +1,69 @@
+#!/usr/bin/python3
+"""squall-broker serves before it has opened all its logs."""
+
+import shutil
+import time
+import unittest
+
+from wire_batches import batch, record
+from wire_test import WireTest, codes
+
+PARTITIONS = 600
+LAST = PARTITIONS - 1
+
+
+class OnDemand(WireTest):
+    def setUp(self):
+        super().setUp()
+        self.node = self.start(squall_log_start_open_max=0, metadata_log_dir=self.directory / "metadata")
+        self.create("orders", partitions=PARTITIONS)
+        self.assertEqual(self.write(range(PARTITIONS)), [0] * PARTITIONS)
+        self.node.stop()
+
+    def write(self, indexes, producer=(-1, -1, -1)):
+        """Returns the base offsets."""
+        records = batch([record(0)], timestamp=int(time.time() * 1000), producer=producer)
+        data = [{"name": "orders", "partition_data": [{"index": index, "records": records} for index in indexes]}]
+        response = self.call("Produce", 9, acks=-1, timeout_ms=30_000, topic_data=data)
+        return [one["base_offset"] for one in response["responses"][0]["partition_responses"]]
+
+    def restart(self):
+        self.node.start()
+        self.call = self.connect(self.node.port)
+
+    def test_the_first_request_waits_for_its_log(self):
+        for offset, end in enumerate((self.node.stop, self.node.kill, self.node.stop), 1):
+            self.restart()
+            self.assertEqual(self.write([LAST]), [offset])
+            end()
+        self.restart()
+        (directory,) = self.call("DescribeLogDirs", 4, topics=None)["results"]
+        self.assertEqual(sum(one["partition_size"] > 0 for one in directory["topics"][0]["partitions"]), PARTITIONS)
+        self.assertEqual(self.write(range(PARTITIONS)), [1] * LAST + [4])
+
+    def test_a_lost_segment_is_found_before_the_log_is_served(self):
+        (segment,) = (self.node.log_dir / f"orders-{LAST}").glob("*.log")
+        segment.unlink()
+        self.restart()
+        self.assertEqual(self.write([0, LAST]), [1, -1])
+        self.assertIn(f"event=log-damaged partition=orders-{LAST}", self.node.output())
+
+    def test_a_topic_is_deleted_with_its_unopened_logs(self):
+        self.restart()
+        self.assertEqual(codes(self.call("DeleteTopics", 5, topic_names=["orders"], timeout_ms=30_000)), [])
+        self.wait_for(lambda: all(path.name.endswith("-delete") for path in self.node.log_dir.glob("orders-*")))
+
+    def test_a_reused_producer_id_is_no_duplicate(self):
+        metadata, backup = self.directory / "metadata", self.directory / "backup"
+        shutil.copytree(metadata, backup)
+        for offset in (1, 2):
+            self.restart()
+            producer = self.call("InitProducerId", 4, transactional_id=None, producer_id=-1, producer_epoch=-1)["producer_id"]
+            self.assertEqual(self.write([LAST], (producer, 0, 0)), [offset])
+            self.node.stop()
+            shutil.rmtree(metadata)
+            shutil.copytree(backup, metadata)
+
+
+if __name__ == "__main__":
+    unittest.main()

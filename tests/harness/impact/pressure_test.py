@@ -293,7 +293,7 @@ class FalseHarms(Case):
         self.assertAlmostEqual(self.impact(source, "--set", "run.scale=20")["cpu_busy_ratio"], 0.7, delta=0.05)
 
     def test_compare_checks_the_memory(self):
-        command = f"ulimit -v 8000000; exec {SQUALL} compare --faults controller-crash --partitions 1M --brokers 12 --seeds 1..1"
+        command = f"ulimit -v 4000000; exec {SQUALL} compare --faults controller-crash --partitions 1M --brokers 12 --seeds 1..1"
         done = subprocess.run(["sh", "-c", command], capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual((done.returncode, "of memory" in done.stderr), (2, True), done.stderr)
 

@@ -66,7 +66,7 @@ TEST_F(ShareChecks, RetentionExplainsOnlyRecordsBelowThePermittedStart) {
     ReadLog read{.records = log};
     read.drop_removed(permitted_start, nullptr);
     history.judge_finished(read.records);
-    EXPECT_EQ(Check(list, share_finished_check).violations(), permitted_start == 0 ? 1U : 0U);
+    EXPECT_EQ(violations("share_records_finished"), permitted_start == 0 ? 1U : 0U);
   }
 }
 

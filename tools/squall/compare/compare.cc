@@ -12,15 +12,16 @@
 #include <optional>
 #include <span>
 #include <sstream>
-#include <thread>
 #include <tuple>
 #include <utility>
 
 #include "core/base/text.h"
 #include "reports/compare/comparison.h"
 #include "reports/playback/playback_json.h"
+#include "sim/runner/scale/estimate.h"
 #include "sim/serve/whole_file.h"
 #include "sim/targets/sim/run_scenario.h"
+#include "tools/squall/compare/compare_estimate.h"
 #include "tools/squall/compare/compare_grid.h"
 #include "tools/squall/compare/compare_setup.h"
 #include "tools/squall/compare/compare_targets.h"
@@ -29,7 +30,6 @@
 #include "tools/squall/host/assert_report.h"
 #include "tools/squall/host/child_runs.h"
 #include "tools/squall/host/exit_codes.h"
-#include "tools/squall/host/memory_limit.h"
 #include "tools/squall/host/output_paths.h"
 #include "tools/squall/host/status_line.h"
 
@@ -41,7 +41,6 @@ using scenarios::FailoverWatch;
 using scenarios::Fate;
 
 // Of virtual time, for the largest clusters.
-constexpr Duration recovery_limit = std::chrono::minutes{5};
 
 constexpr std::string_view measured = "measured";
 
@@ -72,7 +71,7 @@ int run_compared(const scenarios::GridPoint& point, std::uint64_t seed, bool has
   options.on_event = [&](const sim::ProductEvent& event) { watch.event(event); };
   options.on_fault = [&](const scenarios::Firing& firing) {
     tell_struck(watch, point.fault.fate, firing, simulation->now());
-    give_up = simulation->now() + recovery_limit;
+    give_up = simulation->now() + point.recovery_limit();
   };
   options.progress = [&](const scenarios::Progress& progress) {
     over = over || watch.is_over(progress.at);
@@ -90,7 +89,7 @@ int run_compared(const scenarios::GridPoint& point, std::uint64_t seed, bool has
     return exit_failed;
   }
   if (!over) {
-    fmt::print("the cluster did not recover within {}\n", scenarios::show(recovery_limit));
+    fmt::print("the cluster did not recover within {}\n", scenarios::show(point.recovery_limit()));
     return exit_failed;
   }
   const Failover failover = watch.measured();
@@ -385,12 +384,16 @@ int compare_command(const CompareArguments& arguments) {
   const auto writable = check_output_paths({profile}, {{"--csv", arguments.csv}, {"--page", arguments.page}});
   if (!writable) return complain(writable.error(), arguments.json, exit_usage);
   for (const GridPoint& point : grid->points) {
-    const auto scenario = point.parsed();
-    const auto fits = scenario ? check_run_fits(*scenario, grid->seeds.first) : std::unexpected(scenario.error());
-    if (!fits) return complain(fits.error(), arguments.json, exit_usage);
+    if (const auto scenario = point.parsed(); !scenario) return complain(scenario.error(), arguments.json, exit_usage);
+  }
+  const auto estimate = estimate_comparison(*grid);
+  if (!estimate) return complain(estimate.error(), arguments.json, exit_usage);
+  if (const auto minutes = estimate->cpu_time / std::chrono::minutes{1}; minutes >= 3 && !arguments.json) {
+    fmt::print(stderr, "estimate: about {} min of CPU time, and up to {} of memory for each run\n", minutes,
+               scenarios::show_memory(estimate->memory_bytes));
   }
   const auto begun = std::chrono::steady_clock::now();
-  const std::size_t jobs = arguments.jobs != 0 ? arguments.jobs : std::max(1U, std::thread::hardware_concurrency());
+  const std::size_t jobs = arguments.jobs != 0 ? arguments.jobs : estimate->jobs;
   Comparison comparison{*grid, jobs, !arguments.json, !arguments.page.empty()};
   if (!comparison.go()) return complain("cannot start a process; lower --jobs", arguments.json, exit_usage);
   auto clients = compare_on_targets(arguments, *grid, *targets);

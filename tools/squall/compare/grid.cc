@@ -85,6 +85,9 @@ std::string GridPoint::upkeep_text() const {
   return is_large ? fmt::format("ensemble_config = {{ snapCount = {} }}\n", 2 * partitions) : "";
 }
 
+// A ZooKeeper-mode controller reads every partition, which takes Kafka several minutes with two million.
+Duration GridPoint::recovery_limit() const { return std::chrono::minutes{5 + (partitions / 100'000)}; }
+
 std::string GridPoint::scenario() const {
   // By then every broker has made its logs.
   const Duration settled = warm_up.value_or(std::chrono::seconds{10 + partitions / 10'000});
@@ -127,9 +130,10 @@ at = "uniform({}, {})"
 {}
 
 [run]
-duration = "10m"
+duration = "{}m"
 )toml",
-                    backoff, time_text(settled), time_text(settled + std::chrono::seconds{2}), fault_text());
+                    backoff, time_text(settled), time_text(settled + std::chrono::seconds{2}), fault_text(),
+                    10 + (2 * (partitions / 100'000)));
 }
 
 std::expected<Scenario, std::string> GridPoint::parsed() const {

@@ -60,8 +60,9 @@ struct GridPoint {
   [[nodiscard]] std::expected<void, std::string> check() const;
   // The partitions of each topic. The first is the one that is written to, so each broker is to lead a part of it.
   [[nodiscard]] std::vector<std::int64_t> topic_sizes() const;
-  [[nodiscard]] std::string name() const;      // such as `kraft-controller-crash-3-1000`, and `-in-10` with topics
-  [[nodiscard]] std::string scenario() const;  // its text without the overrides
+  [[nodiscard]] std::string name() const;         // such as `kraft-controller-crash-3-1000`, and `-in-10` with topics
+  [[nodiscard]] std::string scenario() const;     // its text without the overrides
+  [[nodiscard]] Duration recovery_limit() const;  // after the fault
   // The scenario to run, with the overrides applied.
   [[nodiscard]] std::expected<Scenario, std::string> parsed() const;
 

@@ -485,7 +485,12 @@ void ExchangeWatch::judge_repetition(const Exchange& exchange, const ResponseSum
   if (route.repeats < repeats_max) return;
   route.repeats = 0;
   const Duration took = now - route.repeating_since;
-  bounded_.expect(took >= repeats_max * least_period(exchange), "no_backoff", subject_of(exchange), [&] {
+  // The clients of a fleet share a node, and each has its own backoff.
+  const ClientNode* const client = sender_of(exchange) == SenderKind::workload ? cluster_.client_at(exchange.client) : nullptr;
+  const auto senders =
+      client == nullptr ? 1
+                        : std::max<std::int64_t>(1, static_cast<std::int64_t>(cluster_.plan.workloads[client->workload].fleet));
+  bounded_.expect(took * senders >= repeats_max * least_period(exchange), "no_backoff", subject_of(exchange), [&] {
     const bool failed = summary != nullptr && !summary->errors.empty();
     return fmt::format("{} got the same response {} times within {}{}", text_of(exchange), repeats_max, show_rounded(took),
                        failed ? fmt::format(": {}", protocol::to_string(summary->errors.front().code)) : "");

@@ -1,5 +1,7 @@
 #include "sim/features/quorum/nodes/committed_metadata.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
 
 #include "core/base/config_text.h"
@@ -230,6 +232,9 @@ void CommittedMetadata::compare_snapshot(std::string_view node, LogPrefix id, By
                               "{} wrote a snapshot up to {} in epoch {}, which is not committed", node, id.offset, id.epoch)) {
     return;
   }
+  // Most nodes write the same snapshots, and a replay of two million partitions takes seconds.
+  const std::uint64_t digest = XXH3_64bits(bytes.data(), bytes.size());
+  if (!compared_snapshots_.emplace(id.offset, digest).second) return;
   const auto reference = std::ranges::lower_bound(images_, id.offset, {}, [](const auto& one) { return one->end_offset; });
   raft::ImageBuilder builder{raft::MetadataImage{}};
   raft::VoterSetPtr voters;

@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <set>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -62,8 +63,9 @@ class CommittedMetadata {
   UncleanElections& unclean_;
   PartitionListener listener_;
   LogShape log_;
-  std::deque<std::shared_ptr<const raft::MetadataImage>> images_;  // after each of the last batches; never empty
-  std::vector<std::pair<Offset, raft::VoterSetPtr>> voters_;       // by the base offset of their batch
+  std::deque<std::shared_ptr<const raft::MetadataImage>> images_;          // after each of the last batches; never empty
+  std::vector<std::pair<Offset, raft::VoterSetPtr>> voters_;               // by the base offset of their batch
+  mutable std::set<std::pair<Offset, std::uint64_t>> compared_snapshots_;  // their ends and digests
   std::int64_t broker_epoch_max_ = -1;
   bool always_had_elr_ = true;
   bool has_unregistered_broker_ = false;

@@ -1,130 +1,98 @@
 #!/usr/bin/python3
-"""What was published of Kafka's failovers, beside what the profile `kafka-jvm` makes of them.
+"""Simulates Kafka's published failovers with the hardware profile `kafka-jvm`, at their real sizes.
 
-published_failovers.py [--partitions N ...] [--brokers N ...]
-
-Three virtual brokers, each with a replica of every partition, lose one of them. What a phase takes longer with each partition more is shown
-first, and then multiplied: clusters as large as the published ones are not run. `--brokers` is how many to suppose where the source does not say.
+The runs with two million partitions take half an hour, one after the other, and need up to 20 GB of memory.
 """
 
 import argparse
 import json
+import os
 import pathlib
-import re
 import subprocess
 import sys
 import tempfile
+from typing import Any, NamedTuple
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(TOP / "tests" / "clients"))
 
 from harness import BUILD  # noqa: E402
 
-SQUALL = str(BUILD / "tools/squall")
-# A broker waits for as long as it takes until others lead what it led.
+# A broker waits for as long as its controlled shutdown takes.
 PROFILE = 'hardware = "kafka-jvm"\nbroker_config = {{ "squall.shutdown.grace.ms" = 600000, "zookeeper.max.in.flight.requests" = {} }}\n'
-PIPELINED, ONE_BY_ONE = 10, 1  # since Kafka 1.1, and before
-LARGE = 2_000_000  # partitions
-REPLICATION = 3
 
 
-class World:
-    """Runs one fault with so many partitions."""
-
-    def __init__(self, folder, in_flight=PIPELINED):
-        self.folder = pathlib.Path(folder) / str(in_flight)
-        self.folder.mkdir()
-        self.profile = self.folder / "profile.toml"
-        self.profile.write_text(PROFILE.format(in_flight))
-
-    def squall(self, *arguments):
-        run = subprocess.run([SQUALL, *map(str, arguments)], capture_output=True, text=True)
-        if run.returncode:
-            raise SystemExit(f"squall {arguments}: {run.stdout[-2000:]}{run.stderr}")
-        return run.stdout
-
-    def compare(self, plane, fault, partitions, *more):
-        return self.squall("compare", "--planes", plane, "--faults", fault, "--partitions", partitions, "--seeds", "1..1", "--profile",
-                           self.profile, *more)
-
-    def phases(self, plane, fault, partitions):
-        return {name: phase["median_s"] for name, phase in json.loads(self.compare(plane, fault, partitions, "--json"))["points"][0]["phases"].items()}
-
-    def shutdown(self, plane, partitions):
-        """Until the last partition is led by others, and the broker is in no ISR."""
-        self.compare(plane, "broker-shutdown", partitions, "--write", self.folder)
-        said = self.squall("run", self.folder / f"{plane}-broker-shutdown-3-{partitions}.toml", "--break-on", "node-stopped", "-v")
-        stopped = float(re.search(r"^ *([\d.]+) s  !! restart", said, re.M)[1])
-        return max(float(at) for at in re.findall(r"^ *([\d.]+) s  broker-\d+  (?:isr-shrunk|leader-elected) ", said, re.M)) - stopped
+class Published(NamedTuple):
+    name: str
+    what: str
+    seconds: int
+    basis: str
+    plane: str
+    fault: str
+    partitions: int
+    brokers: int
+    phase: str = "total"
+    in_flight: int = 10  # Kafka 1.0 sends one request to ZooKeeper at a time
 
 
-class Line:
-    """What something takes, by size."""
-
-    def __init__(self, name, sizes, measure):
-        self.name = name
-        self.seconds = {size: measure(size) for size in sizes}
-
-    @property
-    def each(self):
-        (few, less), *_, (many, more) = sorted(self.seconds.items())
-        return (more - less) / (many - few)
-
-    def row(self, sizes):
-        shown = (f"{1e6 * self.seconds[size] / size:.0f} µs" if size in self.seconds else "–" for size in sizes)
-        return f"| {self.name} | " + " | ".join(shown) + f" | {1e6 * self.each:.0f} µs |"
+PUBLISHED = [
+    Published("1.1-load", "Kafka 1.1: a new controller reads 100,000 partitions", 14, "fitted: `znode_answer`",
+              "zookeeper", "controller-crash", 100_000, 5, "load"),
+    Published("1.0-load", "Kafka 1.0: the same", 28, "predicted", "zookeeper", "controller-crash", 100_000, 5, "load", 1),
+    Published("1.1-stop", "Kafka 1.1: a broker with 10,000 replicas is stopped", 3, "predicted", "zookeeper", "broker-shutdown", 10_000, 3),
+    Published("1.0-stop", "Kafka 1.0: the same, without needless logging", 30, "predicted", "zookeeper", "broker-shutdown", 10_000, 3, in_flight=1),
+    Published("zookeeper-stop", "ZooKeeper: a broker is stopped", 135, "fitted: the number of brokers", "zookeeper", "broker-shutdown", 2_000_000, 12),
+    Published("kraft-stop", "KRaft: a broker is stopped", 32, "fitted: `metadata_record`", "kraft", "broker-shutdown", 2_000_000, 12),
+    Published("zookeeper-crash", "ZooKeeper: a broker that is the controller crashes", 503, "predicted", "zookeeper", "controller-crash", 2_000_000, 12),
+    Published("kraft-crash", "KRaft: a broker crashes", 37, "predicted", "kraft", "broker-loss", 2_000_000, 12),
+]
 
 
-def measure(sizes):
-    """The lines, by name, and how long the two control planes took to notice."""
-    with tempfile.TemporaryDirectory() as folder:
-        now, before = World(folder), World(folder, ONE_BY_ONE)
-        crash = {size: now.phases("zookeeper", "controller-crash", size) for size in sizes}
-        loss = {size: now.phases("kraft", "broker-loss", size) for size in sizes}
-        lines = {
-            "load": Line("ZooKeeper: a new controller reads everything", sizes, lambda size: crash[size]["load"]),
-            "replace": Line("and replaces the old one as a broker", sizes, lambda size: crash[size]["decide"] + crash[size]["propagate"]),
-            "stop": Line("ZooKeeper: a broker is stopped", sizes, lambda size: now.shutdown("zookeeper", size)),
-            "quorum stop": Line("KRaft: a broker is stopped", sizes, lambda size: now.shutdown("kraft", size)),
-            "quorum replace": Line("KRaft: a dead broker is replaced", sizes, lambda size: loss[size]["decide"] + loss[size]["propagate"]),
-            "old load": Line("One request at a time: a new controller reads everything", sizes[:2],
-                             lambda size: before.phases("zookeeper", "controller-crash", size)["load"]),
-            "old stop": Line("One request at a time: a broker is stopped", sizes[:2], lambda size: before.shutdown("zookeeper", size))}
-        return lines, max(phases["detect"] for phases in crash.values()), max(phases["detect"] for phases in loss.values())
+def squall(*arguments: object) -> tuple[Any, float, float]:
+    """Returns the JSON result, the CPU seconds and the peak memory in GB."""
+    with subprocess.Popen([BUILD / "tools/squall", *map(str, arguments), "--json"], stdout=subprocess.PIPE, text=True) as process:
+        assert process.stdout is not None
+        output = process.stdout.read()
+        _, status, used = os.wait4(process.pid, 0)
+        process.returncode = os.waitstatus_to_exitcode(status)
+    if process.returncode:
+        raise SystemExit(f"squall {arguments}: exit code {process.returncode}\n{output[:3000]}")
+    return json.loads(output), used.ru_utime + used.ru_stime, used.ru_maxrss * 1024 / 1e9
 
 
-def main():
+def simulate(case: Published, partitions: int, folder: pathlib.Path) -> tuple[float, float, float]:
+    """Returns the virtual seconds, the CPU seconds and the peak memory in GB."""
+    profile = folder / "profile.toml"
+    profile.write_text(PROFILE.format(case.in_flight))
+    compare = ("compare", "--planes", case.plane, "--faults", case.fault, "--partitions", partitions, "--brokers", case.brokers,
+               "--seeds", "1..1", "--profile", profile)
+    if case.fault != "broker-shutdown":
+        result, cpu, memory = squall(*compare)
+        point = result["points"][0]
+        return point["phases"][case.phase]["median_s"], cpu, memory
+    # `compare` ends when the partitions have new leaders. A controlled shutdown also leaves every ISR.
+    squall(*compare, "--write", folder)
+    result, cpu, memory = squall("run", folder / f"{case.plane}-{case.fault}-{case.brokers}-{partitions}.toml", "--seed", 1, "--break-on", "node-stopped")
+    return result["virtual_s"] - result["faults"][0]["at_s"], cpu, memory
+
+
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--partitions", type=int, nargs="+", default=[1_000, 10_000, 30_000])
-    parser.add_argument("--brokers", type=int, nargs="+", default=[6, 12, 24])
+    parser.add_argument("--partitions", type=int, nargs="+", default=[], help="run these sizes instead of the published ones")
+    parser.add_argument("--brokers", type=int, nargs="+", default=[], help="run these numbers of brokers instead")
+    parser.add_argument("--only", nargs="+", choices=[case.name for case in PUBLISHED], help="run only these results")
     options = parser.parse_args()
-    sizes = sorted(set(options.partitions))
-    if len(sizes) < 2:
-        parser.error("--partitions: at least two sizes")
-    lines, session, quorum_session = measure(sizes)
-    each = {name: line.each for name, line in lines.items()}
-
-    print("| For each partition | " + " | ".join(f"of {size:,}" for size in sizes) + " | one more |\n|" + " --- |" * (len(sizes) + 2))
-    for line in lines.values():
-        print(line.row(sizes))
-
-    print("\n| | Published | `kafka-jvm` | |\n| --- | --- | --- | --- |")
-    for what, published, seconds, how in (
-            ("Kafka 1.1: a new controller reads 100,000 partitions", 14, 100_000 * each["load"], "fitted: `znode_answer`"),
-            ("Kafka 1.0: the same", 28, 100_000 * each["old load"], "predicted"),
-            ("Kafka 1.1: a broker with 10,000 replicas is stopped", 3, 10_000 * each["stop"], "predicted"),
-            ("Kafka 1.0: the same, without needless logging", 30, 10_000 * each["old stop"], "predicted")):
-        print(f"| {what} | {published} s | {seconds:.1f} s | {how} |")
-
-    print("\n| 2,000,000 partitions | Published | " + " | ".join(f"{brokers} brokers" for brokers in options.brokers) + " | |")
-    print("|" + " --- |" * (len(options.brokers) + 3))
-    for what, published, once, by_replica, how in (
-            ("ZooKeeper: a broker is stopped", 135, 0, each["stop"], "fitted: the number of brokers"),
-            ("KRaft: a broker is stopped", 32, 0, each["quorum stop"], "fitted: `metadata_record`"),
-            ("ZooKeeper: a broker dies that is the controller", 503, session + LARGE * each["load"], each["replace"], "predicted"),
-            ("KRaft: a broker dies", 37, quorum_session, each["quorum replace"], "predicted")):
-        took = (f"{once + LARGE * REPLICATION / brokers * by_replica:.0f} s" for brokers in options.brokers)
-        print(f"| {what} | {published} s | " + " | ".join(took) + f" | {how} |")
+    print("| Result | Partitions | Brokers | Published | Simulated | Basis | CPU time | Memory |\n|" + " --- |" * 8)
+    for case in PUBLISHED:
+        if options.only and case.name not in options.only:
+            continue
+        for partitions in options.partitions or [case.partitions]:
+            for brokers in options.brokers or [case.brokers]:
+                with tempfile.TemporaryDirectory() as folder:
+                    seconds, cpu, memory = simulate(case._replace(brokers=brokers), partitions, pathlib.Path(folder))
+                published = f"{case.seconds} s" if partitions == case.partitions else "–"
+                print(f"| {case.what} | {partitions:,} | {brokers} | {published} | {seconds:.1f} s | {case.basis} | {cpu:.0f} s | {memory:.1f} GB |",
+                      flush=True)
 
 
 if __name__ == "__main__":

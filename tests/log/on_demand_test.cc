@@ -46,7 +46,7 @@ TEST_F(OnDemandTest, AStartOpensOnlyTheBusiestLogs) {
 }
 
 TEST_F(OnDemandTest, ALossIsFoundAfterRunsThatDidNotOpenTheLog) {
-  for (const std::string& file : disk_.files("/d1/orders-0") | std::views::keys) disk_.erase(path(file));
+  for (const auto& [name, file] : disk_.files("/d1/orders-0")) disk_.erase(path(name));
   boot([](LogManager& manager) { manager.checkpoint(); });
   boot([](LogManager& manager) { manager.checkpoint(); }, End::crash);
   with_log([this](Log& log) {

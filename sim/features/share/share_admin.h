@@ -7,6 +7,7 @@
 
 #include "core/client/cluster.h"
 #include "core/client/coordinator_link.h"
+#include "core/protocol/record_batch.h"
 #include "sim/engine/cluster.h"
 #include "sim/features/share/share_group.h"
 

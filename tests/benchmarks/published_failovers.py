@@ -71,7 +71,8 @@ def simulate(case: Published, partitions: int, folder: pathlib.Path) -> tuple[fl
         point = result["points"][0]
         return point["phases"][case.phase]["median_s"], cpu, memory
     # `compare` ends when the partitions have new leaders. A controlled shutdown also leaves every ISR.
-    squall(*compare, "--write", folder)
+    subprocess.run([BUILD / "tools/squall", *map(str, compare), "--write", folder], stdout=subprocess.DEVNULL, check=True)
+    os.environ["SQUALL_NO_MEMORY_CHECK"] = "1"  # that estimate is for a whole run, which writes to every partition
     result, cpu, memory = squall("run", folder / f"{case.plane}-{case.fault}-{case.brokers}-{partitions}.toml", "--seed", 1, "--break-on", "node-stopped")
     return result["virtual_s"] - result["faults"][0]["at_s"], cpu, memory
 

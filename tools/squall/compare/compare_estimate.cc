@@ -22,7 +22,7 @@ ComparedCost cost_of(const scenarios::GridPoint& point) {
   constexpr ComparedCost process{50'000'000, 100'000};
   constexpr ComparedCost written_partition{25'000, 700};
   const bool is_kraft = point.plane.plane == scenarios::ControlPlane::kraft;
-  const ComparedCost partition = is_kraft ? ComparedCost{3'900, 60} : ComparedCost{5'300, 230};
+  const ComparedCost partition = is_kraft ? ComparedCost{4'550, 130} : ComparedCost{6'100, 230};
   const ComparedCost on_each_broker = is_kraft ? ComparedCost{50, 4} : ComparedCost{130, 7};  // its copy of the metadata
   const auto sum = [&](std::int64_t ComparedCost::* part) {
     return process.*part + (written_partition.*part * point.topic_sizes().front()) +

@@ -490,6 +490,7 @@ void ExchangeWatch::judge_repetition(const Exchange& exchange, const ResponseSum
   const auto senders =
       client == nullptr ? 1
                         : std::max<std::int64_t>(1, static_cast<std::int64_t>(cluster_.plan.workloads[client->workload].fleet));
+  if (senders > 1 && took < repeats_max * least_period(exchange)) reached<"regression: a fleet repeats a request quickly">();
   bounded_.expect(took * senders >= repeats_max * least_period(exchange), "no_backoff", subject_of(exchange), [&] {
     const bool failed = summary != nullptr && !summary->errors.empty();
     return fmt::format("{} got the same response {} times within {}{}", text_of(exchange), repeats_max, show_rounded(took),

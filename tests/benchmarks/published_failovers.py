@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Simulates Kafka's published failovers with the hardware profile `kafka-jvm`, at their real sizes.
 
-The runs with two million partitions take half an hour, one after the other, and need up to 20 GB of memory.
+The runs with two million partitions take over an hour, one after the other, and need at least 16 GB of memory.
 """
 
 import argparse

@@ -17,7 +17,7 @@ struct ComparedCost {
   std::int64_t microseconds = 0;
 };
 
-// Fitted to tests/benchmarks/published_failovers.py, for the reference machine of docs/reference/scale.md.
+// Fitted to the runs with twelve brokers in docs/reference/compare.md. The share of each broker is a guess.
 ComparedCost cost_of(const scenarios::GridPoint& point) {
   constexpr ComparedCost process{50'000'000, 100'000};
   constexpr ComparedCost written_partition{25'000, 700};

@@ -4,6 +4,7 @@
 
 #include "broker/zookeeper/controller/controller.h"
 #include "broker/zookeeper/controller/znodes.h"
+#include "core/base/reached.h"
 
 namespace squall::zookeeper {
 
@@ -163,12 +164,23 @@ void Controller::begin(const ControlledShutdownAsked& job) {
     flush();
     leave_isrs(id, followed);
   });
-  work_.then([this, tag = job.tag, leads] {
+  work_.then([this, job, leads] {
     protocol::ControlledShutdownResponse response;
     for (const PartitionRef ref : cluster_.partitions_where(leads)) {
       response.remaining_partitions.push_back({cluster_.find(ref.topic)->name, ref.partition.value()});
     }
-    answer(tag, std::move(response));
+    // A broker repeats a request that has timed out. If each repetition did all the work again, each would time out too.
+    std::vector<AskTag> tags{job.tag};
+    std::erase_if(jobs_, [&](const Job& waiting) {
+      const auto* const repeated = std::get_if<ControlledShutdownAsked>(&waiting);
+      if (repeated == nullptr || repeated->request.broker_id != job.request.broker_id ||
+          repeated->request.broker_epoch != job.request.broker_epoch)
+        return false;
+      reached<"regression: a controlled shutdown outlasts its request">();
+      tags.push_back(repeated->tag);
+      return true;
+    });
+    for (const AskTag tag : tags) answer(tag, response);
   });
 }
 

@@ -18,11 +18,12 @@ struct Exchange {
   protocol::ApiKey api{};
   std::int16_t version = 0;
   Instant sent{};
-  Instant first_in_line{};  // when it was sent, or when the previous request on its connection got its response
-  ByteView request{};       // its first bytes, starting after the correlation id
-  ByteView response{};      // everything after the correlation id; empty if it was too large to capture
-  bool awaited = true;      // false if the client has closed the connection
-  bool injected = false;    // a request_error fault wrote the response, and the server did not apply the request
+  Instant first_in_line{};       // when it was sent, or when the previous request on its connection got its response
+  ByteView request{};            // its first bytes, starting after the correlation id
+  ByteView response{};           // everything after the correlation id; empty if it was too large to capture
+  bool awaited = true;           // false if the client has closed the connection
+  bool injected = false;         // a request_error fault wrote the response, and the server did not apply the request
+  std::uint64_t connection = 0;  // a number that no other connection of the run has
 };
 
 // No method may wait.

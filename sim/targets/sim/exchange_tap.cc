@@ -71,7 +71,8 @@ class ExchangeTap::Tapped final : public sim::SelectiveObserver {
             .request =
                 ByteView{request.bytes}.subspan(protocol::request_head_bytes, request.captured - protocol::request_head_bytes),
             .response = {},
-            .awaited = !closed_[0]};
+            .awaited = !closed_[0],
+            .connection = number_};
   }
 
   // Whether the request is a Produce with acks=0 and no transactional id, which gets no response.
@@ -127,6 +128,7 @@ class ExchangeTap::Tapped final : public sim::SelectiveObserver {
   std::unique_ptr<sim::ConnectionObserver> next_;
   NodeIndex client_;
   NodeIndex server_;
+  std::uint64_t number_ = ++tap_.connection_count_;
   ExchangeListener* const& listener_ = std::prev(tap_.listeners_.upper_bound(server_))->second;
   std::list<const Tapped*>::iterator entry_;
   Fifo<Request> pending_;

@@ -33,6 +33,7 @@ class ExchangeTap final : public sim::TrafficObserver {
   RequestFaults* faults_;
   std::map<NodeIndex, ExchangeListener*> listeners_{{0, nullptr}};
   std::list<const Tapped*> connections_;
+  std::uint64_t connection_count_ = 0;
 };
 
 }  // namespace squall::scenarios

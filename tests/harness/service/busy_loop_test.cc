@@ -10,6 +10,7 @@ namespace squall::scenarios {
 namespace {
 
 struct BusyLoopTest : ServiceTest {
+  using ServiceTest::ServiceTest;
   // Enough equal responses for a violation, if they all count.
   void fetch_repeatedly(protocol::ErrorCode code, bool seeks) {
     model.quiet.fault(FaultKind::partition, cluster.now(), std::chrono::seconds{1});
@@ -36,6 +37,29 @@ TEST_F(BusyLoopTest, EmptyFetchesWithoutASeekAreAViolation) {
 TEST_F(BusyLoopTest, FailedFetchesBetweenSeeksAreAViolation) {
   fetch_repeatedly(protocol::ErrorCode::fenced_leader_epoch, true);
   EXPECT_THAT(findings(), testing::HasSubstr("work_bounded: Fetch from client-1 to broker-1 got the same response"));
+}
+
+// Each client backs off for at least 5 ms, and the node as a whole gets a response every millisecond.
+struct FleetLoopTest : BusyLoopTest {
+  FleetLoopTest() : BusyLoopTest{{.rate = "'20/s'\nfleet = 60"}} {}
+  void fail_repeatedly(std::uint64_t connections) {
+    model.quiet.fault(FaultKind::partition, cluster.now(), std::chrono::seconds{10});
+    for (std::uint64_t sent = 0; sent < ExchangeWatch::repeats_max; ++sent) {
+      connection = sent % connections;
+      fail_produce(protocol::ErrorCode::not_leader_or_follower);
+      pass(std::chrono::milliseconds{1});
+    }
+  }
+};
+
+TEST_F(FleetLoopTest, ClientsThatBackOffPass) {
+  fail_repeatedly(60);
+  EXPECT_THAT(findings(), testing::Not(testing::HasSubstr("work_bounded")));
+}
+
+TEST_F(FleetLoopTest, OneClientWithoutBackoffIsAViolation) {
+  fail_repeatedly(1);
+  EXPECT_THAT(findings(), testing::HasSubstr("work_bounded: Produce from client-1 to broker-1 got the same response"));
 }
 
 }  // namespace

@@ -84,7 +84,8 @@ struct ServiceTest : testing::Test, CalmRun {
                     .sent = cluster.now() - waited,
                     .first_in_line = cluster.now() - waited,
                     .request = last_request,
-                    .response = bytes});
+                    .response = bytes,
+                    .connection = connection});
   }
   void fail_produce(protocol::ErrorCode code, Duration waited = {}) {
     protocol::ProduceResponse response;
@@ -93,6 +94,7 @@ struct ServiceTest : testing::Test, CalmRun {
     respond(response, waited);
   }
 
+  std::uint64_t connection = 0;
   NodeIndex sender = cluster.clients.front()->node;
   ByteBuffer last_request = ByteBuffer(16);  // as a Fetch: no client id and min_bytes 0
   DamageWaivers damage{cluster, model, run.checks.waivers()};

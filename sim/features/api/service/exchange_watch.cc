@@ -475,8 +475,18 @@ void ExchangeWatch::judge_repetition(const Exchange& exchange, const ResponseSum
   const std::int64_t offset = summary == nullptr || summary->records.empty() ? -1 : summary->records.front().last_offset;
   if (!fruitless || (std::exchange(route.offset, offset) != offset && offset >= 0)) {
     route.repeats = 0;
+    if (!fleet_routes_.empty()) fleet_routes_.erase({exchange.connection, exchange.api});
     return;
   }
+  // The clients of a fleet share a node, and each has its own backoff. The node's count finds loops that reconnect.
+  const ClientNode* const client = sender_of(exchange) == SenderKind::workload ? cluster_.client_at(exchange.client) : nullptr;
+  const auto fleet = client == nullptr ? 0 : static_cast<std::int64_t>(cluster_.plan.workloads[client->workload].fleet);
+  if (fleet > 1) count_repetition(exchange, summary, fleet_routes_[{exchange.connection, exchange.api}], 1);
+  count_repetition(exchange, summary, route, std::max<std::int64_t>(fleet, 1));
+}
+
+void ExchangeWatch::count_repetition(const Exchange& exchange, const ResponseSummary* summary, Route& route,
+                                     std::int64_t senders) {
   // The session epoch makes each Fetch request differ.
   const std::uint32_t digest = crc32c(exchange.response, exchange.api == ApiKey::fetch ? 0 : crc32c(exchange.request));
   if (std::exchange(route.digest, digest) != digest) route.repeats = 0;
@@ -485,11 +495,6 @@ void ExchangeWatch::judge_repetition(const Exchange& exchange, const ResponseSum
   if (route.repeats < repeats_max) return;
   route.repeats = 0;
   const Duration took = now - route.repeating_since;
-  // The clients of a fleet share a node, and each has its own backoff.
-  const ClientNode* const client = sender_of(exchange) == SenderKind::workload ? cluster_.client_at(exchange.client) : nullptr;
-  const auto senders =
-      client == nullptr ? 1
-                        : std::max<std::int64_t>(1, static_cast<std::int64_t>(cluster_.plan.workloads[client->workload].fleet));
   if (senders > 1 && took < repeats_max * least_period(exchange)) reached<"regression: a fleet repeats a request quickly">();
   bounded_.expect(took * senders >= repeats_max * least_period(exchange), "no_backoff", subject_of(exchange), [&] {
     const bool failed = summary != nullptr && !summary->errors.empty();

@@ -93,6 +93,7 @@ class ExchangeWatch final : public ExchangeListener {
   void note_cache_waits();
   void note_remote_read(const runtime::ProductEvent& event);
   void judge_repetition(const Exchange& exchange, const ResponseSummary* summary, Route& route);
+  void count_repetition(const Exchange& exchange, const ResponseSummary* summary, Route& route, std::int64_t senders);
   [[nodiscard]] Duration least_period(const Exchange& exchange) const;
 
   Cluster& cluster_;
@@ -103,7 +104,8 @@ class ExchangeWatch final : public ExchangeListener {
   ResponseReader reader_;
   AdminRequests admin_requests_{cluster_, model_};
   std::map<std::uint64_t, Route> routes_;
-  std::map<std::int64_t, std::int64_t> producer_ids_;  // from the first id to one past the last
+  std::map<std::pair<std::uint64_t, protocol::ApiKey>, Route> fleet_routes_;  // by connection, while it repeats a request
+  std::map<std::int64_t, std::int64_t> producer_ids_;                         // from the first id to one past the last
   std::map<std::int64_t, std::int64_t> producer_id_blocks_;
   std::map<std::int64_t, std::string> transactional_ids_;  // by producer id
   std::vector<ProgressByPartition> committed_;             // by server

@@ -125,10 +125,8 @@ void ClusterRun::update_partition(const runtime::ProductEvent& event) {
                                                                               : std::min(offset, history.deletable_below()));
   const auto high_watermark = [&]() -> std::int64_t {
     const ServerInspector* leader = cluster.inspect(server);
-    for (const ReplicaStatus& replica : leader == nullptr ? std::vector<ReplicaStatus>{} : leader->replicas()) {
-      if (replica.topic == history.topic() && replica.partition == history.partition()) return replica.high_watermark.value();
-    }
-    return 0;
+    if (leader == nullptr) return 0;
+    return leader->log_extent(history.topic(), history.partition()).value_or(LogExtent{}).high_watermark.value();
   };
   const LeaderEpoch epoch{static_cast<std::int32_t>(event.number("epoch").value_or(-1))};
   model.atlas.starts_epoch(*id, epoch);

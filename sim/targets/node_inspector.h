@@ -60,6 +60,7 @@ struct LogExtent {
   std::int64_t bytes = 0;  // of the local segments
   Offset high_watermark{0};
   Offset last_stable{0};
+  bool leads = false;
 };
 
 // The first offset that a leader epoch has in a replica's log.

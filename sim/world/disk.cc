@@ -52,8 +52,12 @@ std::optional<ByteBuffer> Disk::peek(std::string_view path) const {
 }
 
 runtime::DiskSpace Disk::peek_space() const {
-  std::uint64_t used = recount_due_ ? 0 : used_bytes_;
-  if (recount_due_) names_.for_each_file([&](const std::string&, const Inode& inode) { used += inode.space(); });
+  if (recount_due_ && !peeked_excess_) {
+    std::uint64_t counted = 0;
+    names_.for_each_file([&](const std::string&, const Inode& inode) { counted += inode.space(); });
+    peeked_excess_ = used_bytes_ - counted;
+  }
+  const std::uint64_t used = used_bytes_ - (recount_due_ ? peeked_excess_.value_or(0) : 0);
   return {.total_bytes = capacity_bytes(), .usable_bytes = capacity_bytes() - std::min(used, capacity_bytes())};
 }
 

@@ -144,7 +144,10 @@ class Disk {
   // Whether the disk is too full for the block that a new directory needs.
   [[nodiscard]] bool lacks_space_for_directory(const std::string& path);
   // A removed file's bytes are free again once nothing holds it.
-  void name_removed() { recount_due_ = true; }
+  void name_removed() {
+    recount_due_ = true;
+    peeked_excess_.reset();
+  }
 
   // ---- for the node ----
   // The power is cut, by `fault`: of each unsynced change its fate is drawn.
@@ -248,6 +251,7 @@ class Disk {
   Instant awaited_until_;         // by a fiber that no fault holds
   std::uint64_t used_bytes_ = 0;  // or more, while a recount is due: to walk all files is dear
   bool recount_due_ = false;
+  mutable std::optional<std::uint64_t> peeked_excess_;  // of `used_bytes_`, as `peek_space` found it; the run never reads it
   std::uint64_t dirty_bytes_ = 0;
   std::uint64_t names_mark_ = 0;  // names as old as the last write-back
   Device device_;

@@ -256,6 +256,7 @@ void Disk::wipe(FaultId fault) {
   names_.make_durable_path(mount_);
   forget_dirty();
   used_bytes_ = 0;
+  peeked_excess_.reset();
 }
 
 void Disk::release_waiters() { waiters_.release_all(node_.simulation().scheduler()); }

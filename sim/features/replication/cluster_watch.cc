@@ -41,13 +41,12 @@ void note_leader(History& history, HighWatermarkMonotonic& high_watermarks, cons
 // The old leader may still commit what the new one had fetched and then lost.
 bool is_unclean_beside_old_leader(const Cluster& cluster, const runtime::ProductEvent& event) {
   if (number(event, "unclean") != 1) return false;
-  const auto leads = [&](const ReplicaStatus& replica) {
-    return replica.leads && fmt::format("{}-{}", replica.topic, replica.partition) == event.text("partition");
-  };
+  const auto name = log::parse_directory_name(event.text("partition").value_or(""));
+  if (!name) return false;
   return std::ranges::any_of(cluster.servers, [&](const ServerNode& server) {
     if (server.node == event.node || !cluster.target.has_process(server.node)) return false;
     const ServerInspector* const process = cluster.inspect(server);
-    return process != nullptr && std::ranges::any_of(process->replicas(), leads);
+    return process != nullptr && process->log_extent(name->topic, name->partition.value()).value_or(LogExtent{}).leads;
   });
 }
 

@@ -166,7 +166,8 @@ class BrokerInspector final : public ServerInspector {
     const log::Log& log = partition->log();
     return LogExtent{log.log_start_offset(),      log.local_log_start_offset(),
                      log.log_end_offset(),        static_cast<std::int64_t>(log.size_bytes()),
-                     partition->high_watermark(), log.last_stable_offset()};
+                     partition->high_watermark(), log.last_stable_offset(),
+                     partition->leads()};
   }
   [[nodiscard]] std::vector<EpochBoundary> leader_epochs(std::string_view topic, std::int32_t index) const override {
     const broker::Partition* const partition = broker_.partition(topic, index);

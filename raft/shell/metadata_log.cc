@@ -9,6 +9,7 @@
 #include "core/base/assert.h"
 #include "core/base/reached.h"
 #include "core/log/damage/damage.h"
+#include "core/log/directory/log_dir.h"
 #include "core/log/files.h"
 #include "core/log/segment/batch_scanner.h"
 #include "core/protocol/framing.h"
@@ -118,7 +119,12 @@ void keep_recovery_point(const std::shared_ptr<RecoveryPointKeeper>& keeper) {
   keeper->world.spawn("metadata-recovery-point", [keeper] {
     RecoveryPointKeeper& own = *keeper;
     while (!own.stopping && own.log->recovery_point() > own.kept) {
-      const Instant due = own.last ? *own.last + recovery_point_interval : own.world.now();
+      // A checkpoint lists every log of the directory. At a fixed interval, it would saturate a node with many partitions.
+      constexpr std::size_t logs_per_interval = 1000;
+      constexpr std::size_t intervals_max = 60;
+      const auto intervals =
+          static_cast<std::int64_t>(std::min(1 + (own.log->dir().size() / logs_per_interval), intervals_max));
+      const Instant due = own.last ? *own.last + (intervals * recovery_point_interval) : own.world.now();
       if (own.stopped.wait_until(due, [&] { return own.stopping; })) break;
       const Offset point = own.log->recovery_point();
       own.last = own.world.now();

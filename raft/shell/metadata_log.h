@@ -11,9 +11,10 @@
 // `.checkpoint.install` (see install_suffix). The all-zero snapshot holds what the node was formatted with.
 //
 // The recovery point, below which a damaged record is refused and not cut off as a torn tail, is checkpointed in the background
-// within `recovery_point_interval` of a flush that moved it, and by the clean stop of the LogManager: a checkpoint costs two
-// more syncs, so not with each flush. A voter with peers detects a loss above it with `flushed-offset` (flushed_offset.h). A
-// lone voter has nobody to fetch from, so for it the checkpoint is part of the flush of what must not be cut off (IfDamaged).
+// within `recovery_point_interval` (for each 1,000 logs of its directory) of a flush that moved it, and by the clean stop of
+// the LogManager: a checkpoint costs two more syncs, so not with each flush. A voter with peers detects a loss above it with
+// `flushed-offset` (flushed_offset.h). A lone voter has nobody to fetch from, so for it the checkpoint is part of the flush of
+// what must not be cut off (IfDamaged).
 #pragma once
 
 #include <cstdint>

@@ -52,7 +52,7 @@ class Job {
 [[nodiscard]] constexpr Duration estimated_time(Cost cost, std::uint64_t count) {
   const auto units = static_cast<std::int64_t>(count);
   switch (cost) {
-    case Cost::checksummed_byte: return Duration{units / 8};
+    case Cost::checksummed_byte: return Duration{units / 16};
     case Cost::decompressed_byte: return Duration{units};
     case Cost::compressed_byte: return Duration{units * 4};
     case Cost::record: return Duration{units * 30};

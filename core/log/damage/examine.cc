@@ -4,10 +4,12 @@
 #include <mutex>
 #include <utility>
 
+#include "core/base/reached.h"
 #include "core/log/cleaner/pass.h"
 #include "core/log/damage/damage_remedy.h"
 #include "core/log/damage/transaction_check.h"
 #include "core/log/files.h"
+#include "core/log/manifest/tail_gap.h"
 #include "core/log/partition/log_state.h"
 #include "core/log/recovery/recovery.h"
 #include "core/runtime/events.h"
@@ -128,7 +130,7 @@ class SegmentExaminer {
     // After the loss of a segment that no manifest listed, only the offsets show whether its restored file closes the gap.
     const bool is_restored = !result_.expected_hash && size > 0 && recorded == unknown_segment_size;
     const bool precedes_loss = !result_.expected_hash && size > 0 && recorded == size + unknown_segment_size;
-    if (check.gap && (size < recorded || is_restored || (is_plain && !check.shows_compaction)))
+    if (check.gap && (size < recorded || is_restored || (is_plain && !check.shows_compaction && !is_copied_gap(*check.gap))))
       return result_.flaws.push_back(*check.gap);
     if (result_.expected_hash || (size < recorded && !precedes_loss) || (is_restored && check.shows_compaction))
       return result_.flaws.push_back(whole(FlawKind::bad_hash));
@@ -136,6 +138,14 @@ class SegmentExaminer {
     const bool is_consecutive = result_.runs.empty() || result_.runs.back().from.offset == segment_->base_offset();
     if (is_plain && segment_->is_damaged() && !is_consecutive && !is_below_damage(result_.runs.back()))
       result_.flaws.push_back(whole(FlawKind::bad_offset));
+  }
+
+  // Recovery accepts a gap that is too large for one segment, and drops the hash before it. The policy may have changed since.
+  [[nodiscard]] bool is_copied_gap(const SegmentFlaw& gap) const {
+    const bool is_copied = !result_.expected_hash && log_.manifest.allows_gaps() && gap.to == result_.end.offset &&
+                           !is_lost_tail_range(gap.from, result_.end.offset, Offset{0});
+    if (is_copied) reached<"regression: a segment without a hash precedes a copied gap">();
+    return is_copied;
   }
 
   // No CRC covers a base offset. The segment's bounds confirm the offsets of a run that touches one. A compacted segment has

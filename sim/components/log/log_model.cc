@@ -97,7 +97,18 @@ Range LogModel::last_stable() const {
     if (transaction.marker < high_watermark) continue;
     const std::int64_t first = std::max(transaction.first, start);
     stable.least = std::min(stable.least, first);
-    if (!transaction.was_cleanable) stable.most = std::min(stable.most, first);
+    if (transaction.was_cleanable) continue;
+    if (!transaction.is_reopened) {
+      stable.most = std::min(stable.most, first);
+      continue;
+    }
+    // A crash during a truncation can remove a marker after the cleaner has removed the records that it aborted.
+    const auto rest = from(transaction.first);
+    const auto kept = std::ranges::find_if(rest, [&](const Batch& batch) {
+      return batch.writer.is_transactional && !batch.writer.is_marker && batch.writer.producer == transaction.producer;
+    });
+    if (transaction.first < start) stable.most = std::min(stable.most, first);
+    if (kept != rest.end() && kept->base < transaction.marker) stable.most = std::min(stable.most, std::max(kept->base, start));
   }
   return stable;
 }

@@ -54,9 +54,12 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
       forwarded_{world, metrics_, *control_, forwardable_apis_},
       monitor_{{world, config_, status_, identity_, applied_, storage_, partitions_, *control_, member_, coordinators_.groups,
                 coordinators_.transactions, metrics_}} {
-  coordinators_.producer_ids.skip_used_ids([this](std::int64_t end) {
-    const bool are_open = partitions_.table().closed().wait_until_empty(runtime::deadline_in(world_, std::chrono::seconds{5}));
-    return are_open ? highest_producer_id(partitions_.table(), end) : end - 1;
+  coordinators_.producer_ids.skip_used_ids([this](std::int64_t first, std::int64_t end) {
+    const Instant deadline = runtime::deadline_in(world_, std::chrono::seconds{5});
+    if (storage_.logs().may_know_producer_ids_from(first) && !partitions_.table().closed().wait_until_empty(deadline))
+      return end - 1;
+    if (!partitions_.table().closed().empty()) reached<"broker: producer ids are given out before all logs are open">();
+    return storage_.logs().store_producer_id_bound(end - 1) ? highest_producer_id(partitions_.table(), end) : end - 1;
   });
   auto settings = authorizer_settings(config_);
   SQUALL_ASSERT(settings.has_value(), "the configuration was checked");

@@ -389,6 +389,9 @@ constexpr ConfigKey broker_table[] = {
     only(on_broker,
          flag("squall.log.skip.missing.start.enable", "true",
               "Whether a partition continues without its oldest segments if no replica has them; false: it stays offline.")),
+    only(on_broker, number("squall.log.checkpoint.bytes", int64, "1048576", 0, long_max,
+                           "How much a log must grow before it is flushed and gets a recovery checkpoint, in bytes. This is "
+                           "checked every `log.flush.offset.checkpoint.interval.ms`. 0: never, as in Kafka.")),
     only(on_broker,
          number("squall.log.start.open.max", int32, "100", -1, int_max,
                 "How many of the busiest logs in each log directory a start opens before the broker serves. It opens "

@@ -100,6 +100,7 @@ constexpr auto kafka_behavior_table = [] {
       {"squall.remote.scrub.bytes.per.second", "0"},
       {"squall.log.reserve.bytes", "0"},
       {"squall.log.start.open.max", "-1"},
+      {"squall.log.checkpoint.bytes", "0"},
       {"socket.send.buffer.bytes", "102400"},
       {"socket.receive.buffer.bytes", "102400"},
       {"replica.socket.receive.buffer.bytes", "65536"},

@@ -41,7 +41,7 @@ std::expected<ProducerId, ErrorCode> ProducerIds::next() {
     left_ = block->producer_id_len;
     if (observer_ != nullptr) observer_->producer_ids_received(next_, left_);
     const std::int64_t end = next_ + std::exchange(left_, 0);  // the wait for the logs may be cancelled
-    if (highest_used_) next_ = std::max(next_, highest_used_(end) + 1);
+    if (highest_used_) next_ = std::max(next_, highest_used_(next_, end) + 1);
     left_ = end - next_;
     if (std::exchange(rejects_next_, false) || left_ == 0) return std::unexpected(ErrorCode::coordinator_load_in_progress);
     reached<"regression: own: a first request waits instead of failing">();

@@ -26,10 +26,12 @@ class ProducerIds {
               bool rejects_first = false)
       : world_{world}, self_{self}, control_{control}, observer_{observer}, turn_{world}, rejects_next_{rejects_first} {}
 
-  // `highest_used` returns the highest id below its argument that this broker's logs know, or -1. The controller gives such ids
-  // again after its metadata was restored from a backup, and a log would take the new producer's batches for duplicates.
-  // It may wait. The whole block is skipped if it returns the last id.
-  void skip_used_ids(std::function<std::int64_t(std::int64_t)> highest_used) { highest_used_ = std::move(highest_used); }
+  // `highest_used(first, end)` returns the highest id below `end` that this broker's logs know, or any number below `first`.
+  // The controller gives such ids again after its metadata was restored from a backup, and a log would take the new producer's
+  // batches for duplicates. It may wait. The whole block is skipped if it returns the last id.
+  void skip_used_ids(std::function<std::int64_t(std::int64_t, std::int64_t)> highest_used) {
+    highest_used_ = std::move(highest_used);
+  }
 
   // May wait: for a new block, if this one is used up.
   [[nodiscard]] std::expected<ProducerId, protocol::ErrorCode> next();
@@ -39,7 +41,7 @@ class ProducerIds {
   NodeId self_;
   ControlPlane& control_;
   NodeObserver* observer_;  // may be null
-  std::function<std::int64_t(std::int64_t)> highest_used_;
+  std::function<std::int64_t(std::int64_t, std::int64_t)> highest_used_;
   runtime::Mutex turn_;
   std::int64_t next_ = 0;
   std::int64_t left_ = 0;

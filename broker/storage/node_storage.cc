@@ -130,6 +130,8 @@ log::LogManagerOptions NodeStorage::manager_options(const std::vector<std::strin
   // Tiered storage takes a replica without a Partition for a removed one.
   if (const std::int64_t logs = config_.integer("squall.log.start.open.max"); logs >= 0 && config_.object_store == nullptr)
     options.start_logs_max = static_cast<std::size_t>(logs);
+  if (const std::int64_t bytes = config_.integer("squall.log.checkpoint.bytes"); bytes > 0)
+    options.checkpoint_bytes_min = static_cast<std::uint64_t>(bytes);
   if (metadata_only_) options.only_topic = raft::metadata_topic_name;
   options.reserve_bytes =
       static_cast<std::uint64_t>(config_.optional_integer("squall.log.reserve.bytes").value_or(std::int64_t{64} << 20U));

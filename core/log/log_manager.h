@@ -59,6 +59,8 @@ struct LogManagerOptions {
   std::vector<std::string> unreadable_dirs{};  // they go offline, because the caller got an I/O error in listing them
   // `open` loads this many of each directory's busiest logs, and those that cannot wait. The others stay unopened.
   std::size_t start_logs_max = SIZE_MAX;
+  // A log gets a recovery checkpoint when its active segment has grown by this many bytes, which is at least 1.
+  std::uint64_t checkpoint_bytes_min = UINT64_MAX;
 };
 
 // Why `open` gave up: no directory is usable, or one belongs to another cluster or node.
@@ -113,6 +115,10 @@ class LogManager {
   [[nodiscard]] std::vector<TopicPartition> unopened_logs() const;  // the busiest first
   // Loads, recovers and commits those that are unopened. Creating, removing and retention do so themselves. May wait.
   void open_logs(std::span<const TopicPartition> partitions);
+  // Whether a log that the start left unopened may know a producer id of `first` or more.
+  [[nodiscard]] bool may_know_producer_ids_from(std::int64_t first) const;
+  // Call it before giving out ids up to `highest`. False if a directory has no space for it. May wait.
+  [[nodiscard]] bool store_producer_id_bound(std::int64_t highest);
 
   // Null if there is none, or it is unopened. A log in a failed directory is found, and refuses.
   [[nodiscard]] std::shared_ptr<Log> find(const TopicPartition& partition) const;

@@ -302,6 +302,13 @@ constexpr Row rows[] = {
       "cluster.emulate = \"kafka\" to predict Kafka."},
      Part::broker,
      [](const RunFacts& run) { return run.hit("log: a log is opened after the start"); }},
+    {{"own-recovery-checkpoint", "Kafka",
+      "A broker flushed a log for a recovery checkpoint before a crash or power cut. Kafka can lose more records and recovers "
+      "more slowly. Set cluster.emulate = \"kafka\" to predict Kafka."},
+     Part::broker,
+     [](const RunFacts& run) {
+       return run.hit("log: a log is flushed for a recovery checkpoint") && run.had(FaultKind::crash, FaultKind::power_cut);
+     }},
     {{"own-transaction-hold", "Kafka",
       "A request waited for the previous transaction's markers. Kafka returns CONCURRENT_TRANSACTIONS, and the retry makes "
       "transactions slower. Set cluster.emulate = \"kafka\" to predict Kafka."},

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """squall-broker serves before it has opened all its logs."""
 
+import os
 import shutil
 import time
 import unittest
@@ -41,6 +42,24 @@ class OnDemand(WireTest):
         self.assertEqual(sum(one["partition_size"] > 0 for one in directory["topics"][0]["partitions"]), PARTITIONS)
         self.assertEqual(self.write(range(PARTITIONS)), [1] * LAST + [4])
 
+    def test_requests_are_served_while_the_background_opening_hangs(self):
+        blocker = self.node.log_dir / "orders-0" / "partition.metadata"
+        blocker.unlink()
+        os.mkfifo(blocker)
+        self.restart()
+        self.addCleanup(self.node.kill)
+        producer = self.call("InitProducerId", 4, transactional_id=None, producer_id=-1, producer_epoch=-1)["producer_id"]
+        self.assertGreaterEqual(producer, 0)
+        for index in (LAST, LAST - 1, LAST - 2):
+            self.assertNotIn(f"partition=orders-{index} ", self.node.output())
+        self.assertEqual(self.write([LAST], (producer, 0, 0)), [1])
+        wanted = {"partition": LAST - 1, "current_leader_epoch": -1, "last_fetched_epoch": -1, "partition_max_bytes": 1000}
+        fetched = self.call("Fetch", 12, replica_id=-1, max_bytes=1000, session_epoch=-1, topics=[{"topic": "orders", "partitions": [wanted]}])
+        self.assertEqual(fetched["responses"][0]["partitions"][0]["high_watermark"], 1)
+        wanted = {"partition_index": LAST - 2, "current_leader_epoch": -1, "timestamp": -1}
+        listed = self.call("ListOffsets", 7, replica_id=-1, topics=[{"name": "orders", "partitions": [wanted]}])
+        self.assertEqual(listed["topics"][0]["partitions"][0]["offset"], 1)
+
     def test_a_lost_segment_is_found_before_the_log_is_served(self):
         (segment,) = (self.node.log_dir / f"orders-{LAST}").glob("*.log")
         segment.unlink()
@@ -56,11 +75,11 @@ class OnDemand(WireTest):
     def test_a_reused_producer_id_is_no_duplicate(self):
         metadata, backup = self.directory / "metadata", self.directory / "backup"
         shutil.copytree(metadata, backup)
-        for offset in (1, 2):
+        for offset in (1, 2, 3):
             self.restart()
             producer = self.call("InitProducerId", 4, transactional_id=None, producer_id=-1, producer_epoch=-1)["producer_id"]
             self.assertEqual(self.write([LAST], (producer, 0, 0)), [offset])
-            self.node.stop()
+            self.node.kill()
             shutil.rmtree(metadata)
             shutil.copytree(backup, metadata)
 

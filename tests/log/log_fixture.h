@@ -140,6 +140,7 @@ class LogFixture : public testing::Test {
     options.cluster_id = cluster_id_;
     options.node_id = NodeId{1};
     options.start_logs_max = start_logs_max_;
+    options.checkpoint_bytes_min = checkpoint_bytes_min_;
     options.config_of = [this](std::string_view) { return config_; };
     options.on_dir_failed = [this](const std::string& dir) { failed_dirs_.push_back(dir); };
     return options;
@@ -176,6 +177,7 @@ class LogFixture : public testing::Test {
   std::string cluster_id_ = "MkU3OEVBNTcwNTJENDM2Qg";
   LogConfig config_;
   std::size_t start_logs_max_ = SIZE_MAX;
+  std::uint64_t checkpoint_bytes_min_ = UINT64_MAX;
   std::unique_ptr<tests::DiskWorld> world_;
   LogManager* booted_ = nullptr;  // during `boot`
   std::optional<OpenError> open_error_;

@@ -73,6 +73,25 @@ TEST_F(OnDemandTest, RetentionCoversUnopenedLogs) {
   });
 }
 
+TEST_F(OnDemandTest, UnopenedLogsKnowNoProducerIdAboveTheStoredBound) {
+  boot([](LogManager& manager) {
+    EXPECT_TRUE(manager.may_know_producer_ids_from(9000)) << "the first run has stored no bound";
+    manager.open_logs(manager.unopened_logs());
+    ASSERT_TRUE(append(*manager.find(orders), {.producer = ProducerId{42}, .sequence = 0}));
+  });
+  boot(
+      [](LogManager& manager) {
+        EXPECT_TRUE(manager.may_know_producer_ids_from(42));
+        EXPECT_FALSE(manager.may_know_producer_ids_from(43));
+        EXPECT_TRUE(manager.store_producer_id_bound(1999));
+      },
+      End::crash);
+  boot([](LogManager& manager) {
+    EXPECT_TRUE(manager.may_know_producer_ids_from(1999));
+    EXPECT_FALSE(manager.may_know_producer_ids_from(2000));
+  });
+}
+
 TEST_F(OnDemandTest, AnUnopenedLogCanBeRemoved) {
   boot([](LogManager& manager) { EXPECT_TRUE(manager.remove_log(orders)); });
   EXPECT_FALSE(disk_.exists("/d1/orders-0"));

@@ -47,7 +47,10 @@ LogError LogDir::fail(IoError error, std::string_view what) {
   return LogError::storage_error;
 }
 
-void LogDir::add(LogState& log) { logs_.set(log.partition.topic, log.partition.partition, &log); }
+void LogDir::add(LogState& log) {
+  logs_.set(log.partition.topic, log.partition.partition, &log);
+  if (size() > producer_ids.logs_max) producer_ids.is_stored = true;
+}
 
 void LogDir::remove(const LogState& log) {
   const TopicPartition& partition = log.partition;
@@ -204,8 +207,11 @@ std::string LogDir::checkpoint_text(const Checkpoint& checkpoint) const {
 std::string LogDir::manifest_text() const {
   DirectoryManifest manifest{.damage = damage_};
   std::erase_if(manifest.damage, [](const auto& entry) { return !is_partition_log(entry.first); });
+  std::int64_t highest_id = producer_ids.highest;
   logs_.for_each([&](const std::string&, PartitionIndex, const LogState* log) {
     if (!is_partition_log(log->partition)) return;
+    if (const auto& producers = log->producers.producers(); !producers.empty())
+      highest_id = std::max(highest_id, producers.rbegin()->first.value());
     const Offset flushed = log->durable_point();
     const DirectoryManifest::Entry entry{.topic_id = log->topic_id,
                                          .generation = log->manifest.generation(),
@@ -216,6 +222,7 @@ std::string LogDir::manifest_text() const {
   });
   for (const auto& [partition, log] : unopened) manifest.logs.emplace(partition, log.listed);
   if (!manifest.logs.empty()) manifest.shutdown_epoch = shutdown_epoch;
+  if (producer_ids.is_stored && (!producer_ids.misses_logs || unopened.empty())) manifest.highest_producer_id = highest_id;
   return to_text(manifest);
 }
 

@@ -149,6 +149,7 @@ class LogDir {
   Uuid directory_id;
   std::weak_ptr<const IdleLog::Topic> last_idle_topic;  // see `shared_idle_topic`
   std::map<TopicPartition, UnopenedLog> unopened;
+  ProducerIdBound producer_ids;
   std::function<void()> on_cleanable;          // see Cleaner::activate; may be empty
   std::function<void()> on_damage;             // a repair may be due; may be empty, and must not wait
   std::optional<std::int64_t> shutdown_epoch;  // set for the last checkpoints of a clean shutdown

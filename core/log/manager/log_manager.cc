@@ -16,6 +16,7 @@
 #include "core/log/manager/replaced_logs.h"
 #include "core/log/partition/log_state.h"
 #include "core/log/producers/paced_producers.h"
+#include "core/log/recovery/recovery_checkpoint.h"
 #include "core/runtime/events.h"
 #include "core/runtime/together.h"
 
@@ -48,6 +49,7 @@ ManagerState::ManagerState(runtime::World& its_world, LogManagerOptions its_opti
   for (const std::string& path : options.log_dirs) {
     dirs.push_back(std::make_shared<LogDir>(world, path, options.on_dir_failed));
     dirs.back()->on_cleanable = [this] { cleaner.activate(); };
+    dirs.back()->producer_ids.logs_max = options.start_logs_max;
   }
 }
 
@@ -106,8 +108,10 @@ void ManagerState::start() {
   // Each directory has its own fibers, so that a hung disk does not stop the others.
   for (const auto& dir : dirs) {
     every("log-retention", options.retention_check_interval_ms, [dir](ManagerState& self) { self.run_retention(dir.get()); });
-    every("log-recovery-points", options.recovery_point_checkpoint_interval_ms,
-          [dir](ManagerState&) { (void)dir->checkpoint_recovery_points(Shortage::keeps_old); });
+    every("log-recovery-points", options.recovery_point_checkpoint_interval_ms, [dir](ManagerState& self) {
+      self.write_recovery_checkpoints(*dir);
+      (void)dir->checkpoint_recovery_points(Shortage::keeps_old);
+    });
     every("log-starts", options.log_start_checkpoint_interval_ms,
           [dir](ManagerState&) { (void)dir->checkpoint_log_starts(Shortage::keeps_old); });
     every("high-watermarks", checkpoint_ms, [dir, shares_fiber](ManagerState& self) {
@@ -151,6 +155,7 @@ void ManagerState::run_retention(const LogDir* only_in) {
 void ManagerState::checkpoint() {
   for (const auto& dir : dirs) {
     commit_progress(*dir);
+    write_recovery_checkpoints(*dir);
     if (!dir->checkpoint_recovery_points() || !dir->checkpoint_log_starts()) continue;
     (void)dir->checkpoint_high_watermarks();
   }
@@ -181,6 +186,7 @@ std::vector<std::shared_ptr<LogDir>> ManagerState::close_logs() {
         continue;
       }
       LogState& log = held->state();
+      if (bytes_without_checkpoint(log) >= options.checkpoint_bytes_min) write_recovery_checkpoint(log);
       log.background.close_and_wait();
       // The topic's cleanup policy never became known. Only a start without the marker finds the gap again.
       const bool has_unchecked_gap = log.tail_gap != nullptr;

@@ -1,10 +1,15 @@
 // Commits many logs at once: after recovery, and periodically.
 #include <algorithm>
+#include <functional>
 #include <mutex>
+#include <tuple>
+#include <utility>
+#include <vector>
 
 #include "core/log/manager/manager_state.h"
 #include "core/log/partition/log_state.h"
 #include "core/log/recovery/opening.h"
+#include "core/log/recovery/recovery_checkpoint.h"
 #include "core/runtime/together.h"
 
 namespace squall::log {
@@ -69,6 +74,22 @@ void ManagerState::commit_progress(const LogDir& dir) const {
       (void)log.commit(edit::Progress{});
     }
   });
+}
+
+// Each checkpoint takes three syncs, so one round writes only those that save a recovery the most.
+void ManagerState::write_recovery_checkpoints(const LogDir& dir) const {
+  constexpr std::size_t logs_max = 200;
+  std::vector<std::pair<std::uint64_t, std::shared_ptr<Log>>> due;
+  logs.for_each([&](const std::string&, PartitionIndex, const std::shared_ptr<Log>& log) {
+    if (log->idle() != nullptr || &log->dir() != &dir) return;
+    const std::uint64_t bytes = bytes_without_checkpoint(log->state());
+    if (bytes >= options.checkpoint_bytes_min) due.emplace_back(bytes, log);
+  });
+  std::ranges::sort(due, std::greater{}, [](const auto& one) { return std::tie(one.first, one.second->partition()); });
+  due.resize(std::min(due.size(), logs_max));
+  for (const auto& [bytes, log] : due) {
+    if (!stopping_ && &log->dir() == &dir) write_recovery_checkpoint(log->state());
+  }
 }
 
 }  // namespace squall::log

@@ -42,6 +42,9 @@ Checkpoints checkpoints_of(const TopicPartition& partition, const UnopenedLog& l
 
 void ManagerState::defer_logs(LogDir& dir, const StoredManifests& manifests, const Checkpoints& checkpoints,
                               std::vector<TopicPartition>& found) const {
+  const std::optional<std::int64_t> highest_id = manifests.directory ? manifests.directory->highest_producer_id : std::nullopt;
+  dir.producer_ids.highest = highest_id.value_or(-1);
+  dir.producer_ids.is_stored = highest_id || found.size() > options.start_logs_max;
   if (found.size() <= options.start_logs_max || dir.started_full || !other_topic_logs_.empty() ||
       !was_last_used_by_squall(dir, manifests))
     return;
@@ -64,6 +67,7 @@ void ManagerState::defer_logs(LogDir& dir, const StoredManifests& manifests, con
     needed.push_back(partition);
   }
   found = std::move(needed);
+  dir.producer_ids.misses_logs = !highest_id && !dir.unopened.empty();
 }
 
 // These are resolved by comparing logs, within a directory or across directories.
@@ -213,6 +217,21 @@ void ManagerState::open_unrecovered_logs() {
   if (!partitions.empty()) reached<"log: a shutdown recovers the logs that are not open yet">();
   open_logs(partitions);
   if (unopened_count() > 0) reached<"log: a shutdown leaves logs unopened">();
+}
+
+bool LogManager::may_know_producer_ids_from(std::int64_t first) const {
+  return std::ranges::any_of(
+      state_->dirs, [first](const auto& dir) { return dir->producer_ids.misses_logs || dir->producer_ids.highest >= first; });
+}
+
+bool LogManager::store_producer_id_bound(std::int64_t highest) {
+  bool is_durable = true;
+  for (const auto& dir : std::vector{state_->dirs}) {
+    dir->producer_ids.highest = std::max(dir->producer_ids.highest, highest);
+    if (!dir->producer_ids.is_stored || !dir->online()) continue;
+    if (!dir->checkpoint_recovery_points(Shortage::returns_error) && dir->online()) is_durable = false;
+  }
+  return is_durable;
 }
 
 }  // namespace squall::log

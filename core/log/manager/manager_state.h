@@ -140,6 +140,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   // manager_commit.cc
   void commit_recovered_logs(LogDir& dir) const;  // except those that `check_gaps` commits later
   void commit_progress(const LogDir& dir) const;
+  void write_recovery_checkpoints(const LogDir& dir) const;
   // disk_reserve.cc
   bool release_reserve(const LogDir& dir);  // false if there was none
   void release_reserves();

@@ -180,7 +180,7 @@ std::string to_text(const DirectoryManifest& manifest) {
   std::string text = fmt::format("{} {}\n", directory_manifest_name, manifest_version);
   const auto out = std::back_inserter(text);
   if (manifest.shutdown_epoch) fmt::format_to(out, "shutdown {}\n", *manifest.shutdown_epoch);
-  // A node whose metadata log shares the directory builds this text every second.
+  if (manifest.highest_producer_id) fmt::format_to(out, "producers {}\n", *manifest.highest_producer_id);
   std::optional<Uuid> topic_id;
   std::string topic_id_text;
   for (const auto& [name, log] : manifest.logs) {
@@ -205,6 +205,7 @@ std::optional<DirectoryManifest> parse_directory_manifest(std::string_view text)
   ManifestWords words{text, directory_manifest_name};
   DirectoryManifest manifest;
   if (words.take("shutdown")) manifest.shutdown_epoch = words.number<std::int64_t>();
+  if (words.take("producers")) manifest.highest_producer_id = words.number<std::int64_t>();
   while (words.take("log")) {
     DirectoryManifest::Entry& log = manifest.logs.try_emplace(manifest.logs.end(), words.partition())->second;
     log = {.topic_id = words.id(),

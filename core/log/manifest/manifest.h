@@ -62,7 +62,8 @@ struct DirectoryManifest {
     Offset flushed{0};
     LeaderEpoch last_epoch = no_epoch;  // of the last flushed record
   };
-  std::optional<std::int64_t> shutdown_epoch{};  // the broker epoch of a clean shutdown
+  std::optional<std::int64_t> shutdown_epoch{};       // the broker epoch of a clean shutdown
+  std::optional<std::int64_t> highest_producer_id{};  // see ProducerIdBound
   std::map<TopicPartition, Entry> logs{};
   DamageList damage{};
 };

@@ -63,28 +63,30 @@ struct LogState {
   runtime::Condition flushed;       // a flush has ended, well or not
   runtime::Gate background;         // fibers that finish sealed segments are inside
   bool flushing = false;
-  bool flush_timer = false;           // a fiber waits to flush by flush.ms
-  bool closed = false;                // removed or shut down: refuses everything
-  bool removed = false;               // its directory is renamed, or about to be: no file may be made by the old name
-  Rare<std::string> quarantined_why;  // of a quarantined log: where, and the reason
-  bool quarantined = false;           // see `quarantine`; nothing is deleted
-  bool lacks_files = false;           // nothing was ever written to it: see `make_files`
-  bool tail_dirty = false;            // a write was cut short by cancellation: bytes may lie beyond the active segment's end
-  bool truncating = false;            // `log_end` is lowered, but the segments may still hold batches above it
-  bool needs_replay = false;          // a replay met a damaged segment, so `producers` is wrong: see `finish_repair`
-  bool names_dirty = true;            // file names were made that sync_dir has not covered
-  bool flushes_exclusively = false;   // see exclusive_flush.h
-  bool epochs_dirty = false;          // the checkpoint file lags the memory
-  bool snapshots_dirty = false;       // a roll has taken a snapshot of some producers that may not be durable
-  bool has_lost_manifest = false;     // at the start, although the directory's manifest lists one
-  bool lacks_remote_ids = false;      // see `lacks_remote_producers`
-  int snapshots_pending = 0;          // rolls whose snapshot is not written yet; `flushed` is notified when one is
-  std::uint64_t truncations = 0;      // a flush that was begun before one must not move the recovery point
-  int moves_in_progress = 0;          // to another directory; see core/log/move/log_move.h
-  std::uint64_t swaps = 0;            // a read that was begun before one starts again
-  std::uint32_t cleaning_pauses = 0;  // see CleaningPause
-  Offset unflushed_end = no_offset;   // see `report_unflushed_loss`
-  Instant next_index_rebuild{};       // see `load_transaction_index`
+  bool flush_timer = false;              // a fiber waits to flush by flush.ms
+  bool closed = false;                   // removed or shut down: refuses everything
+  bool removed = false;                  // its directory is renamed, or about to be: no file may be made by the old name
+  Rare<std::string> quarantined_why;     // of a quarantined log: where, and the reason
+  bool quarantined = false;              // see `quarantine`; nothing is deleted
+  bool lacks_files = false;              // nothing was ever written to it: see `make_files`
+  bool tail_dirty = false;               // a write was cut short by cancellation: bytes may lie beyond the active segment's end
+  bool truncating = false;               // `log_end` is lowered, but the segments may still hold batches above it
+  bool needs_replay = false;             // a replay met a damaged segment, so `producers` is wrong: see `finish_repair`
+  bool names_dirty = true;               // file names were made that sync_dir has not covered
+  bool flushes_exclusively = false;      // see exclusive_flush.h
+  bool epochs_dirty = false;             // the checkpoint file lags the memory
+  bool snapshots_dirty = false;          // a roll has taken a snapshot of some producers that may not be durable
+  bool has_lost_manifest = false;        // at the start, although the directory's manifest lists one
+  bool lacks_remote_ids = false;         // see `lacks_remote_producers`
+  bool has_recovery_checkpoint = false;  // the file may exist
+  std::uint32_t producer_rebuilds = 0;   // each makes that checkpoint invalid
+  int snapshots_pending = 0;             // rolls whose snapshot is not written yet; `flushed` is notified when one is
+  std::uint64_t truncations = 0;         // a flush that was begun before one must not move the recovery point
+  int moves_in_progress = 0;             // to another directory; see core/log/move/log_move.h
+  std::uint64_t swaps = 0;               // a read that was begun before one starts again
+  std::uint32_t cleaning_pauses = 0;     // see CleaningPause
+  Offset unflushed_end = no_offset;      // see `report_unflushed_loss`
+  Instant next_index_rebuild{};          // see `load_transaction_index`
   std::int64_t segment_created_ms = 0;
   std::int64_t segment_jitter_ms = 0;
   std::unique_ptr<Random> jitter;  // from the first draw on

@@ -115,6 +115,7 @@ std::expected<bool, LogError> trust_active(LogState& log, RecoveryReport& report
   log.log_end = std::max(*end, active.base_offset());
   active.integrity.appended_from = SegmentPoint{active.size(), log.log_end};
   if (active.size() == 0) active.integrity = {};
+  if (log.has_recovery_checkpoint) active.integrity.checkpointed_size = active.size();  // the shutdown has updated it
   report.note(RecoveryCase::clean);
   return true;
 }
@@ -258,6 +259,13 @@ Offset indexed_end(const LogState& log, const LoadInput& input) {
   return Offset{0};
 }
 
+// Otherwise the skipped batches are needed: to find damage, or to restore the epochs or the snapshot of the last roll.
+bool may_use_checkpoint(const LogState& log, const LoadInput& input, const RecoveryReport& report, std::size_t index) {
+  if (!log.has_recovery_checkpoint || input.clean || !input.manifest || !report.knows_all_epochs) return false;
+  if (report.damage || log.dir->damage_of(log.partition) || log.segments[index]->is_damaged()) return false;
+  return index == 0 || report.has_file(log.segments[index]->base_offset(), snapshot_suffix);
+}
+
 std::expected<std::size_t, LogError> load_segments(LogState& log, LoadInput& input, RecoveryReport& report) {
   if (holds_too_large_segment(log, report)) return 0;
   const std::optional<SegmentRecord> active = input.clean && input.manifest ? input.manifest->active : std::nullopt;
@@ -283,6 +291,11 @@ std::expected<std::size_t, LogError> load_segments(LogState& log, LoadInput& inp
   const Offset flushed = std::max(recovery_point, later != nullptr ? log.active().base_offset() : indexed_end(log, input));
   const bool has_checkpoint = std::exchange(
       report.knows_all_epochs, report.knows_all_epochs && !is_longer && later == nullptr && flushed == recovery_point);
+  if (may_use_checkpoint(log, input, report, first)) {
+    auto checkpoint = read_recovery_checkpoint(log, first, recovery_point);
+    if (!checkpoint) return std::unexpected(checkpoint.error());
+    report.checkpoint = *std::move(checkpoint);
+  }
   const auto checked = check_segments(log, first, input.log_start.value_or(Offset{0}), flushed, report);
   report.knows_all_epochs = has_checkpoint;
   if (!checked) return std::unexpected(checked.error());

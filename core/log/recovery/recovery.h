@@ -3,7 +3,7 @@
 // "Flushed" is what lies below the recovery point: it was acknowledged as durable, so nothing here ever deletes it. What lies
 // above may be whole, torn or missing, in any order: it is kept up to the first byte that is not what was written. What is kept
 // is written once more and synced before the load ends: after a failed sync, reads may show bytes that the disk lacks. The
-// price: with Kafka's default of no flushing, up to a segment of each partition is written and synced at an unclean start.
+// price: everything since a log's last flush or recovery checkpoint is written and synced at an unclean start.
 // Indexes, snapshots and checkpoints are hints: one that is missing or implausible is ignored, told of by the event
 // `checkpoint-ignored`, and made again. A log's manifest overrides the checkpoints. A missing segment is created empty, and is
 // damaged like any other that differs from the manifest.
@@ -18,7 +18,8 @@
 //    6 clean mark, the active segment is a chain          trusted: nothing is checked but its end
 //    7 no clean mark                                      segments from the recovery point's on are checked, every batch;
 //                                                         those never flushed are written again, and synced. A segment that
-//                                                         ends at the recovery point is checked too
+//                                                         ends at the recovery point is checked too. The batches that a
+//                                                         recovery checkpoint covers are checked when they are read
 //    8 a bad batch above the recovery point               cut off there, durably; later segments are removed
 //    9 a segment missing above the recovery point         the segments behind the gap are removed, unless the cleaner
 //                                                         checkpoint or the remains of a swap explain it
@@ -57,6 +58,7 @@
 #include "core/log/damage/damage.h"
 #include "core/log/log_error.h"
 #include "core/log/manifest/manifest.h"
+#include "core/log/recovery/recovery_checkpoint.h"
 #include "core/log/segment/batch_scanner.h"
 
 namespace squall::log {
@@ -118,7 +120,8 @@ struct RecoveryReport {
   std::vector<runtime::DirectoryEntry> files;  // by name, before any was removed
   LeaderEpoch last_epoch = no_epoch;           // of the last record that the log is known to have had
   bool knows_all_epochs = false;
-  bool has_lost_tail = false;  // the last segment ends in damage below the recovery point
+  bool has_lost_tail = false;                    // the last segment ends in damage below the recovery point
+  std::optional<RecoveryCheckpoint> checkpoint;  // the check of the first unlisted segment began at its end
 
   void add(const Damage& found) { damage = damage ? merge_damage(*damage, found) : found; }
   [[nodiscard]] bool has_file(Offset base, std::string_view suffix) const;

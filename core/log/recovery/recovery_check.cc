@@ -138,12 +138,28 @@ class HeaderCheck {
   bool lacks_offsets_ = false;
 };
 
+// Empties the segment's state, or sets it to the checkpoint and `next` to its end.
+std::expected<void, LogError> begin_check(LogState& log, Segment& segment, Offset& next, RecoveryReport& report) {
+  segment.restart();
+  if (!report.checkpoint || report.checkpoint->segment.base != segment.base_offset()) return {};
+  const auto resumed = segment.resume(report.checkpoint->segment, report.checkpoint->offsets, report.checkpoint->times);
+  if (resumed) {
+    reached<"log: recovery begins at a checkpoint">();
+    next = report.checkpoint->segment.end;
+    return {};
+  }
+  if (resumed.error().code != LogError::corrupt_message) return log.failed(resumed.error(), "recover");
+  report.checkpoint.reset();
+  segment.restart();
+  return {};
+}
+
 // Rows 7, 8, 10 and 11 for one segment. `next`: the first offset that the segment may hold; afterwards, its end.
 std::expected<Found, LogError> check_segment(LogState& log, Segment& segment, Offset recovery_point, Offset& next,
                                              HeaderCheck& headers, RecoveryReport& report) {
   const std::uint64_t end = segment.size();
   BatchReader reader{*segment.file(), end};
-  segment.restart();
+  if (auto begun = begin_check(log, segment, next, report); !begun) return std::unexpected(begun.error());
   Found end_found = Found::whole;
   while (segment.size() < end) {
     const auto read = reader.at(segment.size());
@@ -158,8 +174,10 @@ std::expected<Found, LogError> check_segment(LogState& log, Segment& segment, Of
       if (valid && !good && headers.follows_gap(batch.base_offset())) return Found::broken;
       const bool has_bad_epoch = headers.has_unknown_epoch(batch);
       if (batch.partition_leader_epoch() <= log.epochs.latest() && !has_expected_epoch(batch, log.epochs) &&
-          !segment.is_damaged())
+          !segment.is_damaged()) {
         segment.integrity.trust = SegmentTrust::unverified;
+        segment.integrity.appended_from.reset();
+      }
       if (good && (!valid || has_bad_epoch)) {
         good = flushed;
         if (flushed) {
@@ -293,6 +311,7 @@ std::expected<std::vector<Offset>, LogError> tidy_directory(LogState& log, LoadI
     std::ranges::sort(report.files, {}, &runtime::DirectoryEntry::name);
   }
   report.has_remote_checkpoint = std::ranges::count(report.files, remote_checkpoint_name, &runtime::DirectoryEntry::name) > 0;
+  log.has_recovery_checkpoint = std::ranges::count(report.files, recovery_checkpoint_name, &runtime::DirectoryEntry::name) > 0;
   std::vector<Offset> bases = segment_bases(report.files);
   const auto completed = input.manifest ? add_missing_segments(log, *input.manifest, bases, report)
                                         : infer_missing_segments(log, input, bases, report);

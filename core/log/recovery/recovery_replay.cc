@@ -80,10 +80,10 @@ runtime::Result<Offset> load_snapshot(LogState& log, std::vector<Offset> offsets
 }
 
 // `next` is the lowest offset at which a batch may begin. `is_checked`: this start has checked every CRC of the segment.
+// `index` has the segment's transactions that were aborted below `from`.
 SegmentResult<void> replay_segment(LogState& log, Segment& segment, Offset from, Offset& next, std::int64_t now_ms,
-                                   bool transactions, bool is_checked) {
+                                   bool transactions, bool is_checked, TransactionIndex index) {
   if (segment.is_damaged() && is_partition_log(log.partition)) return std::unexpected(SegmentError{LogError::corrupt_message});
-  TransactionIndex index;
   const auto begin = segment.find(from);
   if (!begin) return std::unexpected(begin.error());
   if (*begin) {
@@ -150,9 +150,19 @@ runtime::Result<void> remove_strays(LogState& log, const std::vector<Offset>& of
   return {};
 }
 
+// Null if there is none, or if an earlier segment's transaction index must be rebuilt.
+RecoveryCheckpoint* checkpoint_to_replay_from(const LogState& log, std::optional<Offset> transactions_from,
+                                              RecoveryReport* report) {
+  if (report == nullptr || !report->checkpoint || report->damage) return nullptr;
+  const SegmentRecord& segment = report->checkpoint->segment;
+  const bool is_in_log = log.segments.front()->base_offset() <= segment.base && segment.end <= log.log_end;
+  return is_in_log && transactions_from == segment.base ? &*report->checkpoint : nullptr;
+}
+
 }  // namespace
 
 runtime::Result<void> remove_snapshots_above(LogState& log, Offset offset) {
+  if (auto removed = remove_recovery_checkpoint(log); !removed) return removed;
   const auto offsets = snapshots_of(log);
   if (!offsets) return std::unexpected(offsets.error());
   for (const Offset at : *offsets) {
@@ -174,8 +184,13 @@ SegmentResult<void> replay_producers(LogState& log, std::int64_t now_ms, std::op
     if (auto removed = remove_snapshots_above(log, log.log_end); !removed) return segment_error(removed.error());
   }
   std::erase_if(*offsets, [&](Offset at) { return at > log.log_end; });
-  const auto from = load_snapshot(
-      log, *offsets, std::max(transactions_from.value_or(log.log_end), log.segments.front()->base_offset()), now_ms, report);
+  if (report == nullptr || report->damage || log.dir->damage_of(log.partition)) {
+    if (auto removed = remove_recovery_checkpoint(log); !removed) return segment_error(removed.error());
+  }
+  RecoveryCheckpoint* const checkpoint = checkpoint_to_replay_from(log, transactions_from, report);
+  if (checkpoint != nullptr) replace_producers(log, std::move(checkpoint->producers), checkpoint->segment.end, now_ms);
+  const Offset limit = std::max(transactions_from.value_or(log.log_end), log.segments.front()->base_offset());
+  const auto from = checkpoint != nullptr ? checkpoint->segment.end : load_snapshot(log, *offsets, limit, now_ms, report);
   if (!from) return segment_error(from.error());
   if (auto restored = restore_uncommitted_markers(log); !restored) return restored;
   const std::vector<std::shared_ptr<Segment>> segments = log.segments;
@@ -185,14 +200,17 @@ SegmentResult<void> replay_producers(LogState& log, std::int64_t now_ms, std::op
     const Offset end = i + 1 < segments.size() ? segments[i + 1]->base_offset() : log.log_end;
     const bool is_trusted = report != nullptr && segments[i]->expects_transactions();
     const bool transactions = !is_trusted && transactions_from && segments[i]->base_offset() >= *transactions_from;
-    if (segments[i]->base_offset() > *from) {
+    if (segments[i]->base_offset() > (checkpoint != nullptr ? checkpoint->segment.base : *from)) {
       // A full disk must not prevent a start, a repair or a truncation.
       const auto restored = restore_snapshot(log, segments[i]->base_offset());
       if (!restored && restored.error() != runtime::IoError::no_space) return segment_error(restored.error());
     }
     if (end <= *from && !transactions) continue;
     const bool is_checked = report != nullptr && segments[i]->integrity.trust == SegmentTrust::verified;
-    if (auto done = replay_segment(log, *segments[i], *from, next, now_ms, transactions, is_checked); !done) return done;
+    const bool resumes = checkpoint != nullptr && checkpoint->segment.base == segments[i]->base_offset();
+    const auto done = replay_segment(log, *segments[i], *from, next, now_ms, transactions, is_checked,
+                                     resumes ? checkpoint->transactions : TransactionIndex{});
+    if (!done) return done;
   }
   log.producers.set_end(log.log_end);
   for_each_producer(log.world, log.producers,

@@ -142,6 +142,13 @@ class Segment {
   [[nodiscard]] bool has_indexes_loaded() const { return loaded_; }
   // Forgets everything: size 0, indexes empty; `note` then tells of every batch. Nobody reads it yet.
   void restart();
+  // Follows `restart`: the segment has the batches of `record`, which count as unverified, and these indexes. It is corrupt if
+  // the batches after the last index entry do not end as the record does.
+  SegmentResult<void> resume(const SegmentRecord& record, const OffsetIndex& offsets, const TimeIndex& times);
+  // Whether all its indexes are in memory, and known to be right.
+  [[nodiscard]] bool has_verified_indexes() const {
+    return loaded_ && known_->source == IndexSource::verified && !has_lost_transactions_ && !is_damaged();
+  }
   // Removes all from the batch that begins at `position` on, durably. It is active afterwards.
   SegmentResult<void> truncate_to(std::uint64_t position, Offset end);
   // What lies between the last index entry and the end becomes known again: max timestamp, bytes since the last entry.

@@ -18,6 +18,21 @@ void Segment::expect(const SegmentRecord& record) {
   none_aborted_ = transactions_crc_ == 0U;
 }
 
+SegmentResult<void> Segment::resume(const SegmentRecord& record, const OffsetIndex& offsets, const TimeIndex& times) {
+  SQUALL_ASSERT(loaded_ && size_ == 0 && record.base == base_, "only a restarted segment resumes");
+  size_ = record.size;
+  known_.change().built.offsets = offsets;
+  known_.change().built.times = times;
+  integrity = {.checksums = record.checksums,
+               .trust = SegmentTrust::unverified,
+               .appended_from = SegmentPoint{record.size, record.end},
+               .checkpointed_size = record.size};
+  const auto end = rescan_tail();
+  if (!end) return std::unexpected(end.error());
+  if (*end != record.end) return std::unexpected(SegmentError{LogError::corrupt_message, runtime::IoError::io_failure});
+  return {};
+}
+
 void Segment::keep_unreadable(std::uint64_t size) {
   size_ = size;
   integrity = {.checksums = {}, .trust = SegmentTrust::damaged};

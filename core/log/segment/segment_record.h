@@ -63,6 +63,7 @@ struct SegmentIntegrity {
   // The parts of an unverified segment that need no check.
   BatchRun checked{};
   std::optional<SegmentPoint> appended_from{};
+  std::uint64_t checkpointed_size = 0;  // see recovery_checkpoint.h
   // The ranges of a damaged segment that may be served (Examination::certain). Null until it is examined.
   std::shared_ptr<const std::vector<BatchRun>> certain{};
 };

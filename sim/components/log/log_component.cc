@@ -123,13 +123,14 @@ const Component& log_component() {
       .name = "log",
       .help = "a partition log with retention, compaction, recovery, moves and repair",
       .settings = {"settings", 1, "the topic and the cleaner; 0 disables a limit",
-                   log_search::topic_parameters(
-                       {number("keys", 2, 16), number("index_interval_bytes", 0, 1'000), number("index_entries", 0, 6, 15),
-                        number("segment_ms", 0, 9'000, 25), number("delete_retention_ms", 0, 9'000),
-                        number("min_lag_ms", 0, 9'000, 30), number("map_slots", 0, 8, 30),
-                        number("io_buffer_bytes", 0, 2'000, 30), number("file_delete_delay_ms", 0, 3'000, 50),
-                        flag("preallocate", 15), flag("files_with_first_record", 30), number("dirty_tenths", 0, 10, 35),
-                        number("max_lag_seconds", 0, 5, 60), flag("second_directory", 35), flag("without_timestamps", 15)})},
+                   log_search::topic_parameters({number("keys", 2, 16), number("index_interval_bytes", 0, 1'000),
+                                                 number("index_entries", 0, 6, 15), number("segment_ms", 0, 9'000, 25),
+                                                 number("delete_retention_ms", 0, 9'000), number("min_lag_ms", 0, 9'000, 30),
+                                                 number("map_slots", 0, 8, 30), number("io_buffer_bytes", 0, 2'000, 30),
+                                                 number("file_delete_delay_ms", 0, 3'000, 50), flag("preallocate", 15),
+                                                 flag("files_with_first_record", 30), number("dirty_tenths", 0, 10, 35),
+                                                 number("max_lag_seconds", 0, 5, 60), flag("second_directory", 35),
+                                                 flag("without_timestamps", 15), flag("recovery_checkpoints", 40)})},
       .operations = log_search::log_operations(),
       .run = log_search::run_log_search};
   return component;

@@ -77,6 +77,7 @@ log::LogManagerOptions manager_options(SearchState& state) {
   log::LogManagerOptions options;
   options.log_dirs = {"/data"};
   if (state.run.settings().flag("second_directory")) options.log_dirs.emplace_back("/other");
+  if (state.run.settings().flag("recovery_checkpoints")) options.checkpoint_bytes_min = 1;
   options.cluster_id = Uuid{1, 1}.to_string();
   options.node_id = NodeId{1};
   options.config_of = [&state](std::string_view) { return state.knows_topic ? state.config : broker_defaults(state.config); };

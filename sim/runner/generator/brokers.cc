@@ -16,6 +16,7 @@ constexpr auto broker_settings = std::to_array<Setting>({
     {"queued.max.request.bytes", 10, Range::number, 4096, 1 << 20},
     {"squall.max.pipelined.requests", 20, Range::number, 1, 4},
     {"squall.log.start.open.max", 50, Range::number, 0, 1},
+    {"squall.log.checkpoint.bytes", 40, Range::number, 1, 2048},
     {"fetch.max.bytes", 20, Range::bytes, 1024, 1 << 16},
     {"max.incremental.fetch.session.cache.slots", 25, Range::number, 0, 8},
     {"max.request.partition.size.limit", 15, Range::number, 1, 10},

@@ -96,6 +96,12 @@ class Emulation(unittest.TestCase):
         self.assertIn("own-log-opening", differences(run(restart, cluster='brokers = 3, config.squall.log.start.open.max = 0')))
         self.assertNotIn("own-log-opening", differences(run(restart)))
 
+    def test_a_flush_for_a_recovery_checkpoint_is_named(self):
+        crash = '{ at = "1s", crash = { node = "broker.1", for = "200ms" } }'
+        often = "brokers = 3, config.squall.log.checkpoint.bytes = 1, config.log.flush.offset.checkpoint.interval.ms = 200"
+        self.assertIn("own-recovery-checkpoint", differences(run(crash, cluster=often)))
+        self.assertNotIn("own-recovery-checkpoint", differences(run(crash)))
+
     def test_next_transaction_meets_the_markers_of_the_last(self):
         own, kafka = self.both("own-transaction-hold", "", cluster='brokers = 3, transaction_version = 0, costs.network_hop = "2ms"',
                                workloads='{ transactions = "orders", rate = "200/s" }', seconds=2)

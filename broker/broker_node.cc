@@ -59,7 +59,8 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
     if (storage_.logs().may_know_producer_ids_from(first) && !partitions_.table().closed().wait_until_empty(deadline))
       return end - 1;
     if (!partitions_.table().closed().empty()) reached<"broker: producer ids are given out before all logs are open">();
-    return storage_.logs().store_producer_id_bound(end - 1) ? highest_producer_id(partitions_.table(), end) : end - 1;
+    storage_.logs().store_producer_id_bound(end - 1);
+    return highest_producer_id(partitions_.table(), end);
   });
   auto settings = authorizer_settings(config_);
   SQUALL_ASSERT(settings.has_value(), "the configuration was checked");

@@ -83,7 +83,7 @@ TEST_F(OnDemandTest, UnopenedLogsKnowNoProducerIdAboveTheStoredBound) {
       [](LogManager& manager) {
         EXPECT_TRUE(manager.may_know_producer_ids_from(42));
         EXPECT_FALSE(manager.may_know_producer_ids_from(43));
-        EXPECT_TRUE(manager.store_producer_id_bound(1999));
+        manager.store_producer_id_bound(1999);
       },
       End::crash);
   boot([](LogManager& manager) {

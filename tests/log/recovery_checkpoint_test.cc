@@ -33,7 +33,7 @@ class RecoveryCheckpointTest : public LogFixture {
         },
         End::crash);
   }
-  // Everything that recovery rebuilds.
+  // The indexes, the checksums and the last batch of each producer.
   static ByteBuffer state_of(Log& log) {
     Segment& segment = log.state().active();
     ByteBuffer bytes = encode_producer_snapshot(log.producers().producers());
@@ -100,7 +100,6 @@ TEST_F(RecoveryCheckpointTest, ACorruptOneIsIgnored) {
 TEST_F(RecoveryCheckpointTest, OneOfOtherBatchesIsIgnored) {
   fill_and_crash();
   const ByteBuffer old = contents(checkpoint_);
-  checkpoint_bytes_min_ = UINT64_MAX;
   with_log(
       [this](Log& log) {
         ASSERT_TRUE(log.truncate_to(Offset{10}));
@@ -113,9 +112,22 @@ TEST_F(RecoveryCheckpointTest, OneOfOtherBatchesIsIgnored) {
       End::crash);
   disk_.put(checkpoint_, old);
   EXPECT_EQ(skipped_bytes(), 0U);
+  EXPECT_FALSE(disk_.exists(checkpoint_));
 }
 
-TEST_F(RecoveryCheckpointTest, OneAboveTheRecoveryPointIsIgnored) {
+TEST_F(RecoveryCheckpointTest, AnUnreadableOneIsIgnored) {
+  fill_and_crash();
+  const auto deny = [this](tests::DiskWorld& world) {
+    world.fault = [this](std::string_view call, const std::string& file) {
+      return call == "open" && file == checkpoint_ ? std::optional{runtime::IoError::io_failure} : std::nullopt;
+    };
+  };
+  boot([](LogManager& manager) { EXPECT_EQ(manager.find(orders)->state().active().integrity.checkpointed_size, 0U); },
+       End::crash, 1, deny);
+  EXPECT_TRUE(failed_dirs_.empty());
+}
+
+TEST_F(RecoveryCheckpointTest, OneIsUsedBeforeTheRecoveryPointIsStored) {
   const std::string manifest = "/d1/" + std::string{directory_manifest_name};
   ByteBuffer listed;
   with_log(
@@ -128,7 +140,25 @@ TEST_F(RecoveryCheckpointTest, OneAboveTheRecoveryPointIsIgnored) {
       },
       End::crash);
   disk_.put(manifest, listed);
-  EXPECT_EQ(skipped_bytes(), 0U);
+  EXPECT_EQ(skipped_bytes(), disk_.file(segment_)->size());
+  checkpoint_bytes_min_ = UINT64_MAX;
+  EXPECT_EQ(skipped_bytes(), 0U) << "checkpoints are switched off";
+}
+
+TEST_F(RecoveryCheckpointTest, ARetryOfAnyOfTheLastFiveBatchesIsADuplicate) {
+  const auto send = [](Log& log, int producer, int sequence) {
+    return append(log, {.records = 2, .producer = ProducerId{producer}, .sequence = 2 * sequence}).value();
+  };
+  with_log(
+      [&](Log& log) {
+        for (int i = 0; i < 12; ++i) send(log, i % 2, i / 2);
+        booted_->checkpoint();
+      },
+      End::crash);
+  with_log([&](Log& log) {
+    EXPECT_EQ(log.state().active().integrity.checkpointed_size, log.size_bytes());
+    for (int i = 2; i < 12; ++i) EXPECT_EQ(send(log, i % 2, i / 2).first_offset, Offset{2 * i});
+  });
 }
 
 TEST_F(RecoveryCheckpointTest, AShutdownWritesOneUnlessTheLogHasGrownTooLittle) {

@@ -13,6 +13,7 @@
 #include "core/log/files.h"
 #include "core/log/partition/log_state.h"
 #include "core/log/producers/producer_snapshot.h"
+#include "core/log/recovery/recovery_checkpoint.h"
 #include "core/runtime/events.h"
 
 namespace squall::log {
@@ -77,6 +78,10 @@ IndexRebuild replace_transaction_index(LogState& log, Segment& segment, const Tr
                    : "the broker rebuilds the index; read_committed consumers may have received wrong records";
   segment.adopt_transactions(std::move(index));
   ++log.swaps;
+  if (const auto removed = remove_recovery_checkpoint(log); !removed) {
+    (void)log.failed(removed.error(), "repair");
+    return IndexRebuild::postponed;
+  }
   if (is_damage) report_bad_transaction_index(log, segment, end, remedy);
   // After a shortage the indexes stay in memory.
   if (const auto written = segment.sealed() ? segment.write_indexes(true) : runtime::Result<void>{}; !written) {

@@ -207,7 +207,8 @@ std::string LogDir::checkpoint_text(const Checkpoint& checkpoint) const {
 std::string LogDir::manifest_text() const {
   DirectoryManifest manifest{.damage = damage_};
   std::erase_if(manifest.damage, [](const auto& entry) { return !is_partition_log(entry.first); });
-  std::int64_t highest_id = producer_ids.highest;
+  const bool is_superseded = unopened.empty() && producer_ids.given_out >= 0;
+  std::int64_t highest_id = std::max(producer_ids.given_out, is_superseded ? -1 : producer_ids.at_start);
   logs_.for_each([&](const std::string&, PartitionIndex, const LogState* log) {
     if (!is_partition_log(log->partition)) return;
     if (const auto& producers = log->producers.producers(); !producers.empty())

@@ -150,9 +150,10 @@ class LogDir {
   std::weak_ptr<const IdleLog::Topic> last_idle_topic;  // see `shared_idle_topic`
   std::map<TopicPartition, UnopenedLog> unopened;
   ProducerIdBound producer_ids;
-  std::function<void()> on_cleanable;          // see Cleaner::activate; may be empty
-  std::function<void()> on_damage;             // a repair may be due; may be empty, and must not wait
-  std::optional<std::int64_t> shutdown_epoch;  // set for the last checkpoints of a clean shutdown
+  std::uint64_t checkpoint_bytes_min = UINT64_MAX;  // see LogManagerOptions
+  std::function<void()> on_cleanable;               // see Cleaner::activate; may be empty
+  std::function<void()> on_damage;                  // a repair may be due; may be empty, and must not wait
+  std::optional<std::int64_t> shutdown_epoch;       // set for the last checkpoints of a clean shutdown
   std::unique_ptr<runtime::FileLock> lock;
   std::size_t quarantined_logs = 0;
   std::uint64_t reserved_bytes = 0;  // by this process; see disk_reserve.cc

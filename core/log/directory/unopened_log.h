@@ -23,7 +23,8 @@ struct UnopenedLog {
 // Lets a broker give out producer ids before it has opened all logs. The directory's manifest has the highest id that its logs
 // knew when it was written, or that the broker was about to give out.
 struct ProducerIdBound {
-  std::int64_t highest = -1;
+  std::int64_t at_start = -1;
+  std::int64_t given_out = -1;      // by this process
   std::size_t logs_max = SIZE_MAX;  // a directory with more logs stores the bound
   bool is_stored = false;           // a manifest may have it, so it must be kept up to date
   bool misses_logs = false;         // the start left logs unopened, and their manifest had no bound

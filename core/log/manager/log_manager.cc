@@ -35,6 +35,12 @@ std::expected<void, LogError> adopt(LogState& log, Uuid topic_id) {
   return {};
 }
 
+// A shutdown needs space for the indexes, snapshots and manifests of all logs.
+bool has_ample_space(LogState& log) {
+  const auto space = log.world.space(log.dir->path());
+  return space && space->usable_bytes >= space->total_bytes / 20;
+}
+
 }  // namespace
 
 ManagerState::ManagerState(runtime::World& its_world, LogManagerOptions its_options)
@@ -50,6 +56,7 @@ ManagerState::ManagerState(runtime::World& its_world, LogManagerOptions its_opti
     dirs.push_back(std::make_shared<LogDir>(world, path, options.on_dir_failed));
     dirs.back()->on_cleanable = [this] { cleaner.activate(); };
     dirs.back()->producer_ids.logs_max = options.start_logs_max;
+    dirs.back()->checkpoint_bytes_min = options.checkpoint_bytes_min;
   }
 }
 
@@ -186,7 +193,7 @@ std::vector<std::shared_ptr<LogDir>> ManagerState::close_logs() {
         continue;
       }
       LogState& log = held->state();
-      if (bytes_without_checkpoint(log) >= options.checkpoint_bytes_min) write_recovery_checkpoint(log);
+      if (is_checkpoint_due(log) && has_ample_space(log)) write_recovery_checkpoint(log);
       log.background.close_and_wait();
       // The topic's cleanup policy never became known. Only a start without the marker finds the gap again.
       const bool has_unchecked_gap = log.tail_gap != nullptr;

@@ -82,13 +82,12 @@ void ManagerState::write_recovery_checkpoints(const LogDir& dir) const {
   std::vector<std::pair<std::uint64_t, std::shared_ptr<Log>>> due;
   logs.for_each([&](const std::string&, PartitionIndex, const std::shared_ptr<Log>& log) {
     if (log->idle() != nullptr || &log->dir() != &dir) return;
-    const std::uint64_t bytes = bytes_without_checkpoint(log->state());
-    if (bytes >= options.checkpoint_bytes_min) due.emplace_back(bytes, log);
+    if (is_checkpoint_due(log->state())) due.emplace_back(bytes_without_checkpoint(log->state()), log);
   });
   std::ranges::sort(due, std::greater{}, [](const auto& one) { return std::tie(one.first, one.second->partition()); });
   due.resize(std::min(due.size(), logs_max));
   for (const auto& [bytes, log] : due) {
-    if (!stopping_ && &log->dir() == &dir) write_recovery_checkpoint(log->state());
+    if (!stopping_ && !dir.short_of_space && &log->dir() == &dir) write_recovery_checkpoint(log->state());
   }
 }
 

@@ -1,5 +1,7 @@
 // Leaves idle logs unopened at a start, and opens them later (docs/internals/log.md).
 #include <algorithm>
+#include <chrono>
+#include <memory>
 #include <tuple>
 #include <utility>
 
@@ -43,7 +45,7 @@ Checkpoints checkpoints_of(const TopicPartition& partition, const UnopenedLog& l
 void ManagerState::defer_logs(LogDir& dir, const StoredManifests& manifests, const Checkpoints& checkpoints,
                               std::vector<TopicPartition>& found) const {
   const std::optional<std::int64_t> highest_id = manifests.directory ? manifests.directory->highest_producer_id : std::nullopt;
-  dir.producer_ids.highest = highest_id.value_or(-1);
+  dir.producer_ids.at_start = highest_id.value_or(-1);
   dir.producer_ids.is_stored = highest_id || found.size() > options.start_logs_max;
   if (found.size() <= options.start_logs_max || dir.started_full || !other_topic_logs_.empty() ||
       !was_last_used_by_squall(dir, manifests))
@@ -221,17 +223,35 @@ void ManagerState::open_unrecovered_logs() {
 
 bool LogManager::may_know_producer_ids_from(std::int64_t first) const {
   return std::ranges::any_of(
-      state_->dirs, [first](const auto& dir) { return dir->producer_ids.misses_logs || dir->producer_ids.highest >= first; });
+      state_->dirs, [first](const auto& dir) { return dir->producer_ids.misses_logs || dir->producer_ids.at_start >= first; });
 }
 
-bool LogManager::store_producer_id_bound(std::int64_t highest) {
-  bool is_durable = true;
-  for (const auto& dir : std::vector{state_->dirs}) {
-    dir->producer_ids.highest = std::max(dir->producer_ids.highest, highest);
-    if (!dir->producer_ids.is_stored || !dir->online()) continue;
-    if (!dir->checkpoint_recovery_points(Shortage::returns_error) && dir->online()) is_durable = false;
+// A start takes the highest bound of all directories, so one write suffices. A directory that fails to write it repeats that
+// with its next periodic checkpoint.
+void ManagerState::store_producer_id_bound(std::int64_t highest) {
+  struct Writes {
+    explicit Writes(runtime::World& its_world) : ended{its_world} {}
+    runtime::Condition ended;
+    std::size_t pending = 0;
+    bool has_succeeded = false;
+  };
+  const auto writes = std::make_shared<Writes>(world);
+  for (const auto& dir : dirs) {
+    dir->producer_ids.given_out = std::max(dir->producer_ids.given_out, highest);
+    auto inside = gate_.enter();
+    if (!inside || !dir->producer_ids.is_stored || !dir->online()) continue;
+    dir->note_new_generation();
+    ++writes->pending;
+    world.spawn("log-producer-ids", [self = shared_from_this(), in = std::move(*inside), dir, writes] {
+      if (dir->checkpoint_recovery_points(Shortage::returns_error)) writes->has_succeeded = true;
+      --writes->pending;
+      writes->ended.notify_all();
+    });
   }
-  return is_durable;
+  constexpr Duration patience = std::chrono::seconds{2};
+  (void)writes->ended.wait_until(world.now() + patience, [&] { return writes->has_succeeded || writes->pending == 0; });
 }
+
+void LogManager::store_producer_id_bound(std::int64_t highest) { state_->store_producer_id_bound(highest); }
 
 }  // namespace squall::log

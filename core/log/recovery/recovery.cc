@@ -115,7 +115,7 @@ std::expected<bool, LogError> trust_active(LogState& log, RecoveryReport& report
   log.log_end = std::max(*end, active.base_offset());
   active.integrity.appended_from = SegmentPoint{active.size(), log.log_end};
   if (active.size() == 0) active.integrity = {};
-  if (log.has_recovery_checkpoint) active.integrity.checkpointed_size = active.size();  // the shutdown has updated it
+  if (log.has_recovery_checkpoint) active.integrity.checkpointed_size = read_checkpointed_size(log);
   report.note(RecoveryCase::clean);
   return true;
 }
@@ -261,7 +261,9 @@ Offset indexed_end(const LogState& log, const LoadInput& input) {
 
 // Otherwise the skipped batches are needed: to find damage, or to restore the epochs or the snapshot of the last roll.
 bool may_use_checkpoint(const LogState& log, const LoadInput& input, const RecoveryReport& report, std::size_t index) {
-  if (!log.has_recovery_checkpoint || input.clean || !input.manifest || !report.knows_all_epochs) return false;
+  if (!log.has_recovery_checkpoint || log.dir->checkpoint_bytes_min == UINT64_MAX) return false;
+  // A release that writes manifests without the partition's name keeps the file when it truncates the log.
+  if (input.clean || !input.manifest || !input.manifest->partition || !report.knows_all_epochs) return false;
   if (report.damage || log.dir->damage_of(log.partition) || log.segments[index]->is_damaged()) return false;
   return index == 0 || report.has_file(log.segments[index]->base_offset(), snapshot_suffix);
 }
@@ -292,7 +294,7 @@ std::expected<std::size_t, LogError> load_segments(LogState& log, LoadInput& inp
   const bool has_checkpoint = std::exchange(
       report.knows_all_epochs, report.knows_all_epochs && !is_longer && later == nullptr && flushed == recovery_point);
   if (may_use_checkpoint(log, input, report, first)) {
-    auto checkpoint = read_recovery_checkpoint(log, first, recovery_point);
+    auto checkpoint = read_recovery_checkpoint(log, first);
     if (!checkpoint) return std::unexpected(checkpoint.error());
     report.checkpoint = *std::move(checkpoint);
   }

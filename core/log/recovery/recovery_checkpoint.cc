@@ -4,6 +4,7 @@
 #include <array>
 #include <chrono>
 #include <mutex>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -18,10 +19,10 @@
 namespace squall::log {
 namespace {
 
-// The file is a sequence of 64-bit numbers, followed by the four parts whose sizes they give.
+// The file is a sequence of 64-bit numbers, followed by the five parts whose sizes they give.
 struct CheckpointHead {
   enum Field : std::uint8_t { crc, version, base, end, size, hash, first_batch, last_position, last_hash, first_part };
-  static constexpr std::size_t parts = 4;
+  static constexpr std::size_t parts = 5;
   static constexpr std::size_t field_bytes = sizeof(std::uint64_t);
   static constexpr std::size_t bytes = (first_part + parts) * field_bytes;
   static constexpr std::uint64_t current_version = 1;
@@ -37,13 +38,52 @@ struct ParsedCheckpoint {
 
 std::string recovery_checkpoint_path(const LogState& log) { return log.path + "/" + std::string{recovery_checkpoint_name}; }
 
+// A producer snapshot has only the last batch of each producer, but a producer retries up to five.
+using EarlierBatch = std::array<std::int64_t, 5>;
+
+ByteBuffer encode_earlier_batches(const ProducerStateManager& producers) {
+  ByteBuffer bytes;
+  for (const auto& [id, entry] : producers.producers()) {
+    const std::span<const KeptBatch> kept = entry.batches();
+    for (const KeptBatch& batch : kept.first(kept.empty() ? 0 : kept.size() - 1)) {
+      for (const std::int64_t number :
+           EarlierBatch{id.value(), batch.last_sequence, batch.last_offset.value(), batch.offset_delta, batch.timestamp_ms}) {
+        bytes.resize(bytes.size() + sizeof number);
+        store_be(&bytes[bytes.size() - sizeof number], number);
+      }
+    }
+  }
+  return bytes;
+}
+
+// Both lists are sorted by producer id.
+bool add_earlier_batches(ByteView bytes, std::vector<ProducerEntry>& producers) {
+  const auto number = [&bytes](std::size_t index) { return load_be<std::int64_t>(&bytes[index * sizeof(std::int64_t)]); };
+  for (ProducerEntry& entry : producers) {
+    if (entry.batches().empty()) continue;
+    const KeptBatch last = entry.batches().back();
+    entry.clear();
+    for (; bytes.size() >= sizeof(EarlierBatch) && number(0) == entry.producer_id.value();
+         bytes = bytes.subspan(sizeof(EarlierBatch))) {
+      entry.keep({.last_sequence = static_cast<std::int32_t>(number(1)),
+                  .last_offset = Offset{number(2)},
+                  .offset_delta = static_cast<std::int32_t>(number(3)),
+                  .timestamp_ms = number(4)});
+    }
+    entry.keep(last);
+  }
+  return bytes.empty();
+}
+
 // The caller holds the write lock.
 std::optional<ByteBuffer> encode_recovery_checkpoint(LogState& log, Segment& segment) {
   using Head = CheckpointHead;
+  const std::size_t producer_count = log.producers.producers().size();
   const ByteBuffer producers = encode_producer_snapshot(log.world, log.producers);
   const auto last = segment.find(log.log_end - 1).value_or(std::nullopt);
   const auto transactions = segment.transactions();
-  if (!last || !transactions || bytes_without_checkpoint(log) == 0 || &log.active() != &segment) return std::nullopt;
+  if (!last || !transactions || log.producers.producers().size() != producer_count) return std::nullopt;  // some have expired
+  if (bytes_without_checkpoint(log) == 0 || &log.active() != &segment) return std::nullopt;
   if (last->position + last->bytes != segment.size()) return std::nullopt;
   const SegmentChecksums& sums = segment.integrity.checksums;
   Head::Numbers numbers{0,
@@ -55,7 +95,7 @@ std::optional<ByteBuffer> encode_recovery_checkpoint(LogState& log, Segment& seg
                         sums.first_batch ? *sums.first_batch : Head::unknown,
                         last->position,
                         batch_hash(*last)};
-  std::array<ByteBuffer, Head::parts> parts{{{}, {}, {}, producers}};
+  std::array<ByteBuffer, Head::parts> parts{{{}, {}, {}, producers, encode_earlier_batches(log.producers)}};
   segment.indexes()->offsets.encode(0, parts[0]);
   segment.indexes()->times.encode(0, parts[1]);
   (*transactions)->encode(0, parts[2]);
@@ -94,6 +134,7 @@ std::optional<ParsedCheckpoint> parse_recovery_checkpoint(ByteView bytes) {
   auto transactions = TransactionIndex::decode(parts[2], segment.base);
   auto producers = decode_producer_snapshot(parts[3], segment.end);
   if (!offsets || !times || !transactions || !producers || numbers[Head::last_position] >= segment.size) return std::nullopt;
+  if (!add_earlier_batches(parts[4], *producers)) return std::nullopt;
   return ParsedCheckpoint{.checkpoint = {.segment = segment,
                                          .offsets = *std::move(offsets),
                                          .times = *std::move(times),
@@ -112,6 +153,29 @@ std::uint64_t bytes_without_checkpoint(const LogState& log) {
                           log.moves_in_progress == 0 && !log.has_unchecked_gaps() && !log.dir->damage_of(log.partition);
   if (!is_settled || !segment.has_verified_indexes() || segment.sealed()) return 0;
   return segment.size() - std::min(segment.size(), segment.integrity.checkpointed_size);
+}
+
+bool is_checkpoint_due(const LogState& log) {
+  const std::uint64_t growth = bytes_without_checkpoint(log);
+  if (growth < log.dir->checkpoint_bytes_min) return false;
+  // A large checkpoint must not cost more than a fraction of the bytes that it saves reading.
+  constexpr std::uint64_t small_bytes = std::uint64_t{64} << 10U;
+  constexpr std::uint64_t growth_per_byte = 8;
+  const std::uint64_t bytes =
+      (log.active().indexes()->offsets.entries().size() * (OffsetIndex::entry_bytes + TimeIndex::entry_bytes)) +
+      (log.producers.producers().size() * (snapshot_entry_bytes + sizeof(EarlierBatch)));
+  return bytes <= small_bytes || growth >= growth_per_byte * bytes;
+}
+
+std::uint64_t read_checkpointed_size(LogState& log) {
+  using Head = CheckpointHead;
+  std::array<std::uint8_t, Head::bytes> head{};
+  const auto file = log.world.open(recovery_checkpoint_path(log), runtime::OpenMode::read);
+  if (!file || !runtime::pread_full(**file, head, 0)) return 0;
+  const auto field = [&head](Head::Field which) { return load_be<std::uint64_t>(&head[which * Head::field_bytes]); };
+  const bool matches =
+      std::cmp_equal(field(Head::base), log.active().base_offset().value()) && field(Head::size) <= log.active().size();
+  return matches ? field(Head::size) : 0;
 }
 
 void write_recovery_checkpoint(LogState& log) {
@@ -148,19 +212,18 @@ void write_recovery_checkpoint(LogState& log) {
   if (!done) (void)log.failed(done.error(), recovery_checkpoint_name);
 }
 
-std::expected<std::optional<RecoveryCheckpoint>, LogError> read_recovery_checkpoint(LogState& log, std::size_t index,
-                                                                                    Offset recovery_point) {
+std::expected<std::optional<RecoveryCheckpoint>, LogError> read_recovery_checkpoint(LogState& log, std::size_t index) {
   const auto bytes = read_file(log.world, recovery_checkpoint_path(log));
-  if (!bytes) return log.failed(bytes.error(), recovery_checkpoint_name);
-  auto parsed = parse_recovery_checkpoint(bytes->value_or(ByteBuffer{}));
+  auto parsed = parse_recovery_checkpoint(bytes.value_or(std::nullopt).value_or(ByteBuffer{}));
   if (!parsed) {
-    log.world.emit(runtime::EventName::checkpoint_ignored, {{"partition", log.name()}, {"file", recovery_checkpoint_name}});
+    log.world.emit(runtime::EventName::checkpoint_ignored, {{"partition", log.name()},
+                                                            {"file", recovery_checkpoint_name},
+                                                            {"reason", bytes ? "it is corrupt" : to_string(bytes.error())}});
     return std::nullopt;
   }
   const Segment& segment = *log.segments[index];
   const SegmentRecord& record = parsed->checkpoint.segment;
-  // Records above the recovery point may have been truncated and fetched again, and a power cut can tear any of them.
-  if (record.base != segment.base_offset() || record.size > segment.size() || record.end > recovery_point) return std::nullopt;
+  if (record.base != segment.base_offset() || record.size > segment.size()) return std::nullopt;
   BatchScanner scanner{*segment.file(), parsed->last_position, record.size};
   BatchInfo last;
   const auto found = scanner.next(last);

@@ -184,7 +184,9 @@ SegmentResult<void> replay_producers(LogState& log, std::int64_t now_ms, std::op
     if (auto removed = remove_snapshots_above(log, log.log_end); !removed) return segment_error(removed.error());
   }
   std::erase_if(*offsets, [&](Offset at) { return at > log.log_end; });
-  if (report == nullptr || report->damage || log.dir->damage_of(log.partition)) {
+  // An unused checkpoint may have outlived a truncation, and would match again once the same batches are fetched.
+  const bool is_unused = report == nullptr || (report->has(RecoveryCase::unclean) && !report->checkpoint);
+  if (is_unused || report->damage || log.dir->damage_of(log.partition)) {
     if (auto removed = remove_recovery_checkpoint(log); !removed) return segment_error(removed.error());
   }
   RecoveryCheckpoint* const checkpoint = checkpoint_to_replay_from(log, transactions_from, report);

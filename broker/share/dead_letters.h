@@ -8,6 +8,7 @@
 #include "broker/share/core/share_partition.h"
 #include "broker/share/share_node.h"
 #include "core/protocol/compression.h"
+#include "core/protocol/record_batch_builder.h"
 
 namespace squall::broker::share {
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Compares the CPU time and peak memory of two builds of squall on the same generated clusters, and on the mid-size example.
+"""Compares the CPU time and peak memory of two builds of squall on generated clusters, on a cluster under load, and on the mid-size example.
 
 The older build writes the scenarios, so that both can read them. The builds take short turns, so that a noisy machine slows both alike.
 """
@@ -19,6 +19,15 @@ from typing import NamedTuple
 
 MID_SIZE = Path(__file__).resolve().parents[2] / "examples/incidents/mid-size.toml"
 TURN_SECONDS = 0.2
+LOADED = """
+title = "Nine brokers at 80 MB/s, one of which restarts"
+cluster = {{ brokers = 9, controllers = 3 }}
+topic = [{{ name = "events", partitions = 90, replication = 3 }}]
+workload = [{{ produce = "events", client = "java", rate = "80MB/s", record_size = "1KB", clients = 8, linger = "20ms", batch_size = "128KiB" }},
+            {{ consume = "events", client = "java", group = "app", clients = 8 }}]
+fault = [{{ at = "10s", restart = {{ node = "broker.2", for = "20s" }} }}]
+run = {{ duration = "{}s" }}
+"""
 
 
 class Cost(NamedTuple):
@@ -68,6 +77,7 @@ def main() -> None:
     parser.add_argument("before", type=Path)
     parser.add_argument("after", type=Path)
     parser.add_argument("--scenarios", type=int, default=200, help="the number of generated clusters; 0 skips them")
+    parser.add_argument("--loaded", type=int, default=120, help="the virtual seconds of nine brokers at 80 MB/s; 0 skips them")
     parser.add_argument("--percent", type=int, default=100, help="the share of mid-size's times to run; 0 skips it")
     parser.add_argument("--seed", type=int, default=1, help="of all runs, and of the first generated cluster")
     options = parser.parse_args()
@@ -81,6 +91,9 @@ def main() -> None:
         if files:
             sweep = ["sweep", *files, f"--seeds={options.seed}..{options.seed}", "--jobs=1", "--failures=0"]
             print_row(f"{len(files)} generated clusters", run_in_turns(programs, sweep, folder))
+        if options.loaded:
+            (folder / "loaded.toml").write_text(LOADED.format(options.loaded))
+            print_row(f"nine brokers at 80 MB/s for {options.loaded} s", run_in_turns(programs, ["run", "loaded.toml", f"--seed={options.seed}"], folder))
         if options.percent:
             text = re.sub(r'"(\d+)m"', lambda minutes: f'"{int(minutes[1]) * 600 * options.percent}ms"', MID_SIZE.read_text())
             (folder / MID_SIZE.name).write_text(re.sub(r"(?m)^emulate = .*", "", text))  # release 0.3.0 lacks the key

@@ -5,6 +5,7 @@
 #include "broker/handlers/authorization.h"
 #include "broker/share/log_reader.h"
 #include "core/base/reached.h"
+#include "core/runtime/cost.h"
 
 namespace squall::broker::share {
 namespace {

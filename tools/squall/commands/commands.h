@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "sim/engine/faults/firing.h"
 #include "sim/runner/reached_state.h"
 #include "sim/scenario/language/scenario.h"
 #include "sim/scenario/plan/run_id.h"

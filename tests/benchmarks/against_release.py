@@ -55,12 +55,16 @@ def timed_restart(broker, program, name, partitions):
 
 
 def time_first_write(broker: Broker, program: pathlib.Path, partitions: int) -> dict[str, float]:
-    """Writes to the partition that is opened last, after a clean stop and after a kill."""
+    """A new idempotent producer writes to a partition that is opened late, after a clean stop and after a kill."""
     name = max(f"load{first}" for first in range(0, partitions, 1000))
-    data = [{"name": name, "partition_data": [{"index": 0, "records": batch(timestamp=int(time.time() * 1000))}]}]
 
     def is_written() -> bool:
         with contextlib.suppress(OSError), contextlib.closing(Client(broker.port, MESSAGES)) as client:
+            init = client.call("InitProducerId", 4, transactional_id=None, producer_id=-1, producer_epoch=-1)
+            if init is None or init["error_code"]:
+                return False
+            records = batch(timestamp=int(time.time() * 1000), producer=(init["producer_id"], 0, 0))
+            data = [{"name": name, "partition_data": [{"index": 0, "records": records}]}]
             return not client.call("Produce", 9, acks=-1, timeout_ms=60_000, topic_data=data)["responses"][0]["partition_responses"][0]["error_code"]
         return False
 
@@ -133,7 +137,7 @@ def compare_restarts(options: argparse.Namespace, programs: list[pathlib.Path], 
     partitions = 100 if part == "segments" else options.partitions
     with new_broker(programs[0]) as first, new_broker(programs[1]) as second:
         for broker in (first, second):
-            (fill_segments if part == "segments" else fill_partitions)(broker, getattr(options, part))
+            (fill_segments if part == "segments" else fill_partitions)(broker, options.segments if part == "segments" else partitions)
         if part == "first-write":
             compare(options.rounds, lambda side: time_first_write((first, second)[side], programs[side], partitions))
             return

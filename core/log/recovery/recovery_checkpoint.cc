@@ -232,6 +232,8 @@ std::expected<std::optional<RecoveryCheckpoint>, LogError> read_recovery_checkpo
     reached<"log: a recovery checkpoint describes other batches">();
     return std::nullopt;
   }
+  // A truncation removes epochs before their batches. After a crash in between, only those batches restore them.
+  if (log.epochs.at(last.last_offset) != last.leader_epoch) return std::nullopt;
   return std::move(parsed->checkpoint);
 }
 

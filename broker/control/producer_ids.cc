@@ -10,6 +10,8 @@
 #include "core/base/reached.h"
 #include "core/protocol/messages/allocate_producer_ids.h"
 #include "core/runtime/deadline.h"
+#include "raft/metadata/links.h"
+#include "raft/metadata/metadata_image.h"
 
 namespace squall::broker {
 
@@ -17,6 +19,10 @@ using protocol::ErrorCode;
 
 ErrorCode error_for_producer(ErrorCode rejection) {
   return rejection == ErrorCode::unknown_server_error ? rejection : ErrorCode::coordinator_load_in_progress;
+}
+
+bool has_foreign_producer_ids(const raft::MetadataImage& image, NodeId self) {
+  return image.brokers.size() > (image.brokers.contains(self) ? 1U : 0U) || !raft::link_names(image).empty();
 }
 
 std::expected<ProducerId, ErrorCode> ProducerIds::next() {

@@ -11,6 +11,10 @@
 #include "core/runtime/mutex.h"
 #include "core/runtime/world.h"
 
+namespace squall::raft {
+struct MetadataImage;
+}
+
 namespace squall::broker {
 
 class ControlPlane;
@@ -19,6 +23,9 @@ class NodeObserver;
 // What InitProducerId returns if the controller rejects the broker's request for a block. A rejection of the broker itself,
 // such as of its stale epoch, is temporary, so the producer gets a retriable error.
 [[nodiscard]] protocol::ErrorCode error_for_producer(protocol::ErrorCode rejection);
+
+// Whether the logs of broker `self` can get producer ids from other brokers, or from other clusters.
+[[nodiscard]] bool has_foreign_producer_ids(const raft::MetadataImage& image, NodeId self);
 
 class ProducerIds {
  public:

@@ -117,8 +117,10 @@ class LogManager {
   void open_logs(std::span<const TopicPartition> partitions);
   // Whether a log that the start left unopened may know a producer id of `first` or more.
   [[nodiscard]] bool may_know_producer_ids_from(std::int64_t first) const;
-  // Call it before giving out ids up to `highest`. Waits at most two seconds, so that a hung or full disk stops no producer.
-  void store_producer_id_bound(std::int64_t highest);
+  // Call it at the start, and before giving out ids up to `highest`. False if all disks are full, or hang for two seconds.
+  [[nodiscard]] bool store_producer_id_bound(std::int64_t highest);
+  // Call it before a log can get a producer id that this broker has not given out. Does not wait.
+  void expect_foreign_producer_ids();
 
   // Null if there is none, or it is unopened. A log in a failed directory is found, and refuses.
   [[nodiscard]] std::shared_ptr<Log> find(const TopicPartition& partition) const;

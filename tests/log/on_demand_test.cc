@@ -83,13 +83,57 @@ TEST_F(OnDemandTest, UnopenedLogsKnowNoProducerIdAboveTheStoredBound) {
       [](LogManager& manager) {
         EXPECT_TRUE(manager.may_know_producer_ids_from(42));
         EXPECT_FALSE(manager.may_know_producer_ids_from(43));
-        manager.store_producer_id_bound(1999);
+        EXPECT_TRUE(manager.store_producer_id_bound(1999));
       },
       End::crash);
   boot([](LogManager& manager) {
     EXPECT_TRUE(manager.may_know_producer_ids_from(1999));
     EXPECT_FALSE(manager.may_know_producer_ids_from(2000));
   });
+}
+
+TEST_F(OnDemandTest, WithOtherBrokersOnlyAShutdownStoresTheBound) {
+  const auto write_as = [this](std::int64_t producer) {
+    return [this, producer](LogManager& manager) {
+      manager.expect_foreign_producer_ids();
+      world_->sleep_until(world_->now() + std::chrono::milliseconds{100});
+      manager.open_logs(manager.unopened_logs());
+      ASSERT_TRUE(append(*manager.find(orders), {.producer = ProducerId{producer}, .sequence = 0}));
+    };
+  };
+  boot(write_as(42));
+  boot([](LogManager& manager) {
+    manager.expect_foreign_producer_ids();
+    EXPECT_TRUE(manager.may_know_producer_ids_from(42));
+    EXPECT_FALSE(manager.may_know_producer_ids_from(43));
+  });
+  boot(write_as(5000), End::crash);
+  boot(
+      [](LogManager& manager) { EXPECT_TRUE(manager.may_know_producer_ids_from(5000)) << "restored metadata has one broker"; });
+}
+
+TEST_F(OnDemandTest, WithOtherBrokersABoundDoesNotCountAfterACrash) {
+  boot([](LogManager& manager) { manager.open_logs(manager.unopened_logs()); });
+  boot([](LogManager& /*manager*/) {}, End::crash);
+  boot([](LogManager& manager) {
+    EXPECT_FALSE(manager.may_know_producer_ids_from(5000));
+    manager.expect_foreign_producer_ids();
+    EXPECT_TRUE(manager.may_know_producer_ids_from(5000));
+  });
+}
+
+TEST_F(OnDemandTest, OnlyASingleBrokerNeedsADiskToGiveOutIds) {
+  boot(
+      [this](LogManager& manager) {
+        manager.open_logs(manager.unopened_logs());
+        world_->fault = [](std::string_view /*call*/, const std::string& file) {
+          return file.contains(directory_manifest_name) ? std::optional{runtime::IoError::no_space} : std::nullopt;
+        };
+        EXPECT_FALSE(manager.store_producer_id_bound(999));
+        manager.expect_foreign_producer_ids();
+        EXPECT_TRUE(manager.store_producer_id_bound(1999));
+      },
+      End::crash);
 }
 
 TEST_F(OnDemandTest, AnUnopenedLogCanBeRemoved) {

@@ -207,8 +207,7 @@ std::string LogDir::checkpoint_text(const Checkpoint& checkpoint) const {
 std::string LogDir::manifest_text() const {
   DirectoryManifest manifest{.damage = damage_};
   std::erase_if(manifest.damage, [](const auto& entry) { return !is_partition_log(entry.first); });
-  const bool is_superseded = unopened.empty() && producer_ids.given_out >= 0;
-  std::int64_t highest_id = std::max(producer_ids.given_out, is_superseded ? -1 : producer_ids.at_start);
+  std::int64_t highest_id = -1;
   logs_.for_each([&](const std::string&, PartitionIndex, const LogState* log) {
     if (!is_partition_log(log->partition)) return;
     if (const auto& producers = log->producers.producers(); !producers.empty())
@@ -223,7 +222,7 @@ std::string LogDir::manifest_text() const {
   });
   for (const auto& [partition, log] : unopened) manifest.logs.emplace(partition, log.listed);
   if (!manifest.logs.empty()) manifest.shutdown_epoch = shutdown_epoch;
-  if (producer_ids.is_stored && (!producer_ids.misses_logs || unopened.empty())) manifest.highest_producer_id = highest_id;
+  manifest.highest_producer_id = producer_ids.to_store(highest_id, unopened.empty(), shutdown_epoch.has_value());
   return to_text(manifest);
 }
 

@@ -18,6 +18,7 @@
 #include "core/base/uuid.h"
 #include "core/log/damage/damage.h"
 #include "core/log/directory/inode_reserve.h"
+#include "core/log/directory/producer_id_bound.h"
 #include "core/log/directory/space_guard.h"
 #include "core/log/directory/unopened_log.h"
 #include "core/log/log_error.h"

@@ -1,6 +1,5 @@
 // Leaves idle logs unopened at a start, and opens them later (docs/internals/log.md).
 #include <algorithm>
-#include <chrono>
 #include <memory>
 #include <tuple>
 #include <utility>
@@ -44,9 +43,8 @@ Checkpoints checkpoints_of(const TopicPartition& partition, const UnopenedLog& l
 
 void ManagerState::defer_logs(LogDir& dir, const StoredManifests& manifests, const Checkpoints& checkpoints,
                               std::vector<TopicPartition>& found) const {
-  const std::optional<std::int64_t> highest_id = manifests.directory ? manifests.directory->highest_producer_id : std::nullopt;
-  dir.producer_ids.at_start = highest_id.value_or(-1);
-  dir.producer_ids.is_stored = highest_id || found.size() > options.start_logs_max;
+  if (manifests.directory) dir.producer_ids.at_start = manifests.directory->highest_producer_id;
+  dir.producer_ids.is_stored = dir.producer_ids.at_start || found.size() > options.start_logs_max;
   if (found.size() <= options.start_logs_max || dir.started_full || !other_topic_logs_.empty() ||
       !was_last_used_by_squall(dir, manifests))
     return;
@@ -69,7 +67,7 @@ void ManagerState::defer_logs(LogDir& dir, const StoredManifests& manifests, con
     needed.push_back(partition);
   }
   found = std::move(needed);
-  dir.producer_ids.misses_logs = !highest_id && !dir.unopened.empty();
+  dir.producer_ids.left_logs_unopened = !dir.unopened.empty();
 }
 
 // These are resolved by comparing logs, within a directory or across directories.
@@ -220,38 +218,5 @@ void ManagerState::open_unrecovered_logs() {
   open_logs(partitions);
   if (unopened_count() > 0) reached<"log: a shutdown leaves logs unopened">();
 }
-
-bool LogManager::may_know_producer_ids_from(std::int64_t first) const {
-  return std::ranges::any_of(
-      state_->dirs, [first](const auto& dir) { return dir->producer_ids.misses_logs || dir->producer_ids.at_start >= first; });
-}
-
-// A start takes the highest bound of all directories, so one write suffices. A directory that fails to write it repeats that
-// with its next periodic checkpoint.
-void ManagerState::store_producer_id_bound(std::int64_t highest) {
-  struct Writes {
-    explicit Writes(runtime::World& its_world) : ended{its_world} {}
-    runtime::Condition ended;
-    std::size_t pending = 0;
-    bool has_succeeded = false;
-  };
-  const auto writes = std::make_shared<Writes>(world);
-  for (const auto& dir : dirs) {
-    dir->producer_ids.given_out = std::max(dir->producer_ids.given_out, highest);
-    auto inside = gate_.enter();
-    if (!inside || !dir->producer_ids.is_stored || !dir->online()) continue;
-    dir->note_new_generation();
-    ++writes->pending;
-    world.spawn("log-producer-ids", [self = shared_from_this(), in = std::move(*inside), dir, writes] {
-      if (dir->checkpoint_recovery_points(Shortage::returns_error)) writes->has_succeeded = true;
-      --writes->pending;
-      writes->ended.notify_all();
-    });
-  }
-  constexpr Duration patience = std::chrono::seconds{2};
-  (void)writes->ended.wait_until(world.now() + patience, [&] { return writes->has_succeeded || writes->pending == 0; });
-}
-
-void LogManager::store_producer_id_bound(std::int64_t highest) { state_->store_producer_id_bound(highest); }
 
 }  // namespace squall::log

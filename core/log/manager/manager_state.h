@@ -42,7 +42,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   [[nodiscard]] std::vector<TopicPartition> unopened_logs(std::size_t count_max = SIZE_MAX,
                                                           const LogDir* only_in = nullptr) const;
   void open_logs(std::span<const TopicPartition> partitions);
-  void store_producer_id_bound(std::int64_t highest);
+  [[nodiscard]] bool write_producer_id_bounds(Instant deadline);  // the writes continue after the deadline
 
   // ---- background ----
   void start();

@@ -24,26 +24,18 @@ bool has_node_id(const std::vector<NodeId>& ids, NodeId id) { return std::ranges
 void PartitionWaits::sample() {
   if (auto image = cluster_.newest_image(); image != nullptr && !image->topics.empty()) image_ = std::move(image);
   controller_ = find_controller();
-  if (image_ != nullptr && std::exchange(summarized_, image_) != image_) summarize_replicas();
+  if (image_ != nullptr && summary_.update(image_)) summarize_replicas();
 }
 
 void PartitionWaits::summarize_replicas() {
   followers_.clear();
   lagging_.clear();
   reassignment_targets_.clear();
-  for (const auto& [topic, image] : image_->topics) {
-    const bool is_internal = protocol::is_internal_topic(topic);
-    for (std::int32_t index = 0; std::cmp_less(index, image->partitions.size()); ++index) {
-      const raft::PartitionImage& partition = *image->partition(index);
-      const std::vector<NodeId> in_sync = node_ids_of(partition.in_sync_replicas);
-      for (const NodeId id : node_ids_of(partition.adding_replicas())) reassignment_targets_.insert(obstacles_.node_of(id));
-      for (const NodeId id : node_ids_of(partition.replicas)) {
-        if (!has_node_id(in_sync, id)) lagging_.insert(obstacles_.node_of(id));
-        if (has_node_id(in_sync, id) && id != partition.leader && !is_internal)
-          followers_[obstacles_.node_of(partition.leader)].insert(obstacles_.node_of(id));
-      }
-    }
-  }
+  const ReplicaSummary::Counts& counts = summary_.counts();
+  for (const auto& [ids, count] : counts.followers)
+    followers_[obstacles_.node_of(ids.first)].insert(obstacles_.node_of(ids.second));
+  for (const auto& [id, count] : counts.lagging) lagging_.insert(obstacles_.node_of(id));
+  for (const auto& [id, count] : counts.adding) reassignment_targets_.insert(obstacles_.node_of(id));
 }
 
 std::optional<PartitionView> PartitionWaits::partition(std::string_view topic, std::int32_t index) const {

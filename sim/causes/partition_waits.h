@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "sim/causes/obstacles.h"
+#include "sim/causes/replica_summary.h"
 
 namespace squall::scenarios {
 
@@ -62,8 +63,8 @@ class PartitionWaits {
   std::shared_ptr<const raft::MetadataImage> image_;
   Wait controller_;
   RecordIndex controller_node_ = not_recorded;  // the last one that worked
-  // These describe `summarized_`.
-  std::shared_ptr<const raft::MetadataImage> summarized_;
+  ReplicaSummary summary_;
+  // These repeat the summary by node.
   std::map<RecordIndex, std::set<RecordIndex>> followers_;  // in an ISR, by their leader
   std::set<RecordIndex> lagging_;
   std::set<RecordIndex> reassignment_targets_;

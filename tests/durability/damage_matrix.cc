@@ -29,6 +29,7 @@ GROUP and CASE are shell patterns, such as 'tiered/*' 'remove:*.log'.
   --no-cuts    skip the power cuts
   --mixed      also give the two files of a pair different kinds of damage
   --on-demand  open no log at a start that can wait, as a broker with many logs does
+  --busy       write recovery checkpoints often, as a broker with busy logs does
   --verbose    print the outcome of every case
   --events     print the servers' events during each case; twice: also before the damage
 )";
@@ -42,6 +43,7 @@ struct Options {
   bool cuts = true;
   bool mixed = false;
   bool on_demand = false;
+  bool busy = false;
   bool verbose = false;
   int events = 0;
 };
@@ -108,6 +110,7 @@ std::optional<Options> parse_options(int argc, char** argv) {
                                                 {"no-cuts", no_argument, nullptr, 'c'},
                                                 {"mixed", no_argument, nullptr, 'm'},
                                                 {"on-demand", no_argument, nullptr, 'o'},
+                                                {"busy", no_argument, nullptr, 'b'},
                                                 {"verbose", no_argument, nullptr, 'v'},
                                                 {"events", no_argument, nullptr, 'e'},
                                                 {}});
@@ -120,6 +123,7 @@ std::optional<Options> parse_options(int argc, char** argv) {
       case 'c': options.cuts = false; break;
       case 'm': options.mixed = true; break;
       case 'o': options.on_demand = true; break;
+      case 'b': options.busy = true; break;
       case 'v': options.verbose = true; break;
       case 'e': ++options.events; break;
       case -1: break;
@@ -138,6 +142,7 @@ int run_matrix(const Options& options) {
   Tally& tally = *new (shared) Tally{};
   for (Group& group : all_groups()) {
     group.opens_on_demand = options.on_demand;
+    group.has_recovery_checkpoints = options.busy;
     if (matches(options.groups, group.name)) run_forked(group.name, tally, [&] { run_group(group, options, tally); });
   }
   for (std::size_t at = 0; at < outcome_names.size(); ++at) fmt::print("{} {}, ", tally.passed.at(at), outcome_names.at(at));

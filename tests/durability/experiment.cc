@@ -41,6 +41,10 @@ broker::ConfigValues server_settings(const Group& group) {
   }
   values["offsets.topic.num.partitions"] = "1";
   if (group.opens_on_demand) values["squall.log.start.open.max"] = "0";
+  if (group.has_recovery_checkpoints) {
+    values["squall.log.checkpoint.bytes"] = "1";
+    values["log.flush.offset.checkpoint.interval.ms"] = "2000";
+  }
   if (!group.repairs) values["squall.log.repair.enable"] = "false";
   // Nothing else in the broker reads these logs.
   const bool needs_scrubber =

@@ -40,6 +40,7 @@ struct Group {
   bool repairs = true;           // squall.log.repair.enable
   bool restores_backup = false;  // its only case puts back segments from before their last cleaning
   bool opens_on_demand = false;  // squall.log.start.open.max is 0
+  bool has_recovery_checkpoints = false;
 
   [[nodiscard]] bool is_live() const { return state != VictimState::stopped && state != VictimState::killed; }
   [[nodiscard]] bool has_coordinator() const { return topic == consumer_offsets || topic == transaction_state; }

@@ -1,6 +1,7 @@
 // Opening a log ends with a commit, and its indexes are caches.
 #include "core/log/recovery/opening.h"
 
+#include "core/log/damage/examine.h"
 #include "core/log/move/log_move.h"
 #include "tests/log/scrub_fixture.h"
 
@@ -189,6 +190,31 @@ TEST_F(OpeningTest, CopiedGapIsNoDamageAfterThePolicyChangesToDelete) {
     EXPECT_EQ(damage_of(log), std::nullopt);
     EXPECT_EQ(take_doubtful_tail(log), Offset{0});
   });
+}
+
+TEST_F(OpeningTest, ScrubberExcusesOnlyAHugeGapAfterACopiedSegment) {
+  const auto is_excused = [this](bool was_compacted, std::int64_t gap) {
+    disk_ = {};
+    config_.cleanup_compact = was_compacted;
+    bool has_flaws = false;
+    with_log(
+        [&](Log& log) {
+          ASSERT_TRUE(append(log, {.base_offset = Offset{5}, .leader_epoch = LeaderEpoch{0}}, AppendOrigin::replication));
+          ASSERT_TRUE(log.roll() && append(log));
+          config_.cleanup_compact = false;
+          log.set_config(std::make_shared<const LogConfig>(config_));
+          LogState& state = log.state();
+          state.active().integrity.checksums.hash.reset();
+          state.log_end = state.log_end + gap;
+          has_flaws = !examine_segment(state, state.segments.back()).value().flaws.empty();
+        },
+        End::crash);
+    return !has_flaws;
+  };
+  constexpr std::int64_t huge = std::int64_t{1} << 30U;
+  EXPECT_TRUE(is_excused(true, huge));
+  EXPECT_FALSE(is_excused(true, huge - 1));
+  EXPECT_FALSE(is_excused(false, huge));
 }
 
 TEST_F(OpeningTest, TimeIndexWithoutAChecksumIsRebuiltBeforeItsFirstUse) {

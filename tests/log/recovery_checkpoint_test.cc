@@ -170,5 +170,42 @@ TEST_F(RecoveryCheckpointTest, AShutdownWritesOneUnlessTheLogHasGrownTooLittle) 
   EXPECT_EQ(skipped_bytes(), disk_.file(segment_)->size());
 }
 
+TEST_F(RecoveryCheckpointTest, ARoundCoversTheTwoHundredLogsThatGrewMost) {
+  boot([this](LogManager& manager) {
+    for (int index = 0; index <= 200; ++index) {
+      const auto log = manager.create_log({"orders", PartitionIndex{index}}, orders_id).value();
+      ASSERT_TRUE(append(*log, {.records = index == 0 ? 1 : 2}));
+    }
+    manager.checkpoint();
+    EXPECT_FALSE(disk_.exists(checkpoint_));
+    for (int index = 1; index <= 200; ++index)
+      EXPECT_TRUE(disk_.exists(fmt::format("/d1/orders-{}/{}", index, recovery_checkpoint_name)));
+    manager.checkpoint();
+    EXPECT_TRUE(disk_.exists(checkpoint_));
+  });
+}
+
+TEST_F(RecoveryCheckpointTest, ALargeOneWaitsForEightTimesItsSize) {
+  with_log([this](Log& log) {
+    for (int producer = 0; producer < 2000; ++producer)
+      ASSERT_TRUE(append(log, {.producer = ProducerId{producer}, .sequence = 0}));
+    booted_->checkpoint();
+    EXPECT_FALSE(disk_.exists(checkpoint_));
+    for (int i = 0; i < 4; ++i) ASSERT_TRUE(append(log, {.value_bytes = 500'000}));
+    booted_->checkpoint();
+    EXPECT_TRUE(disk_.exists(checkpoint_));
+  });
+}
+
+TEST_F(RecoveryCheckpointTest, AShutdownWritesNoneToANearlyFullDisk) {
+  for (const std::uint64_t percent : {4U, 6U}) {
+    with_log([&](Log& log) {
+      ASSERT_TRUE(append(log));
+      world_->usable_bytes = (1U << 30U) / 100 * percent;
+    });
+    EXPECT_EQ(disk_.exists(checkpoint_), percent > 5);
+  }
+}
+
 }  // namespace
 }  // namespace squall::log

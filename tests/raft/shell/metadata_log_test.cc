@@ -422,6 +422,28 @@ TEST_F(MetadataLogTest, AFlippedBitInWhatWasFlushedASecondAgoIsNoTornTail) {
       End::crash);
 }
 
+TEST_F(MetadataLogTest, TheRecoveryPointIsStoredHalfAsOftenBesideAThousandLogs) {
+  const auto stores = [&](int offset) {
+    const ByteBuffer text = disk_.file(metadata_dir + "/recovery-point-offset-checkpoint")->cached();
+    return as_text(text).contains("__cluster_metadata 0 " + std::to_string(offset) + "\n");
+  };
+  boot(
+      [&](log::LogManager& manager, const std::shared_ptr<log::Log>& stored) {
+        for (int index = 0; index < 1000; ++index)
+          ASSERT_TRUE(manager.create_log({"orders", squall::PartitionIndex{index}}, directory(9)));
+        auto opened = MetadataLog::open(*world_, stored, {.dir = metadata_log_dir, .static_voters = static_voters_});
+        for (const int base : {0, 1}) {
+          append(*opened.value(), records_batch(base, 1));
+          ASSERT_TRUE(opened.value()->flush().has_value());
+          world_->sleep_until(world_->now() + (recovery_point_interval * 3 / 4));
+        }
+        EXPECT_TRUE(stores(1));
+        world_->sleep_until(world_->now() + recovery_point_interval);
+        EXPECT_TRUE(stores(2));
+      },
+      End::crash);
+}
+
 TEST_F(MetadataLogTest, ReadReportsTheOffsetOfABatchWithACorruptFrame) {
   with_log([&](MetadataLog& log) {
     append(log, joined({records_batch(0, 1, 3), records_batch(3, 1, 3)}));

@@ -1,5 +1,8 @@
 #include "broker/control/kraft_plane.h"
 
+#include <algorithm>
+#include <span>
+
 #include "broker/control/controller_watch.h"
 #include "broker/control/lifecycle.h"
 #include "broker/control/stored_metadata.h"
@@ -57,10 +60,21 @@ void KRaftPlane::follow_in_old_session() {
 void KRaftPlane::check_electable_logs() {
   log::LogManager& logs = setup_.storage.logs();
   if (logs.unopened_count() == 0 || !logs.was_clean_shutdown()) return;
-  const Instant deadline = runtime::deadline_in(setup_.world, setup_.config.milliseconds("broker.heartbeat.interval.ms"));
-  const bool is_current = member_.loader().wait_until_current(setup_.world.now(), deadline);
-  if (setup_.status.is_stop_requested()) return;
+  const auto becomes_current = [this, since = setup_.world.now()](Duration patience) {
+    return member_.loader().wait_until_current(since, runtime::deadline_in(setup_.world, patience));
+  };
+  bool is_current = becomes_current(setup_.config.milliseconds("broker.heartbeat.interval.ms"));
+  // Without metadata, any log may be electable. The metadata of many partitions still loads much faster than their logs.
+  constexpr std::size_t batch_size = 256;
   std::vector<log::TopicPartition> names = logs.unopened_logs();
+  for (std::span rest{names}; !is_current && !rest.empty() && !setup_.status.is_stop_requested();) {
+    const std::span batch = rest.first(std::min(batch_size, rest.size()));
+    rest = rest.subspan(batch.size());
+    logs.open_logs(batch);
+    is_current = !rest.empty() && becomes_current(std::chrono::milliseconds{100});
+    if (is_current) reached<"broker: late metadata spares the start its remaining logs">();
+  }
+  if (setup_.status.is_stop_requested()) return;
   std::erase_if(names, [&](const log::TopicPartition& name) {
     const MetadataImage::Topic topic = is_current ? image()->find(name.topic) : nullptr;
     const PartitionImage* const state = topic == nullptr ? nullptr : topic->partition(name.partition.value());

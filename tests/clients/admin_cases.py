@@ -104,6 +104,8 @@ class Cases(Requests):
                     for value in invalid:
                         self.assertIn(self.alter(kind, name, key, value), (INVALID_CONFIG, INVALID_REQUEST) if kind == BROKER else (INVALID_CONFIG,), value)
                     self.assertEqual(self.alter(kind, name, key, valid), 0)
+                    # Kafka rejects a listener's setting while its broker has not applied the previous change.
+                    self.assert_stored(kind, name, source, {key: [valid]})
             self.assert_stored(kind, name, source, values)
 
     def assert_stored(self, kind, name, source, values):

@@ -78,7 +78,10 @@ def time_first_write(broker: Broker, program: pathlib.Path, partitions: int) -> 
         figures[f"first write after {start}, s"] = time.monotonic() - begun
         figures[f"first write after {start}, CPU s"] = cpu_seconds(broker.process.pid)[0]
         figures[f"first write after {start}, MiB"] = broker.memory_kib() / 1024
+        begun, cpu = time.monotonic(), sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) + cpu_seconds(broker.process.pid)[0]
         end()
+    figures["the stop after that, s"] = time.monotonic() - begun
+    figures["the stop after that, CPU s"] = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - cpu
     return figures
 
 
@@ -105,6 +108,21 @@ def throughput(program):
     return rates
 
 
+def share_of_copy_loop(program: pathlib.Path) -> dict[str, float]:
+    """Batched produce, directly after a bare loop has copied as many bytes from sockets to files."""
+    def run(*arguments: str) -> dict[str, float]:
+        return dict(json.loads(subprocess.check_output([BUILD / "tests/benchmarks/kafka_load", *arguments, "--megabytes", "600"])))
+
+    bare = run("bare-produce", "--directory", tempfile.gettempdir())
+    with new_broker(program) as broker:
+        create_topic(broker, 4)
+        load(broker, "produce", "--megabytes", 20)
+        produced = run("produce", "--milliseconds", "5000", "--port", str(broker.port))
+        broker.kill()
+    rate, bare_rate = (one["bytes"] / one["seconds"] / 1e6 for one in (produced, bare))
+    return {"produce, MB/s": rate, "copy loop, MB/s": bare_rate, "share of the copy loop": rate / bare_rate, "p99, µs": produced["p99_us"]}
+
+
 def fill_segments(broker, count):
     create_topic(broker, 100, segment_index_bytes=12)  # the time index is full after one batch
     while sum(1 for _ in broker.log_dir.glob("load-*/*.log")) < count:
@@ -120,7 +138,14 @@ def fill_partitions(broker: Broker, count: int) -> None:
         response = call(broker.port, "Produce", 9, acks=-1, timeout_ms=60_000,
                         topic_data=[{"name": name, "partition_data": [{"index": index, "records": records} for index in range(size)]}])
         assert not any(one["error_code"] for one in response["responses"][0]["partition_responses"])
-    broker.stop(600)
+    broker.stop(3600)
+
+
+def life_of_node(program: pathlib.Path, partitions: int) -> dict[str, float]:
+    with new_broker(program) as broker:
+        begun = time.monotonic()
+        fill_partitions(broker, partitions)
+        return {"filling and stopping, s": time.monotonic() - begun} | time_first_write(broker, program, partitions)
 
 
 def compare(rounds, measure):
@@ -168,13 +193,18 @@ def main():
     parser.add_argument("--groups", type=int, default=100_000)
     parser.add_argument("--offsets-partitions", type=int, default=50)
     parser.add_argument("--producers", type=int, default=1_000_000)
-    parser.add_argument("--parts", nargs="+", choices=["throughput", "segments", "partitions", "first-write", "groups", "producers"],
-                        default=["throughput", "segments"], help="what to compare (throughput segments)")
+    parser.add_argument("--parts", nargs="+", default=["throughput", "segments"],
+                        choices=["throughput", "copy-loop", "segments", "partitions", "first-write", "growth", "groups", "producers"],
+                        help="what to compare (throughput segments); growth gives the baseline a tenth of the partitions")
     options = parser.parse_args()
     programs = [options.program.resolve(), options.baseline.resolve()]
     for part in options.parts:
         if part == "throughput":
             compare(options.rounds, lambda side: throughput(programs[side]))
+        elif part == "copy-loop":
+            compare(options.rounds, lambda side: share_of_copy_loop(programs[side]))
+        elif part == "growth":
+            compare(options.rounds, lambda side: life_of_node(programs[side], options.partitions // (1, 10)[side]))
         else:
             (compare_stalls if part in ("groups", "producers") else compare_restarts)(options, programs, part)
 

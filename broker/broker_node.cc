@@ -54,12 +54,13 @@ BrokerNode::BrokerNode(runtime::World& world, BrokerConfig config, NodeObserver*
       forwarded_{world, metrics_, *control_, forwardable_apis_},
       monitor_{{world, config_, status_, identity_, applied_, storage_, partitions_, *control_, member_, coordinators_.groups,
                 coordinators_.transactions, metrics_}} {
-  coordinators_.producer_ids.skip_used_ids([this](std::int64_t first, std::int64_t end) {
+  coordinators_.producer_ids.skip_used_ids([this](std::int64_t first, std::int64_t end) -> std::optional<std::int64_t> {
     const Instant deadline = runtime::deadline_in(world_, std::chrono::seconds{5});
     if (storage_.logs().may_know_producer_ids_from(first) && !partitions_.table().closed().wait_until_empty(deadline))
-      return end - 1;
+      return std::nullopt;
     if (!partitions_.table().closed().empty()) reached<"broker: producer ids are given out before all logs are open">();
-    return storage_.logs().store_producer_id_bound(end - 1) ? highest_producer_id(partitions_.table(), end) : end - 1;
+    if (!storage_.logs().store_producer_id_bound(end - 1)) return std::nullopt;
+    return highest_producer_id(partitions_.table(), end);
   });
   auto settings = authorizer_settings(config_);
   SQUALL_ASSERT(settings.has_value(), "the configuration was checked");
@@ -270,7 +271,7 @@ void BrokerNode::apply_listener_limits(const MetadataImage& image) {
 void BrokerNode::apply_settings(const MetadataImage& image, const ImageChange& change) {
   setting_warnings_.update(image, change);
   connection_limiter_.follow(image, change.brokers || change.all);
-  if (has_foreign_producer_ids(image, config_.node_id)) storage_.logs().expect_foreign_producer_ids();
+  if (has_foreign_producer_ids(image, config_)) storage_.logs().expect_foreign_producer_ids();
   if (!change.brokers && !change.all) return;
   apply_connection_limits(image, config_);
   apply_listener_limits(image);
@@ -293,8 +294,7 @@ void BrokerNode::load_partitions(UnassignedLogs unassigned) {
   tls_.reload(ConfigValues{node_settings(*control_->image(), config_)}, NodeTls::Rules::start);
   applied_.set_image(control_->image());
   apply_settings(applied_.image(), {.topics = {}, .brokers = true, .all = true});
-  // A running producer may have an id that no log knows yet. The periodic checkpoints repeat a failed write.
-  (void)storage_.logs().store_producer_id_bound(applied_.image().next_producer_id - 1);
+  storage_.logs().expect_producer_ids_below(applied_.image().next_producer_id);
   partitions_.set_loaded(replication_.load(storage_.logs(), unassigned, observer_,
                                            [this](const std::function<bool()>& change) { change_damaged_replicas(change); }));
   partitions_.table().on_opened = [this](Partition& partition) {
@@ -315,7 +315,7 @@ void BrokerNode::load_partitions(UnassignedLogs unassigned) {
 void BrokerNode::follow_during(const std::function<void()>& wait) {
   if (unsafe_stored_setting(*control_->image(), config_)) return;  // `load_partitions` reports it
   applied_.set_image(control_->image());
-  if (has_foreign_producer_ids(applied_.image(), config_.node_id)) storage_.logs().expect_foreign_producer_ids();
+  if (has_foreign_producer_ids(applied_.image(), config_)) storage_.logs().expect_foreign_producer_ids();
   replication_.follow_during(storage_.logs(), observer_, wait);
 }
 

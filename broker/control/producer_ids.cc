@@ -4,6 +4,7 @@
 #include <mutex>
 #include <utility>
 
+#include "broker/config/config.h"
 #include "broker/control/control_plane.h"
 #include "broker/node/node_observer.h"
 #include "core/base/assert.h"
@@ -21,8 +22,10 @@ ErrorCode error_for_producer(ErrorCode rejection) {
   return rejection == ErrorCode::unknown_server_error ? rejection : ErrorCode::coordinator_load_in_progress;
 }
 
-bool has_foreign_producer_ids(const raft::MetadataImage& image, NodeId self) {
-  return image.brokers.size() > (image.brokers.contains(self) ? 1U : 0U) || !raft::link_names(image).empty();
+// The metadata of ZooKeeper mode omits the brokers that are down.
+bool has_foreign_producer_ids(const raft::MetadataImage& image, const BrokerConfig& config) {
+  return config.uses_znodes() || image.brokers.size() > (image.brokers.contains(config.node_id) ? 1U : 0U) ||
+         !raft::link_names(image).empty();
 }
 
 std::expected<ProducerId, ErrorCode> ProducerIds::next() {
@@ -46,8 +49,14 @@ std::expected<ProducerId, ErrorCode> ProducerIds::next() {
     next_ = block->producer_id_start;
     left_ = block->producer_id_len;
     if (observer_ != nullptr) observer_->producer_ids_received(next_, left_);
-    const std::int64_t end = next_ + std::exchange(left_, 0);  // the wait for the logs may be cancelled
-    if (highest_used_) next_ = std::max(next_, highest_used_(next_, end) + 1);
+    is_checked_ = false;
+  }
+  if (!is_checked_) {
+    const std::int64_t end = next_ + left_;
+    const std::optional<std::int64_t> used = highest_used_ ? highest_used_(next_, end) : -1;
+    if (!used) return std::unexpected(ErrorCode::coordinator_load_in_progress);
+    is_checked_ = true;
+    next_ = std::max(next_, *used + 1);
     left_ = end - next_;
     if (std::exchange(rejects_next_, false) || left_ == 0) return std::unexpected(ErrorCode::coordinator_load_in_progress);
     reached<"regression: own: a first request waits instead of failing">();

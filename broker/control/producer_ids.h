@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <expected>
 #include <functional>
+#include <optional>
 #include <utility>
 
 #include "core/base/types.h"
@@ -17,6 +18,7 @@ struct MetadataImage;
 
 namespace squall::broker {
 
+class BrokerConfig;
 class ControlPlane;
 class NodeObserver;
 
@@ -24,8 +26,8 @@ class NodeObserver;
 // such as of its stale epoch, is temporary, so the producer gets a retriable error.
 [[nodiscard]] protocol::ErrorCode error_for_producer(protocol::ErrorCode rejection);
 
-// Whether the logs of broker `self` can get producer ids from other brokers, or from other clusters.
-[[nodiscard]] bool has_foreign_producer_ids(const raft::MetadataImage& image, NodeId self);
+// Whether the logs of this broker can get producer ids from other brokers, or from other clusters.
+[[nodiscard]] bool has_foreign_producer_ids(const raft::MetadataImage& image, const BrokerConfig& config);
 
 class ProducerIds {
  public:
@@ -35,8 +37,8 @@ class ProducerIds {
 
   // `highest_used(first, end)` returns the highest id below `end` that this broker's logs know, or any number below `first`.
   // The controller gives such ids again after its metadata was restored from a backup, and a log would take the new producer's
-  // batches for duplicates. It may wait. The whole block is skipped if it returns the last id.
-  void skip_used_ids(std::function<std::int64_t(std::int64_t, std::int64_t)> highest_used) {
+  // batches for duplicates. It may wait. If it returns nothing, the next request asks again for the same block.
+  void skip_used_ids(std::function<std::optional<std::int64_t>(std::int64_t, std::int64_t)> highest_used) {
     highest_used_ = std::move(highest_used);
   }
 
@@ -48,11 +50,12 @@ class ProducerIds {
   NodeId self_;
   ControlPlane& control_;
   NodeObserver* observer_;  // may be null
-  std::function<std::int64_t(std::int64_t, std::int64_t)> highest_used_;
+  std::function<std::optional<std::int64_t>(std::int64_t, std::int64_t)> highest_used_;
   runtime::Mutex turn_;
   std::int64_t next_ = 0;
   std::int64_t left_ = 0;
-  bool rejects_next_;  // Kafka has no block at first, and fetches the later ones in advance
+  bool is_checked_ = false;  // `highest_used_` has answered for this block
+  bool rejects_next_;        // Kafka has no block at first, and fetches the later ones in advance
 };
 
 }  // namespace squall::broker

@@ -117,7 +117,9 @@ class LogManager {
   void open_logs(std::span<const TopicPartition> partitions);
   // Whether a log that the start left unopened may know a producer id of `first` or more.
   [[nodiscard]] bool may_know_producer_ids_from(std::int64_t first) const;
-  // Call it at the start, and before giving out ids up to `highest`. False if all disks are full, or hang for two seconds.
+  // Call it at the start: a running producer may have an id that no log knows yet. May wait.
+  void expect_producer_ids_below(std::int64_t end);
+  // Call it until it returns true, before giving out ids up to `highest`. False if no disk has stored it within two seconds.
   [[nodiscard]] bool store_producer_id_bound(std::int64_t highest);
   // Call it before a log can get a producer id that this broker has not given out. Does not wait.
   void expect_foreign_producer_ids();

@@ -72,6 +72,17 @@ class OnDemand(WireTest):
         self.assertEqual(codes(self.call("DeleteTopics", 5, topic_names=["orders"], timeout_ms=30_000)), [])
         self.wait_for(lambda: all(path.name.endswith("-delete") for path in self.node.log_dir.glob("orders-*")))
 
+    def test_with_a_second_broker_only_a_shutdown_stores_the_bound_for_producer_ids(self):
+        def has_bound():
+            return "\nproducers " in (self.node.log_dir / "directory-manifest").read_text()
+        self.restart()
+        self.call("InitProducerId", 4, transactional_id=None, producer_id=-1, producer_epoch=-1)
+        self.assertTrue(has_bound())
+        self.register_silent_broker()
+        self.wait_for(lambda: not has_bound())
+        self.node.stop()
+        self.assertTrue(has_bound())
+
     def test_a_reused_producer_id_is_no_duplicate(self):
         metadata, backup = self.directory / "metadata", self.directory / "backup"
         shutil.copytree(metadata, backup)

@@ -122,6 +122,26 @@ TEST_F(OnDemandTest, WithOtherBrokersABoundDoesNotCountAfterACrash) {
   });
 }
 
+TEST_F(OnDemandTest, TheBoundCoversRunningProducersAndFallsOnlyWithANewBlock) {
+  for (const std::int64_t end : {5000, 4000}) {
+    boot(
+        [end](LogManager& manager) {
+          manager.open_logs(manager.unopened_logs());
+          manager.expect_producer_ids_below(end);
+          manager.checkpoint();
+        },
+        End::crash);
+  }
+  boot(
+      [](LogManager& manager) {
+        EXPECT_TRUE(manager.may_know_producer_ids_from(4999));
+        manager.open_logs(manager.unopened_logs());
+        EXPECT_TRUE(manager.store_producer_id_bound(999));
+      },
+      End::crash);
+  boot([](LogManager& manager) { EXPECT_FALSE(manager.may_know_producer_ids_from(1000)); });
+}
+
 TEST_F(OnDemandTest, OnlyASingleBrokerNeedsADiskToGiveOutIds) {
   boot(
       [this](LogManager& manager) {

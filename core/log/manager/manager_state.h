@@ -42,7 +42,8 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   [[nodiscard]] std::vector<TopicPartition> unopened_logs(std::size_t count_max = SIZE_MAX,
                                                           const LogDir* only_in = nullptr) const;
   void open_logs(std::span<const TopicPartition> partitions);
-  [[nodiscard]] bool write_producer_id_bounds(Instant deadline);  // the writes continue after the deadline
+  [[nodiscard]] bool raise_producer_id_bound(std::int64_t highest);
+  void write_producer_id_bounds();  // in the background
 
   // ---- background ----
   void start();
@@ -166,6 +167,7 @@ class ManagerState : public std::enable_shared_from_this<ManagerState> {
   OnlineDirsRecord online_dirs_{world};
   runtime::Condition created_;
   runtime::Condition stopped_;
+  runtime::Condition bound_written_{world};
   runtime::Gate gate_;
   runtime::Semaphore opening_cores_{world,
                                     options.log_dirs.size() * static_cast<std::uint64_t>(options.recovery_fibers_per_dir)};

@@ -15,12 +15,6 @@ class ByteSource {
   [[nodiscard]] virtual std::uint64_t size() const = 0;
   // Requires at + into.size() <= size().
   virtual void read(MutableBytes into, std::uint64_t at) const = 0;
-  // The same bytes, in `scratch` or in the source's own memory. They are valid until the next call on any source.
-  [[nodiscard]] virtual ByteView view(std::uint64_t at, std::size_t length, ByteBuffer& scratch) const {
-    if (scratch.size() < length) scratch.resize(length);
-    read(MutableBytes{scratch}.first(length), at);
-    return ByteView{scratch}.first(length);
-  }
   // False if the bytes are held in memory.
   [[nodiscard]] virtual bool is_generated() const { return true; }
 };

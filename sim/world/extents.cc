@@ -24,7 +24,9 @@ Extents held_copy(ByteView bytes) { return Extents{ByteBuffer{bytes.begin(), byt
 
 bool generates_frame(const ByteSource* source, std::uint64_t at, ByteView frame, ByteBuffer& scratch) {
   if (source == nullptr || at > source->size() || frame.size() > source->size() - at) return false;
-  return std::memcmp(source->view(at, frame.size(), scratch).data(), frame.data(), frame.size()) == 0;
+  if (scratch.size() < frame.size()) scratch.resize(frame.size());
+  source->read(MutableBytes{scratch}.first(frame.size()), at);
+  return std::memcmp(scratch.data(), frame.data(), frame.size()) == 0;
 }
 
 }  // namespace

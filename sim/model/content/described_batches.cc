@@ -8,12 +8,6 @@
 #include "sim/model/content/batch_descriptor.h"
 
 namespace squall::scenarios {
-namespace {
-
-// A smaller batch is generated as fast as it is found, and a larger one does not stay in the processor's cache.
-bool is_worth_keeping(std::size_t batch_bytes) { return batch_bytes >= 4096 && batch_bytes <= std::size_t{1} << 20U; }
-
-}  // namespace
 
 ByteView DescribedBatches::descriptor_of(std::size_t index) const {
   return ByteView{descriptors_}.first(ends_[index].descriptor).subspan(start_of(index).descriptor);
@@ -41,50 +35,25 @@ std::uint64_t DescribedBatches::add(const protocol::RecordBatchView& batch, Byte
 
 std::optional<std::uint64_t> DescribedBatches::find(Offset base, ByteView descriptor) const {
   if (base < first_base_ || base > last_base_) return std::nullopt;
-  const auto position_of = [this](const End& end) { return static_cast<std::size_t>(&end - ends_.data()); };
-  const std::size_t index = position_of(*std::ranges::partition_point(ends_, [&](const End& end) {
+  const auto index_of = [this](const End& end) { return static_cast<std::size_t>(&end - ends_.data()); };
+  const std::size_t index = index_of(*std::ranges::partition_point(ends_, [&](const End& end) {
     std::array<std::uint8_t, protocol::batch_header_bytes> header{};
-    generate_header(descriptor_of(position_of(end)), header);
+    generate_header(descriptor_of(index_of(end)), header);
     return protocol::RecordBatchView{header}.base_offset() < base;
   }));
   if (!std::ranges::equal(descriptor_of(index), descriptor)) return std::nullopt;
   return start_of(index).bytes;
 }
 
-std::size_t DescribedBatches::index_of(std::uint64_t at) const {
-  if (at >= start_of(ends_.size() - 1).bytes) return ends_.size() - 1;
-  return static_cast<std::size_t>(std::ranges::upper_bound(ends_, at, {}, &End::bytes) - ends_.begin());
-}
-
-const std::uint8_t* DescribedBatches::find_recent(std::size_t index) const {
-  if (!is_worth_keeping(ends_[index].bytes - start_of(index).bytes)) return nullptr;
-  const auto* const found =
-      std::ranges::find(workspace_->recent, BatchWorkspace::Key{id_, index}, &BatchWorkspace::Recent::key);
-  return found == workspace_->recent.end() ? nullptr : found->bytes.data();
-}
-
-ByteView DescribedBatches::view(std::uint64_t at, std::size_t length, ByteBuffer& scratch) const {
-  if (!is_worth_keeping(length)) return ByteSource::view(at, length, scratch);
-  const std::size_t index = index_of(at);
-  if (at != start_of(index).bytes || at + length != ends_[index].bytes) return ByteSource::view(at, length, scratch);
-  if (const std::uint8_t* const kept = find_recent(index)) return {kept, length};
-  if (index + 1 < ends_.size()) return ByteSource::view(at, length, scratch);  // a follower that catches up must not evict any
-  BatchWorkspace::Recent& slot = workspace_->recent.at(workspace_->next_recent++ % workspace_->recent.size());
-  if (slot.bytes.size() < length) slot.bytes.resize(length);
-  slot.key = {id_, index};
-  read_batch(index, MutableBytes{slot.bytes}.first(length), 0);
-  return ByteView{slot.bytes}.first(length);
-}
-
 void DescribedBatches::read(MutableBytes into, std::uint64_t at) const {
   SQUALL_ASSERT(at + into.size() <= size(), "a read lies within the source");
-  for (std::size_t index = index_of(at); !into.empty(); ++index) {
+  std::size_t index = ends_.size() - 1;
+  if (at < start_of(index).bytes) {
+    index = static_cast<std::size_t>(std::ranges::upper_bound(ends_, at, {}, &End::bytes) - ends_.begin());
+  }
+  for (; !into.empty(); ++index) {
     const std::size_t count = std::min<std::uint64_t>(into.size(), ends_[index].bytes - at);
-    if (const std::uint8_t* const kept = find_recent(index)) {
-      std::memcpy(into.data(), kept + (at - start_of(index).bytes), count);
-    } else {
-      read_batch(index, into.first(count), at - start_of(index).bytes);
-    }
+    read_batch(index, into.first(count), at - start_of(index).bytes);
     into = into.subspan(count);
     at += count;
   }

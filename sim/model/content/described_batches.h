@@ -2,7 +2,6 @@
 // instance.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -29,13 +28,6 @@ struct BatchWorkspace {
   std::map<Key, ByteBuffer> cache;
   std::deque<Key> cache_order;
   std::size_t cache_bytes = 0;
-  // The large batches that were written last. Each is read and compared about five more times while it is replicated.
-  struct Recent {
-    Key key{};
-    ByteBuffer bytes;  // may be longer than the batch
-  };
-  std::array<Recent, 16> recent;
-  std::size_t next_recent = 0;
 };
 
 class DescribedBatches final : public sim::ByteSource {
@@ -45,7 +37,6 @@ class DescribedBatches final : public sim::ByteSource {
 
   [[nodiscard]] std::uint64_t size() const override { return ends_.empty() ? 0 : ends_.back().bytes; }
   void read(MutableBytes into, std::uint64_t at) const override;
-  [[nodiscard]] ByteView view(std::uint64_t at, std::size_t length, ByteBuffer& scratch) const override;
 
   // The position of the batch with this descriptor, if it has been added.
   [[nodiscard]] std::optional<std::uint64_t> find(Offset base, ByteView descriptor) const;
@@ -64,8 +55,6 @@ class DescribedBatches final : public sim::ByteSource {
   [[nodiscard]] End start_of(std::size_t index) const { return index == 0 ? End{} : ends_[index - 1]; }
   [[nodiscard]] ByteView descriptor_of(std::size_t index) const;
   [[nodiscard]] bool is_full() const;
-  [[nodiscard]] std::size_t index_of(std::uint64_t at) const;
-  [[nodiscard]] const std::uint8_t* find_recent(std::size_t index) const;  // null if it is not kept
   void read_batch(std::size_t index, MutableBytes into, std::uint64_t at) const;
   [[nodiscard]] ByteView compressed_records(std::size_t index, const protocol::RecordBatchView& header, ByteView rest) const;
 

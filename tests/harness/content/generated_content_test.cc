@@ -12,7 +12,7 @@ namespace squall::scenarios {
 namespace {
 
 // Has keys, headers, tombstones and gaps at random.
-ByteBuffer random_workload_batch(Random& random, std::int64_t base, std::size_t value_bytes = 100) {
+ByteBuffer random_workload_batch(Random& random, std::int64_t base) {
   protocol::RecordBatchBuilder builder;
   builder.start({.codec = static_cast<protocol::Codec>(random.below(protocol::codec_count)), .base_offset = Offset{base}});
   const bool varies = random.chance(1, 2);
@@ -22,7 +22,7 @@ ByteBuffer random_workload_batch(Random& random, std::int64_t base, std::size_t 
     const auto sometimes = [&] { return varies && sequence > 0 && random.chance(1, 3); };
     time += sometimes() ? -200 : static_cast<std::int64_t>(sequence % 11 / 10);
     base += sometimes() ? 2 : 1;
-    ByteBuffer value(sometimes() ? payload_bytes_min + random.below(300) : value_bytes);
+    ByteBuffer value(sometimes() ? payload_bytes_min + random.below(300) : 100);
     write_payload(value, {.client = 3, .partition = 1, .sequence = sequence, .timestamp_ms = time});
     const auto key = sometimes() ? protocol::NullableBytes{ByteView{value}.first(5)} : std::nullopt;
     const auto kept = sometimes() ? std::nullopt : protocol::NullableBytes{value};
@@ -63,24 +63,6 @@ TEST(GeneratedContent, AFileHoldsNoWorkloadBytesHoweverTheWritesAreSplit) {
     const std::uint64_t length = random.below(5'000);
     ASSERT_TRUE(std::ranges::equal(file.copy(at, length), ByteView{log}.subspan(at, length)));
   }
-}
-
-TEST(GeneratedContent, ACorruptCopyOfARecentBatchStaysCorrupt) {
-  Random random{3};
-  BatchCatalog catalog;
-  sim::PageCache cache{1 << 20};
-  sim::FileImage leader{cache};
-  sim::FileImage follower{cache};
-  for (std::int64_t step = 0; step < 100; ++step) {
-    ByteBuffer batch = random_workload_batch(random, step * 100, 5'000);
-    const std::uint64_t at = leader.size();
-    leader.write(batch, at, {}, &catalog);
-    ASSERT_EQ(leader.copy(at + 7, batch.size() - 7), ByteBuffer(batch.begin() + 7, batch.end()));
-    if (step % 3 == 1) batch.back() ^= 1U;
-    follower.write(batch, at, {}, &catalog);
-    ASSERT_EQ(follower.copy(at, batch.size()), batch);
-  }
-  EXPECT_EQ(leader.held_bytes(), 0U);
 }
 
 TEST(GeneratedContent, ReplicasShareDescriptorsAndDeletionFreesThem) {
